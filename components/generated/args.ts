@@ -1033,7 +1033,7 @@ export interface TasksKeyValueArgs {
 
 /** The workload of system ollamamax: requests routed over model servers. Copies of models follow fault_tolerance.redundancy. */
 export interface InferenceArgs {
-  /** The model servers of this node. By default the Ollama of the host. Default: [{"name":"local","url":"http://127.0.0.1:11434","weight":1,"maxConcurrent":4}]. A change is applied: hot. Since 0.1.0. */
+  /** The model servers of this node. By default the Ollama of the host. Default: [{"name":"local","url":"http://127.0.0.1:11434","weight":1,"maxConcurrent":2}]. A change is applied: hot. Since 0.1.0. */
   backends?: Input<Input<InferenceBackendsItemArgs>[]>;
   modelServer?: Input<InferenceModelServerArgs>;
   /** Which model server gets a request: one that has the model loaded (the least loaded of them), the least loaded, or the next one. Default: "model_affinity". A change is applied: hot. Since 0.1.0. */
@@ -1042,9 +1042,9 @@ export interface InferenceArgs {
   latency?: Input<InferenceLatencyArgs>;
   /** Time limit of a request, its whole answer included. Default: "10m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
   requestTimeout?: Input<string>;
-  /** Time limit for the first part of an answer; loading a large model takes minutes. Default: "2m". Range: 1s to 1h. A change is applied: hot. Since 0.1.0. */
+  /** Time limit for the first part of a stream. It has to outlast a load: Ollama drops a half-loaded model when its client leaves. Default: "6m". Range: 1s to 1h. A change is applied: hot. Since 0.1.0. */
   firstTokenTimeout?: Input<string>;
-  /** How long a model server keeps a model loaded after its last request, where the request doesn't say. Default: "5m". Range: 0s to 24h. A change is applied: hot. Since 0.1.0. */
+  /** How long the model servers that the kit runs keep a model loaded after its last request (OLLAMA_KEEP_ALIVE), where no request says. Default: "5m". Range: 0s to 24h. A change is applied: rolling. Since 0.1.0. */
   keepAlive?: Input<string>;
   /** Models that are kept loaded on every model server that has them. Default: []. A change is applied: hot. Since 0.1.0. */
   preload?: Input<Input<string>[]>;
@@ -1054,6 +1054,8 @@ export interface InferenceArgs {
   hedging?: Input<InferenceHedgingArgs>;
   limits?: Input<InferenceLimitsArgs>;
   pulls?: Input<InferencePullsArgs>;
+  /** Sites whose pages may ask models from a browser (CORS), beside those of localhost; `*` for all. Default: []. A change is applied: hot. Since 0.1.0. */
+  allowedOrigins?: Input<Input<string>[]>;
   /** Also gives metrics by the names of OpenTelemetry's conventions for generative AI. Default: false. A change is applied: hot. Since 0.1.0. */
   genAiMetrics?: Input<boolean>;
 }
@@ -1066,7 +1068,7 @@ export interface InferenceBackendsItemArgs {
   url: Input<string>;
   /** Share of the requests it gets. Default: 1. Range: 1 to 100. A change is applied: hot. Since 0.1.0. */
   weight?: Input<number>;
-  /** Requests it works on at the same time. Default: 4. Range: 1 to 1000. Unit: requests. A change is applied: hot. Since 0.1.0. */
+  /** Requests it works on at the same time: its OLLAMA_NUM_PARALLEL. Ollama takes more without a word, and lets them wait. Default: 2. Range: 1 to 1000. Unit: requests. A change is applied: hot. Since 0.1.0. */
   maxConcurrent?: Input<number>;
   /** Where this node sees its models (OLLAMA_MODELS). With it copies of models come from other nodes; without it they are pulled. A change is applied: hot. Since 0.1.0. */
   modelsDirectory?: Input<string>;
@@ -1106,7 +1108,7 @@ export interface InferenceLatencyArgs {
 
 /** Requests that wait for a model server. */
 export interface InferenceQueueArgs {
-  /** Requests that may wait on one node; another one gets 429 with Retry-After. Default: 256. Range: 0 to 100000. Unit: requests. A change is applied: hot. Since 0.1.0. */
+  /** Requests that may wait on one node; another one gets 503 with Retry-After. Default: 256. Range: 0 to 100000. Unit: requests. A change is applied: hot. Since 0.1.0. */
   maxLength?: Input<number>;
   /** How long a request waits before it gets 503 with Retry-After. Default: "30s". Range: 100ms to 10m. A change is applied: hot. Since 0.1.0. */
   timeout?: Input<string>;
@@ -1122,10 +1124,12 @@ export interface InferenceRetriesArgs {
 
 /** Keeps requests away from a model server that fails; fault_tolerance.circuit_breaker_enabled turns it on. */
 export interface InferenceBreakerArgs {
-  /** Answers with 5xx in a row after which nothing goes there but probes. A server that can't be reached is left at once. Default: 3. Range: 1 to 100. Unit: failures. A change is applied: hot. Since 0.1.0. */
+  /** Failures of a model in a row after which it gets only single trials on that server. A server that can't be reached is left at once. Default: 3. Range: 1 to 100. Unit: failures. A change is applied: hot. Since 0.1.0. */
   failures?: Input<number>;
   /** How long until the first probe. Default: "5s". Range: 100ms to 10m. A change is applied: hot. Since 0.1.0. */
   openFor?: Input<string>;
+  /** How long a server may have requests without sending a byte before others are asked first; longer where its answers have taken longer. Default: "30s". Range: 1s to 1h. A change is applied: hot. Since 0.1.0. */
+  silence?: Input<string>;
   /** Time over which a server that came back gets its whole share again. Default: "30s". Range: 0s to 10m. A change is applied: hot. Since 0.1.0. */
   slowStart?: Input<string>;
 }

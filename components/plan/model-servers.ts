@@ -3,6 +3,7 @@ import {
   type ClusterSpec,
   hasModelServers,
   type NodeConfig,
+  parseDuration,
   parseSize,
   type Problem,
   show,
@@ -26,7 +27,10 @@ type Backend = Inference["backends"][number];
 const localBackend = "local";
 
 /** What a backend has where nobody says otherwise, as in the schema. */
-const usual = { weight: 1, maxConcurrent: 4 } as const;
+const usual = { weight: 1, maxConcurrent: 2 } as const;
+
+/** Milliseconds for which Ollama keeps a model loaded by itself. */
+const ollamaKeepAlive = 300_000;
 
 /** The inference of a node: a member has the model server beside it and what the spec adds, a gateway has none. */
 export function withModelServer(
@@ -56,7 +60,9 @@ export function shiftModelServer(inference: Inference, shift: number): Inference
 /** The variables of a model server in a container that listens on this address. */
 export function modelServerEnvironment({ inference, modelServers }: ClusterSpec, host: string): Record<string, string> {
   const { count, deviceIds } = modelServers.gpus;
+  const keepAlive = parseDuration(inference.keepAlive);
   return {
+    ...(keepAlive === ollamaKeepAlive ? {} : { OLLAMA_KEEP_ALIVE: `${keepAlive}ms` }),
     ...inference.modelServer.environment,
     // Its own image asks for all GPUs, and where NVIDIA's runtime is the usual one it would get them.
     ...(count === 0 && deviceIds.length === 0 ? { NVIDIA_VISIBLE_DEVICES: "void" } : {}),

@@ -90,7 +90,7 @@ function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresho
       {
         kind: "gauge",
         title: "Queue",
-        description: "Used share of the fullest node's queue (inference.queue.max_length); at 100 % requests get 429.",
+        description: "Used share of the fullest node's queue (inference.queue.max_length); at 100 % requests get 503.",
         unit: units.share,
         minimum: 0,
         maximum: 1,
@@ -118,7 +118,8 @@ function requestRow({ metrics: { inference }, select: { nodes } }: BoardContext)
       {
         kind: "time-series",
         title: "Requests by code",
-        description: "200: answered. 404: no such model. 429: queue or quota. 5xx: no model server could.",
+        description:
+          "200: answered. 404: no such model. 499: the client left. 503: no room. 502, 504: a model server failed.",
         unit: units.requestsPerSecond,
         stacked: true,
         queries: [{ expression: by("code"), legend: "{{code}}" }],

@@ -16,7 +16,9 @@ export function statusPageRoutes(app: FastifyInstance, { config }: AppDeps): voi
     (name) => served.test(name) && !/\.test\.|(?:^|\/)\./.test(name),
   );
   const route = (path: string, file: string): void => {
-    app.get(path, { config: { always: true, access: "public" }, schema: { hide: true } }, (_request, reply) => {
+    app.get(path, { config: { always: true, access: "public" }, schema: { hide: true } }, ({ method }, reply) => {
+      // The command `ollama` knocks so before anything else.
+      if (!config.current.api.statusPage && method === "HEAD" && path === "/") return reply.send();
       if (!config.current.api.statusPage) throw new ApiProblem("not-found", "api.status_page is off");
       return reply.header("cache-control", "no-cache").sendFile(file);
     });

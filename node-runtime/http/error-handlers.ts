@@ -1,5 +1,5 @@
 /** Answers every error as a problem document, wherever it comes from. */
-import { STATUS_CODES } from "node:http";
+import { type IncomingMessage, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { hasZodFastifySchemaValidationErrors } from "fastify-type-provider-zod";
@@ -199,9 +199,17 @@ export function registerErrorHandlers(app: FastifyInstance): void {
   });
 }
 
+const slowBodies = new WeakMap<Socket, IncomingMessage>();
+
+/** Lets the body of a request arrive later than api.request_timeout, which Node.js has for all routes alike. */
+export function allowSlowBody(request: IncomingMessage): void {
+  slowBodies.set(request.socket, request);
+}
+
 /** For errors that come before there is a request: broken HTTP, headers too large or too slow. */
 export function answerClientError(error: NodeJS.ErrnoException, socket: Socket): void {
   if (error.code === "ECONNRESET" || socket.destroyed) return;
+  if (error.code === "ERR_HTTP_REQUEST_TIMEOUT" && slowBodies.get(socket)?.complete === false) return;
   if (!socket.writable) {
     socket.destroy(error);
     return;

@@ -48,6 +48,7 @@ export const problemCodes = {
   "provider-unavailable": { status: 503, title: "The identity provider can't be asked" },
   "no-backend": { status: 503, title: "No model server can take the request" },
   "backend-busy": { status: 503, title: "The model server has as much as it can do" },
+  "model-queue-full": { status: 503, title: "Too many requests wait for a model server" },
   "queue-timeout": { status: 503, title: "The request waited too long for a model server" },
   maintenance: { status: 503, title: "The node is in maintenance" },
   "not-ready": { status: 503, title: "The node is not ready" },

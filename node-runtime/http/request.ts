@@ -30,6 +30,8 @@ declare module "fastify" {
     quota?: QuotaKind;
     /** Whether a request signed with the join token is let in as if it had every permission. */
     peers?: boolean;
+    /** Whether that signature leaves the body out, which is streamed on and has its digest in the path. */
+    unsignedBody?: boolean;
   }
   interface FastifyRequest {
     /** Name of the credential that opened the route; null where none was needed. */

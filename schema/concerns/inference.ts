@@ -12,6 +12,14 @@ const kit = { apply: "hot" } as const;
 const modelName = () =>
   z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._/:-]{0,254}$/, "a model name, for example llama3.2:1b");
 
+const origin = () =>
+  z
+    .string()
+    .regex(
+      /^(?:\*|[A-Za-z][A-Za-z0-9+.-]*:\/\/[A-Za-z0-9_.:[\]-]+)$/,
+      "an origin without a path, for example https://chat.example.com, or *",
+    );
+
 const backend = section(
   { title: "Model server", description: "An Ollama that the node sends requests to." },
   {
@@ -23,8 +31,9 @@ const backend = section(
       ...kit,
     }),
     weight: option(z.int().min(1).max(100).default(1), { description: "Share of the requests it gets.", ...kit }),
-    maxConcurrent: option(z.int().min(1).max(1_000).default(4), {
-      description: "Requests it works on at the same time.",
+    maxConcurrent: option(z.int().min(1).max(1_000).default(2), {
+      description:
+        "Requests it works on at the same time: its OLLAMA_NUM_PARALLEL. Ollama takes more without a word, and lets them wait.",
       unit: "requests",
       ...kit,
     }),
@@ -81,7 +90,7 @@ const queue = section(
   { title: "Queue", description: "Requests that wait for a model server." },
   {
     maxLength: option(z.int().min(0).max(100_000).default(256), {
-      description: "Requests that may wait on one node; another one gets 429 with Retry-After.",
+      description: "Requests that may wait on one node; another one gets 503 with Retry-After.",
       unit: "requests",
       ...kit,
     }),
@@ -146,12 +155,17 @@ const breaker = section(
   {
     failures: option(z.int().min(1).max(100).default(3), {
       description:
-        "Answers with 5xx in a row after which nothing goes there but probes. A server that can't be reached is left at once.",
+        "Failures of a model in a row after which it gets only single trials on that server. A server that can't be reached is left at once.",
       unit: "failures",
       ...kit,
     }),
     openFor: option(duration({ min: "100ms", max: "10m" }).default("5s"), {
       description: "How long until the first probe.",
+      ...kit,
+    }),
+    silence: option(duration({ min: "1s", max: "1h" }).default("30s"), {
+      description:
+        "How long a server may have requests without sending a byte before others are asked first; longer where its answers have taken longer.",
       ...kit,
     }),
     slowStart: option(duration({ min: "0s", max: "10m" }).default("30s"), {
@@ -222,7 +236,7 @@ export const inference = section(
       z
         .array(backend)
         .max(64)
-        .default([{ name: "local", url: "http://127.0.0.1:11434", weight: 1, maxConcurrent: 4 }]),
+        .default([{ name: "local", url: "http://127.0.0.1:11434", weight: 1, maxConcurrent: 2 }]),
       {
         description: "The model servers of this node. By default the Ollama of the host.",
         apply: "hot",
@@ -240,14 +254,15 @@ export const inference = section(
       description: "Time limit of a request, its whole answer included.",
       ...kit,
     }),
-    firstTokenTimeout: option(duration({ min: "1s", max: "1h" }).default("2m"), {
-      description: "Time limit for the first part of an answer; loading a large model takes minutes.",
+    firstTokenTimeout: option(duration({ min: "1s", max: "1h" }).default("6m"), {
+      description:
+        "Time limit for the first part of a stream. It has to outlast a load: Ollama drops a half-loaded model when its client leaves.",
       ...kit,
     }),
     keepAlive: option(duration({ min: "0s", max: "24h" }).default("5m"), {
       description:
-        "How long a model server keeps a model loaded after its last request, where the request doesn't say.",
-      ...kit,
+        "How long the model servers that the kit runs keep a model loaded after its last request (OLLAMA_KEEP_ALIVE), where no request says.",
+      apply: "rolling",
     }),
     preload: option(z.array(modelName()).max(64).default([]), {
       description: "Models that are kept loaded on every model server that has them.",
@@ -260,6 +275,11 @@ export const inference = section(
     hedging: hedging.prefault({}),
     limits: limits.prefault({}),
     pulls: pulls.prefault({}),
+    allowedOrigins: option(z.array(origin()).max(64).default([]), {
+      description: "Sites whose pages may ask models from a browser (CORS), beside those of localhost; `*` for all.",
+      ...kit,
+      example: ["https://chat.example.com"],
+    }),
     genAiMetrics: option(z.boolean().default(false), {
       description: "Also gives metrics by the names of OpenTelemetry's conventions for generative AI.",
       ...kit,

@@ -139,7 +139,7 @@ export const inferenceMetrics = {
   breakerOpen: {
     name: "inference_breaker_open",
     type: "gauge",
-    help: "1 while a breaker keeps requests away from a model server, 0.5 while it lets a probe through.",
+    help: "1 while a breaker keeps requests away from a model server, 0.5 while it, or a model on it, gets single trials.",
     labels: ["backend"],
   },
   modelLoaded: {

@@ -1,7 +1,7 @@
 /** What API keys may do: models, tokens in a day, priority. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { assertRetryAfter, bothShapes, errorText, Gateway, type GatewayOptions } from "./gateway.ts";
+import { assertRetryAfter, bothShapes, errorText, firstPartOf, Gateway, type GatewayOptions } from "./gateway.ts";
 
 const adminToken = "admin-token-2b8d5fe0c1a74396";
 const keyOf = (name: string): string => `key-of-${name}-6f0a91c3d7e8`;
@@ -45,6 +45,13 @@ test("a key sees and uses the models of its list, and no others", async (t) => {
     withKeys([{ name: "narrow", inference: { models: ["llama3.2:*"] } }], { mocks: { a: { models } } }),
   );
   const key = keyOf("narrow");
+  await gateway.generate();
+  for (const path of ["/api/ps", ...["models", "backends", "explain"].map((list) => `/api/v1/inference/${list}`)]) {
+    assert.doesNotMatch(JSON.stringify(await gateway.yes(path, undefined, { key })), /tiny/, path);
+  }
+  assert.equal((await gateway.send("/api/show", { model: "tiny" }, { key })).status, 403);
+  assert.equal((await gateway.send("/api/chat", { model: "llama3.2:1b", Model: "tiny" }, { key })).status, 400);
+  gateway.mock("a").recorder.counts.generating = 0;
   const { models: listed } = await gateway.yes<{ models: { name: string }[] }>("/api/tags", undefined, { key });
   assert.deepEqual(
     listed.map(({ name }) => name),
@@ -80,6 +87,7 @@ test("tokens of a day: the request that uses the last of them is answered whole,
   for (const { path, body } of bothShapes) {
     const refused = await gateway.send(path, body, { key });
     assert.equal(refused.status, 429, path);
+    assert.equal(refused.headers.get("x-should-retry"), "false");
     assertRetryAfter(refused);
     assert.match(await errorText(path, refused), /token/);
   }
@@ -117,4 +125,28 @@ test("who waits is served by priority; within one in the order of coming; nobody
     mock.recorder.bodies().map(({ prompt }) => prompt),
     ["first", "high 1", "high 2", "normal 1", "normal 2", "low 1", "low 2"],
   );
+});
+
+test("streams that their clients end are counted, and long ones end with the quota", async (t) => {
+  const keys = [
+    { name: "leaver", quotas: { tokens_per_day: 1_000 } },
+    { name: "reader", quotas: { tokens_per_day: 200 } },
+  ];
+  const mocks = { a: { tokens: 10_000, faults: [{ kind: "hang" as const, afterTokens: 10 }] } };
+  const gateway = await Gateway.start(t, withKeys(keys, { mocks }));
+  const [, { path, body }] = bothShapes;
+  let streams = 0;
+  for (; streams <= 100; streams += 1) {
+    const gone = new AbortController();
+    const answer = await gateway.send(path, { ...body, stream: true }, { key: keyOf("leaver"), signal: gone.signal });
+    if (answer.status === 429) break;
+    await firstPartOf(answer);
+    gone.abort();
+  }
+  assert.ok(streams > 50 && streams <= 100, `${streams} streams of ten tokens and a short prompt`);
+  gateway.mock("a").set({ faults: [], tokensPerSecond: 100 });
+  const answers = await Promise.all(
+    [1, 2, 3].map(() => gateway.send(path, { ...body, stream: true }, { key: keyOf("reader") })),
+  );
+  for (const answer of answers) assert.match((await answer.text()).slice(-200), /used up its tokens of the day/);
 });

@@ -131,3 +131,29 @@ async function unreachableRetries(metricsUrl: string): Promise<number> {
     .filter((line) => line.startsWith("ollama_inference_retries_total{"))
     .reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(" ") + 1)), 0);
 }
+
+test("all nodes agree: on where a model runs with which options, and on who pulls one", async (t) => {
+  const cluster = await GatewayCluster.start(t, [{}, {}, {}]);
+  const servedBy = async (id: string, path: string, body: unknown): Promise<string | null> => {
+    const answer = await cluster.client(id).send(path, body);
+    assert.equal(answer.status, 200, await answer.text());
+    return answer.headers.get("x-quorumkit-backend");
+  };
+  const ask = (id: string, context: number) =>
+    servedBy(id, "/api/generate", { model: "tiny", options: { num_ctx: context } });
+  const homes = [await ask("node-1", 2_048), await ask("node-1", 4_096)];
+  assert.notEqual(homes[0], homes[1]);
+  for (const id of ids) {
+    for (const home of homes)
+      await cluster.client(id).reaches("has it loaded", home ?? "", ({ models }) => models[0]?.loaded !== null);
+    assert.deepEqual([await ask(id, 2_048), await ask(id, 4_096)], homes, id);
+  }
+  const pullers = await Promise.all(
+    ids.map(async (id) => {
+      const puller = await servedBy(id, "/api/pull", { model: "fresh" });
+      assert.equal(await servedBy(id, "/api/show", { model: "fresh" }), puller, "it is known as soon as it is pulled");
+      return puller;
+    }),
+  );
+  assert.equal(new Set(pullers).size, 1);
+});

@@ -10,10 +10,10 @@ const leaked = /\/root\/|llama runner|ECONNREFUSED|127\.0\.0\.1/;
 const quick = { breaker: { open_for: "100ms", slow_start: "0s" } };
 const two = { a: {}, b: {} };
 
-test("an error before the first byte is tried elsewhere; where nobody can answer, nothing leaks", async (t) => {
+test("a model that a server no longer has is asked for elsewhere; of its errors nothing leaks", async (t) => {
   const gateway = await Gateway.start(t, { mocks: two });
   const [next, , other, otherId] = await gateway.nextAndOther();
-  next.set({ faults: [{ kind: "error", next: 1 }] });
+  next.set({ faults: [{ kind: "error", status: 404, next: 1 }] });
   const answer = await gateway.generate();
   assert.equal(answer.status, 200);
   assert.equal(answer.headers.get("x-quorumkit-backend"), otherId);
@@ -69,9 +69,9 @@ test("a model server that is gone is left after one failed request, and comes ba
   assert.deepEqual(seen, new Set([nextId, otherId]));
 });
 
-test("answers with 5xx in a row open the breaker, and then nobody is asked in vain", async (t) => {
+test("a model that keeps failing is closed on that server, and its other models are not", async (t) => {
   const gateway = await Gateway.start(t, {
-    mocks: { a: { faults: [{ kind: "error" }] } },
+    mocks: { a: { models: [{ name: "tiny:latest" }, { name: "other:latest" }], faults: [{ kind: "error", next: 3 }] } },
     inference: { breaker: { failures: 3, open_for: "1m", slow_start: "0s" } },
   });
   for (let request = 0; request < 3; request += 1) {
@@ -79,8 +79,8 @@ test("answers with 5xx in a row open the breaker, and then nobody is asked in va
     assert.ok(answer.status >= 500);
     await answer.text();
   }
-  assert.equal((await gateway.backend("node-1/a")).breaker, "open");
-  assert.equal(await gateway.metric("ollama_inference_breaker_open", { backend: "node-1/a" }), 1);
+  assert.equal((await gateway.backend("node-1/a")).reason, "it keeps failing to run tiny:latest");
+  assert.equal(await gateway.metric("ollama_inference_breaker_open", { backend: "node-1/a" }), 0.5);
   for (const { path, body } of bothShapes) {
     const refused = await gateway.send(path, body);
     assert.equal(refused.status, 503);
@@ -88,6 +88,7 @@ test("answers with 5xx in a row open the breaker, and then nobody is asked in va
     await errorText(path, refused);
   }
   assert.equal(gateway.mock("a").recorder.counts.generating, 3);
+  assert.equal((await gateway.generate("other")).status, 200);
 });
 
 test("all model servers down: 503 with Retry-After in both shapes, and served again when one is back", async (t) => {
@@ -190,4 +191,40 @@ test("a client that hangs up cancels the work of the model server, with and with
   await gateway.reaches("works on nothing", "node-1/a", (backend) => backend.in_flight === 0);
   // That says nothing about the model server.
   assert.equal((await gateway.backend("node-1/a")).breaker, "closed");
+});
+
+test("one that refuses at once doesn't get the requests of one that works", async (t) => {
+  const loaded = ["tiny:latest"];
+  const gateway = await Gateway.start(t, {
+    mocks: { a: { loaded, faults: [{ kind: "error", status: 503 }] }, b: { loaded, firstTokenMilliseconds: 300 } },
+  });
+  const client = async (): Promise<void> => {
+    for (let request = 0; request < 25; request += 1) assert.equal((await gateway.generate()).status, 200);
+  };
+  await Promise.all(Array.from({ length: 4 }, client));
+  const { generating } = gateway.mock("a").recorder.counts;
+  t.diagnostic(`${generating} of 100 requests went to the one that refuses`);
+  assert.ok(generating <= 10);
+});
+
+test("one that answers health questions and nothing else is named, and is back after a trial", async (t) => {
+  const loaded = ["tiny:latest"];
+  const inference = { scheduling: "round_robin", breaker: { silence: "1s" } };
+  const gateway = await Gateway.start(t, {
+    mocks: { a: { loaded, faults: [{ kind: "hang" }] }, b: { loaded } },
+    inference,
+  });
+  const impatiently = () => gateway.generate("tiny", { signal: AbortSignal.timeout(400) }).catch(() => undefined);
+  const askUntil = (reason: string | null) =>
+    until(`the reason is ${reason ?? "gone"}`, stateLimit, async () => {
+      await impatiently();
+      return (await gateway.backend("node-1/a")).reason === reason || undefined;
+    });
+  await askUntil("it answers health questions, and no requests");
+  const { counts } = gateway.mock("a").recorder;
+  counts.mostActive = 0;
+  await Promise.all(Array.from({ length: 50 }, impatiently));
+  assert.ok(counts.mostActive <= 1);
+  gateway.mock("a").release();
+  await askUntil(null);
 });

@@ -18,11 +18,12 @@ export interface BackendRecord {
   node_id: string;
   via: "direct" | "node";
   healthy: boolean;
+  reason: string | null;
   draining: boolean;
   breaker: "closed" | "open" | "half-open";
   warmth: number;
   in_flight: number;
-  models: { name: string }[];
+  models: { name: string; loaded: object | null }[];
 }
 
 /** A decision as `GET /api/v1/inference/explain` has it. */
@@ -49,6 +50,8 @@ type Section = Readonly<Record<string, unknown>>;
 export interface GatewayOptions {
   /** By the names of the backends. */
   mocks: Readonly<Record<string, Partial<Behaviour>>>;
+  /** Further backends that run already: their URLs by their names. */
+  servers?: Readonly<Record<string, string>>;
   /** Of every backend. Default: 4. */
   maxConcurrent?: number;
   /** Further options of `inference`. */
@@ -160,9 +163,8 @@ export class Gateway extends GatewayClient {
   static async start(t: Pick<TestContext, "after">, options: GatewayOptions): Promise<Gateway> {
     const mocks = new Map<string, MockOllama>();
     for (const [name, behaviour] of Object.entries(options.mocks)) mocks.set(name, await MockOllama.start(behaviour));
-    const backends = [...mocks].map(([name, { url }]) => ({
-      ...{ name, url, max_concurrent: options.maxConcurrent ?? 4 },
-    }));
+    const urls = [...[...mocks].map(([name, { url }]) => [name, url]), ...Object.entries(options.servers ?? {})];
+    const backends = urls.map(([name, url]) => ({ name, url, max_concurrent: options.maxConcurrent ?? 4 }));
     const sections = {
       fault_tolerance: { redundancy: { enabled: false }, health_check_interval: "5s" },
       ...options.more,
@@ -179,7 +181,7 @@ export class Gateway extends GatewayClient {
     const gateway = new Gateway({ place, node, mocks, sections }, options.key);
     await until("every backend is healthy", stateLimit, async () => {
       const found = await gateway.backends();
-      return (found.length === mocks.size && found.every(({ healthy }) => healthy)) || undefined;
+      return (found.length === backends.length && found.every(({ healthy }) => healthy)) || undefined;
     });
     return gateway;
   }

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { startOllama, type RunningOllama } from "../support/ollama/ollama.ts";
+import { copyModels, startOllama, type RunningOllama } from "../support/ollama/ollama.ts";
 import { provideTinyModel } from "../support/ollama/tiny-model.ts";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
@@ -28,8 +28,10 @@ async function start(t: TestContext, count: number): Promise<{ nodes: RunningClu
   t.after(() => Promise.all(members.map(({ ollama }) => ollama.stop())));
   for (const id of nodes.others()) {
     const ollama = await startOllama();
+    const [first] = members;
     members.push({ id, ollama });
-    await provideTinyModel(ollama.url, "tiny", { parameters: { num_predict: tokens } });
+    if (first !== undefined) await copyModels(first.ollama, ollama);
+    else await provideTinyModel(ollama.url, "tiny", { parameters: { num_predict: tokens } });
     await writeMember(nodes, id, {
       fault_tolerance: { redundancy: { enabled: false }, health_check_interval: "5s" },
       inference: {

@@ -81,7 +81,7 @@ test("with model_affinity a model stays where it is loaded", async (t) => {
   }
 });
 
-test("a full queue answers 429 with Retry-After, and who waits too long gets 503", async (t) => {
+test("a full queue answers 503 with Retry-After, and who waits too long gets 503", async (t) => {
   const queue = { max_length: 1, timeout: "30s" };
   const gateway = await Gateway.start(t, {
     ...{ mocks: { a: { faults: [{ kind: "hang" }] } }, maxConcurrent: 1, inference: { queue } },
@@ -93,7 +93,7 @@ test("a full queue answers 429 with Retry-After, and who waits too long gets 503
   await gateway.queued(1);
   for (const { path, body } of bothShapes) {
     const refused = await gateway.send(path, body);
-    assert.equal(refused.status, 429, path);
+    assert.equal(refused.status, 503, path);
     assertRetryAfter(refused);
     await errorText(path, refused);
   }

@@ -147,8 +147,9 @@ export function isSigned(request: FastifyRequest): boolean {
 /** Has the gate check signed requests of a route; any other request is the guard's. */
 export function admitSignedRequests(route: RouteOptions, gate: PeerGate): void {
   const { preParsing, preValidation, onSend } = gate.hooks;
+  const signsBody = route.config?.unsignedBody !== true;
   route.preParsing = async function hashSigned(request, reply, payload) {
-    return isSigned(request) ? preParsing.call(this, request, reply, payload) : payload;
+    return signsBody && isSigned(request) ? preParsing.call(this, request, reply, payload) : payload;
   };
   route.preValidation = async function verifySigned(request: FastifyRequest, reply: FastifyReply) {
     if (isSigned(request)) await preValidation.call(this, request, reply);

@@ -1,6 +1,4 @@
 /** What the key of a request may ask of models. */
-import type { FastifyRequest } from "fastify";
-import { isLoopbackHost } from "../../common/networks.ts";
 import { type Quota, quotaExceeded, type Quotas } from "../../http/access/quotas.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { HolderLimits } from "../../http/access/holder-limits.ts";
@@ -8,7 +6,7 @@ import { withTag } from "./model-name.ts";
 import type { InferenceSettings } from "./settings.ts";
 import type { Priority } from "./types.ts";
 
-type MayUse = (model: string) => boolean;
+export type MayUse = (model: string) => boolean;
 
 const any: MayUse = () => true;
 const checks = new WeakMap<HolderLimits, MayUse>();
@@ -81,7 +79,8 @@ export function requireTextSize(body: Buffer, value: unknown, { maxPromptBytes }
   );
 }
 
-function textBytes(value: unknown): number {
+/** Of all texts in a request. */
+export function textBytes(value: unknown): number {
   let bytes = 0;
   const rest: unknown[] = [value];
   for (let item = rest.pop(); item !== undefined; item = rest.pop()) {
@@ -105,25 +104,7 @@ export function requireOutputTokens(field: string, wanted: unknown, { maxOutputT
   );
 }
 
-// Pages of other sites in a browser of this network: Ollama refuses them by their origin, and so does the gateway.
-
-/** Origins of programs rather than sites, which Ollama takes by default (envconfig/config.go, AllowedOrigins). */
-const programs = /^(?:app|file|tauri|vscode-webview|vscode-file):\/\//;
-
-/**
- * A browser sends simple requests before it asks whether it may. Whoever showed a credential has said who it is; a page
- * can't make somebody's browser do that.
- * @throws ApiProblem forbidden
- */
-export function requireOwnOrigin({ headers, holder }: Pick<FastifyRequest, "headers" | "holder">): void {
-  const { origin, host } = headers;
-  if (origin === undefined || holder !== null || programs.test(origin)) return;
-  const named = URL.canParse(origin) ? new URL(origin) : undefined;
-  if (named !== undefined && (named.host === host || isLoopbackHost(named.host))) return;
-  throw new ApiProblem("forbidden", `pages of ${origin.slice(0, 200)} may not ask models; send a credential`);
-}
-
-// The tokens that a key may use in a day: looked at before a request, counted after it.
+// The tokens that a key may use in a day: looked at before a request, counted by proxy/tokens.ts.
 
 /** Undefined where something is left: at once where this node knows. */
 export function tokenRefusal(

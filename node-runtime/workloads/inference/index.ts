@@ -9,8 +9,7 @@ import { checkInference, describeInference, healingOf, type HealthParts } from "
 import { InferenceMetrics, registerServerMetrics } from "./metrics.ts";
 import { ModelServer } from "./model-server/model-server.ts";
 import { createModelKeeping } from "./models/index.ts";
-import { ask } from "./proxy/attempt.ts";
-import { question } from "./proxy/backend-client.ts";
+import { knock } from "./proxy/attempt.ts";
 import { Figures, followRequests } from "./figures.ts";
 import { inferenceRoutes } from "./routes.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
@@ -78,7 +77,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
         registerInferenceApi(app, {
           ...{ nodeId, scheduler, fleet, settings, metrics: requests, quotas, peers, log, now },
           largestBlobBytes: () => parseSize(config().storage.maxSize),
-          enter: (name, model) => fleet.enter(name, model),
+          enter: (name, runner) => fleet.enter(name, runner),
           onLoad: (backend, load) => fleet.find(backend)?.reportLoad(load),
           forget: (model) => keeping.forget(model),
           remember: (model) => keeping.remember(model),
@@ -94,6 +93,5 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
 /** Asks a backend by way of its node whether it is there. */
 async function probe(api: InferenceApi | undefined, backend: Backend, signal: AbortSignal): Promise<void> {
   if (api === undefined) throw new Error("the API of this node is not up yet");
-  const { status } = await ask(api.client, backend, question("GET", "/api/version", "probe"), { signal });
-  if (status !== 200) throw new Error(`${backend.id} answered ${status}`);
+  await knock(api.client, backend, signal);
 }

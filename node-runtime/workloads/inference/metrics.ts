@@ -8,19 +8,25 @@ import type {
   LabelOf,
   Metrics,
 } from "../../metrics/metrics.ts";
-import type { Backend, Fleet } from "./types.ts";
+import type { LiveFleet } from "./fleet/fleet.ts";
+import type { LiveBackend } from "./fleet/live-backend.ts";
+import type { Backend } from "./types.ts";
 
 const breakerValues = { closed: 0, "half-open": 0.5, open: 1 } as const;
 
 /** Registers the gauges. @returns what counts loads of models */
 export function registerFleetMetrics(
   metrics: Metrics,
-  fleet: Pick<Fleet, "list">,
+  fleet: Pick<LiveFleet, "list" | "served">,
 ): (models: readonly string[]) => void {
+  const labelOf = (model: string): string => fleet.served(model)?.name ?? model;
   const ofBackend = {
     backendHealthy: ({ healthy }: Backend) => Number(healthy),
     backendDraining: ({ draining }: Backend) => Number(draining),
-    breakerOpen: ({ breaker }: Backend) => breakerValues[breaker],
+    breakerOpen: ({ breaker, hangs, failing }: LiveBackend) => {
+      const onTrial = hangs || failing.length > 0;
+      return breakerValues[breaker === "closed" && onTrial ? "half-open" : breaker];
+    },
     inFlight: ({ inFlight }: Backend) => inFlight,
   };
   for (const [name, value] of Object.entries(ofBackend)) {
@@ -32,20 +38,21 @@ export function registerFleetMetrics(
   metrics.gauge(inferenceMetrics.modelLoaded, (gauge) => {
     gauge.reset();
     for (const { id, models } of fleet.list()) {
-      for (const { name, loaded } of models) if (loaded !== null) gauge.set({ backend: id, model: name }, 1);
+      for (const { name, loaded } of models) if (loaded !== null) gauge.set({ backend: id, model: labelOf(name) }, 1);
     }
   });
   metrics.gauge(inferenceMetrics.modelCopies, (gauge) => {
     gauge.reset();
     const copies = new Map<string, number>();
     for (const { healthy, models } of fleet.list()) {
-      for (const { name } of models) copies.set(name, (copies.get(name) ?? 0) + (healthy ? 1 : 0));
+      for (const name of models.map((copy) => labelOf(copy.name)))
+        copies.set(name, (copies.get(name) ?? 0) + (healthy ? 1 : 0));
     }
     for (const [model, count] of copies) gauge.set({ model }, count);
   });
   const loads = metrics.counter(inferenceMetrics.modelLoads);
   return (models) => {
-    for (const model of models) loads.inc({ model });
+    for (const model of models) loads.inc({ model: labelOf(model) });
   };
 }
 

@@ -44,6 +44,11 @@ export function withTag(name: string): string {
   return namespace.toLowerCase() === defaultNamespace ? `${model}:${tag}` : `${namespace}/${model}:${tag}`;
 }
 
+/** What all spellings of one model have in common: Ollama doesn't mind the case. Whatever compares names goes by it. */
+export function modelKey(name: string): string {
+  return withTag(name).toLowerCase();
+}
+
 /** The registry that a pull of the name asks, in small letters; undefined for what isn't a name. */
 export function registryOf(name: string): string | undefined {
   return parseModelName(name)?.host.toLowerCase();

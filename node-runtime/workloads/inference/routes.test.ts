@@ -22,6 +22,7 @@ async function makeApp(test: TestContext) {
   const app: FastifyInstance = fastify();
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
+  app.decorateRequest("holderLimits", null);
   followRoutes(app);
   registerErrorHandlers(app);
   inferenceRoutes(app, { fleet, scheduler, figures: new Figures(Date.now), wantedCopies: () => 2 });
@@ -54,7 +55,7 @@ describe("the routes of the workload", () => {
       {
         ...{ id: "node-1/local", node_id: "node-1", name: "local", url: standIn.url, via: "node", version: "0.9.6" },
         ...{ healthy: true, reason: null, draining: false, breaker: "closed", warmth: 1, in_flight: 0, load: 0 },
-        ...{ max_concurrent: 4, weight: 2, latency_ms: null, local: true },
+        ...{ max_concurrent: 2, weight: 2, latency_ms: null, local: true },
         models: [
           {
             ...{ name: "llama3:latest", digest: "b".repeat(64), size: 475_000 },

@@ -9,12 +9,13 @@ import { z } from "zod";
 import { invalidFields } from "../../http/error-handlers.ts";
 import { ApiProblem, problemAnswers } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
+import { type MayUse, mayUseOf, requireAllowed } from "./access.ts";
 import type { Figures, RecentFigures } from "./figures.ts";
 import type { LiveFleet } from "./fleet/fleet.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
-import { withTag } from "./model-name.ts";
+import { modelKey } from "./model-name.ts";
 import type { StoppableScheduler } from "./scheduling/scheduler.ts";
-import type { Backend, Decision, ModelCopy } from "./types.ts";
+import type { Decision, ModelCopy } from "./types.ts";
 
 const backendId = z.string().describe("`<node id>/<name>` of a model server");
 const milliseconds = z.number().nullable();
@@ -33,7 +34,7 @@ export const backendsAnswer = z
           .describe("direct: every node calls the URL itself; node: its node passes requests on"),
         version: z.string().nullable().describe("Of Ollama; null until it has answered"),
         healthy: z.boolean(),
-        reason: z.string().nullable().describe("Why it isn't healthy"),
+        reason: z.string().nullable().describe("Why it isn't healthy, or gets only single trials from this node"),
         draining: z.boolean(),
         breaker: z.enum(["closed", "open", "half-open"]).describe("Of this node"),
         warmth: z.number().describe("Share of its weight that it gets after it came back, 0 to 1"),
@@ -64,8 +65,8 @@ export const modelsAnswer = z
     models: z.array(
       z.object({
         name: z.string(),
-        digest: z.string().describe("Of the newest copy"),
-        size: z.number().describe("Bytes, of the newest copy"),
+        digest: z.string().describe("Of the build that is served"),
+        size: z.number().describe("Bytes, of that build"),
         details: z.record(z.string(), z.unknown()),
         copies: z.array(z.object({ backend: backendId, node_id: z.string(), loaded: z.boolean(), digest: z.string() })),
         wanted_copies: z.int(),
@@ -129,7 +130,7 @@ const tags = ["inference"];
 
 /** What the routes answer from. */
 interface InferenceRouteParts {
-  fleet: Pick<LiveFleet, "list" | "find" | "models" | "holders" | "drain" | "drained">;
+  fleet: Pick<LiveFleet, "list" | "find" | "models" | "holders" | "served" | "drain" | "drained">;
   scheduler: Pick<StoppableScheduler, "explain" | "decisions" | "queued" | "recentRetries">;
   figures: Pick<Figures, "read">;
   /** Copies of a model that there should be. */
@@ -142,15 +143,19 @@ export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRoutePa
   app.get(
     `${base}/backends`,
     { schema: { tags, summary: "List model servers", response: { 200: backendsAnswer, ...problemAnswers(401, 403) } } },
-    (_request, reply) => {
-      void sendJson(reply, { backends: fleet.list().map(backendBody) });
+    ({ holderLimits }, reply) => {
+      void sendJson(reply, { backends: fleet.list().map((backend) => backendBody(backend, mayUseOf(holderLimits))) });
     },
   );
   app.get(
     `${base}/models`,
     { schema: { tags, summary: "List models", response: { 200: modelsAnswer, ...problemAnswers(401, 403) } } },
-    (_request, reply) => {
-      const models = fleet.models().map((name) => modelBody(name, fleet.holders(name), wantedCopies(name)));
+    ({ holderLimits }, reply) => {
+      const served = fleet
+        .models()
+        .filter(mayUseOf(holderLimits))
+        .flatMap((name) => fleet.served(name) ?? []);
+      const models = served.map((copy) => modelBody(copy, fleet.holders(copy.name), wantedCopies(copy.name)));
       void sendJson(reply, { models });
     },
   );
@@ -166,16 +171,21 @@ export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRoutePa
         response: { 200: explainAnswer, ...problemAnswers(400, 401, 403) },
       },
     },
-    ({ query: { model, prefix, priority = "normal", request } }, reply) => {
+    ({ query: { model, prefix, priority = "normal", request }, holderLimits }, reply) => {
+      const mayUse = mayUseOf(holderLimits);
       if (model !== undefined && request !== undefined) {
         throw invalidFields([{ in: "query", field: "request", message: "can't be given together with model" }]);
       }
       if (model !== undefined) {
-        const decision = scheduler.explain({ model: withTag(model), prefix, priority });
+        requireAllowed(modelKey(model), mayUse);
+        const decision = scheduler.explain({ model: modelKey(model), prefix, priority });
         void sendJson(reply, { decision: decisionBody(decision) });
         return;
       }
-      const decisions = scheduler.decisions(request).slice(0, latestDecisions);
+      const decisions = scheduler
+        .decisions(request)
+        .filter((made) => mayUse(made.model))
+        .slice(0, latestDecisions);
       void sendJson(reply, { decisions: decisions.map(decisionBody) });
     },
   );
@@ -233,7 +243,7 @@ function unknownBackend(id: string, fleet: Pick<LiveFleet, "list">): ApiProblem 
   return new ApiProblem("not-found", `there is no model server ${id}${hint}`);
 }
 
-function backendBody(backend: Backend): Record<string, unknown> {
+function backendBody(backend: LiveBackend, mayUse: MayUse): Record<string, unknown> {
   return {
     id: backend.id,
     node_id: backend.nodeId,
@@ -242,7 +252,7 @@ function backendBody(backend: Backend): Record<string, unknown> {
     via: backend.via,
     version: backend.version,
     healthy: backend.healthy,
-    reason: backend.reason,
+    reason: backend.reason ?? trialReason(backend, mayUse),
     draining: backend.draining,
     breaker: backend.breaker,
     warmth: backend.warmth,
@@ -251,28 +261,41 @@ function backendBody(backend: Backend): Record<string, unknown> {
     max_concurrent: backend.maxConcurrent,
     weight: backend.weight,
     latency_ms: backend.latencyMilliseconds,
-    models: backend.models.map(({ name, digest, sizeBytes, loaded }) => ({
-      name,
-      digest,
-      size: sizeBytes,
-      loaded: loaded === null ? null : { size_vram: loaded.sizeVramBytes, expires_at: loaded.expiresAt },
-    })),
+    models: backend.models
+      .filter(({ name }) => mayUse(name))
+      .map(({ name, digest, sizeBytes, loaded }) => ({
+        name,
+        digest,
+        size: sizeBytes,
+        loaded: loaded === null ? null : { size_vram: loaded.sizeVramBytes, expires_at: loaded.expiresAt },
+      })),
     local: backend.local,
   };
 }
 
+function trialReason({ hangs, failing }: LiveBackend, mayUse: MayUse): string | null {
+  if (hangs) return "it answers health questions, and no requests";
+  const names = failing
+    .filter(({ model }) => mayUse(model))
+    .map(({ model, loadOptions }) => (loadOptions === "" ? model : `${model} with ${loadOptions}`));
+  return names.length === 0 ? null : `it keeps failing to run ${names.join("; ")}`;
+}
+
 /** @param holders those that have the model, at least one */
-function modelBody(name: string, holders: readonly LiveBackend[], wantedCopies: number): Record<string, unknown> {
+function modelBody(
+  { name, digest, sizeBytes, details }: ModelCopy,
+  holders: readonly LiveBackend[],
+  wantedCopies: number,
+): Record<string, unknown> {
   const copies = holders.flatMap((backend) => {
     const copy = backend.copyOf(name);
     return copy === undefined ? [] : [{ backend, copy }];
   });
-  const newest = copies.map(({ copy }) => copy).reduce<ModelCopy | undefined>(newer, undefined);
   return {
     name,
-    digest: newest?.digest ?? "",
-    size: newest?.sizeBytes ?? 0,
-    details: newest?.details ?? {},
+    digest,
+    size: sizeBytes,
+    details,
     copies: copies.map(({ backend, copy }) => ({
       backend: backend.id,
       node_id: backend.nodeId,
@@ -304,14 +327,4 @@ function figuresBody(figures: RecentFigures): Record<string, unknown> {
     overhead_ms: figures.overheadMilliseconds,
     cut_streams: figures.cutStreams,
   };
-}
-
-function newer(best: ModelCopy | undefined, copy: ModelCopy): ModelCopy {
-  return best === undefined || timeOf(copy) > timeOf(best) ? copy : best;
-}
-
-/** Times of different offsets don't compare as texts. */
-function timeOf({ modifiedAt }: ModelCopy): number {
-  const time = Date.parse(modifiedAt);
-  return Number.isNaN(time) ? 0 : time;
 }

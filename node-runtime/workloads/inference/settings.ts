@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { type NodeConfig, parseDuration, parseSize, tlsPortOf } from "@quorumkit/schema";
 import { urlOf } from "../../etcd/plan.ts";
-import { withTag } from "./model-name.ts";
+import { modelKey } from "./model-name.ts";
 
 /** A model server of this node, as the config has it. */
 export interface BackendSettings {
@@ -22,6 +22,7 @@ export interface BreakerSettings {
   readonly failures: number;
   readonly openFor: number;
   readonly slowStart: number;
+  readonly silence: number;
 }
 
 interface RetrySettings {
@@ -49,7 +50,7 @@ export interface InferenceSettings {
   readonly requestTimeout: number;
   readonly firstTokenTimeout: number;
   readonly keepAlive: number;
-  /** With their tags. */
+  /** By their `modelKey`. */
   readonly preload: readonly string[];
   readonly queue: { readonly maxLength: number; readonly timeout: number };
   readonly retries: RetrySettings;
@@ -62,6 +63,8 @@ export interface InferenceSettings {
     readonly maxOutputTokens: number | null;
   };
   readonly pulls: { readonly enabled: boolean; readonly registries: readonly string[]; readonly insecure: boolean };
+  /** In small letters. */
+  readonly allowedOrigins: readonly string[];
   readonly genAiMetrics: boolean;
   readonly healthCheckInterval: number;
   readonly redundancy: {
@@ -112,7 +115,7 @@ export function inferenceSettings({
     requestTimeout: parseDuration(inference.requestTimeout),
     firstTokenTimeout: parseDuration(inference.firstTokenTimeout),
     keepAlive: parseDuration(inference.keepAlive),
-    preload: inference.preload.map(withTag),
+    preload: inference.preload.map(modelKey),
     queue: { maxLength: queue.maxLength, timeout: parseDuration(queue.timeout) },
     retries: {
       attempts: faultTolerance.enabled ? faultTolerance.retryAttempts : 0,
@@ -124,6 +127,7 @@ export function inferenceSettings({
       failures: breaker.failures,
       openFor: parseDuration(breaker.openFor),
       slowStart: parseDuration(breaker.slowStart),
+      silence: parseDuration(breaker.silence),
     },
     hedging: { enabled: hedging.enabled, delay: parseDuration(hedging.delay) },
     limits: {
@@ -132,6 +136,7 @@ export function inferenceSettings({
       maxOutputTokens: limits.maxOutputTokens ?? null,
     },
     pulls: { enabled: pulls.enabled, registries: pulls.registries, insecure: pulls.insecure },
+    allowedOrigins: inference.allowedOrigins.map((origin) => origin.toLowerCase()),
     genAiMetrics: inference.genAiMetrics,
     healthCheckInterval: parseDuration(faultTolerance.healthCheckInterval),
     redundancy: {

@@ -19,7 +19,8 @@ import { recordingLog } from "../../node/test-support.ts";
 import type { Store } from "../../store/store.ts";
 import type { PeerWays } from "../workload.ts";
 import { registerInferenceApi, type InferenceApi } from "./api/index.ts";
-import { withTag } from "./model-name.ts";
+import { catalogOf } from "./fleet/catalog.ts";
+import { modelKey, withTag } from "./model-name.ts";
 import { InferenceMetrics } from "./metrics.ts";
 import { NoBackendError, UnknownModelError } from "./scheduling/errors.ts";
 import { liveSettings } from "../live-settings.ts";
@@ -60,6 +61,10 @@ export async function startStandIn(test: Pick<TestContext, "after">, answer: Ans
         });
       });
       const { method = "", url = "", headers } = request;
+      if (url === "/api/version") {
+        response.end('{"version":"0.9.6"}');
+        return;
+      }
       const seen = { method, url, headers, body: Buffer.concat(parts).toString(), left };
       standIn.seen.push(seen);
       standIn.answer(seen, response);
@@ -125,7 +130,8 @@ export function testFleet(backends: Backend[]): TestFleet {
     list: () => fleet.backends,
     find: (id) => fleet.backends.find((each) => each.id === id),
     models: () => [...new Set(fleet.backends.flatMap(({ models }) => models.map(({ name }) => name)))].sort(),
-    holders: (model) => fleet.backends.filter(({ models }) => models.some(({ name }) => name === model)),
+    holders: (model) => catalogOf(fleet.backends).get(modelKey(model))?.holders ?? [],
+    served: (model) => catalogOf(fleet.backends).get(modelKey(model))?.served,
     refresh: (name) => {
       fleet.refreshed.push(name);
       return Promise.resolve();
@@ -169,10 +175,11 @@ export function testScheduler(fleet: Fleet): TestScheduler {
         backend: chosen,
         decision: decisionOf(request, chosen.id),
         queueMilliseconds: 0,
+        heard: () => undefined,
         release: (outcome) => {
           if (released) throw new Error("released twice");
           released = true;
-          if (outcome.kind === "busy") busy.add(chosen.id);
+          if (outcome.kind === "busy" || outcome.kind === "overloaded") busy.add(chosen.id);
           scheduler.outcomes.push({ backend: chosen.id, outcome });
         },
       };
@@ -279,7 +286,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
         entered -= 1;
         left.push(outcome);
       };
-      return { load: entered, leave };
+      return { load: entered, heard: nothing, leave };
     },
     onLoad: (id, load) => loads.push([id, load]),
     forget: (model) => {

@@ -18,6 +18,14 @@ export interface ModelCopy {
   loaded: { sizeVramBytes: number; sizeBytes: number; expiresAt: string } | null;
 }
 
+/** A model as Ollama runs it: with other load options it is loaded anew. */
+export interface Runner {
+  /** Its `modelKey`. */
+  readonly model: string;
+  /** Such as `num_ctx=8192`; empty for the model's own. */
+  readonly loadOptions: string;
+}
+
 /** A backend as its own node announces it to the others. */
 export interface AnnouncedBackend {
   id: BackendId;
@@ -39,6 +47,8 @@ export interface AnnouncedBackend {
   models: readonly ModelCopy[];
   /** Whether copies of its models can be given to other nodes as blocks. */
   offersBlocks: boolean;
+  /** What its node can tell from requests: whether it loads a model, and the load options of those in memory by digest. */
+  runners?: { loading: boolean; loadOptions: Readonly<Record<string, string>> };
 }
 
 /** A backend as this node sees it now: announced, and what this node has learnt by calling it. */
@@ -62,19 +72,19 @@ export interface Backend extends AnnouncedBackend {
 export type Priority = "high" | "normal" | "low";
 
 /** What is asked of the scheduler. */
-export interface PlacementRequest {
+export interface PlacementRequest extends Runner {
   /** Of the HTTP request; the decision is found again by it. */
   requestId: string;
-  /** With its tag, as {@link ModelCopy.name}. */
-  model: string;
   priority: Priority;
   /** Digest of how the conversation begins; undefined where there is no conversation. */
   prefix: string | undefined;
+  /** Whether no answer is better than one of another build, as with embeddings. */
+  oneBuild: boolean;
   /** Backends that have failed this request already. */
   exclude: ReadonlySet<BackendId>;
   /** Milliseconds that it has waited in vain before: a backend that was taken turned out to be busy. 0 at first. */
   waited: number;
-  /** Aborts when the client has gone. */
+  /** Aborts when the client has gone; read only where the request has to wait. */
   signal: AbortSignal;
 }
 
@@ -105,10 +115,16 @@ export interface Decision {
 /** How a request on a backend ended, as far as it says something about the backend. */
 export type Outcome =
   | { kind: "answered"; firstTokenMilliseconds: number | null }
-  /** Nothing listens, the connection broke, or it took too long. */
+  /** There was no connection, or no answer in time. */
   | { kind: "unreachable" }
-  /** It answered with 5xx. */
-  | { kind: "error-answer" }
+  /** The connection ended after the request was sent. */
+  | { kind: "dropped" }
+  /** It said that the model can't be run, or that it doesn't have it. */
+  | { kind: "model-failed" }
+  /** It answered with an error that may as well be the request's. */
+  | { kind: "doubtful" }
+  /** It said that its own queue is full. */
+  | { kind: "overloaded" }
   /** Its node says that it has as much as it can do. */
   | { kind: "busy" }
   /** The client went away, or the request itself was wrong: says nothing about the backend. */
@@ -119,6 +135,8 @@ export interface Placement {
   backend: Backend;
   decision: Decision;
   queueMilliseconds: number;
+  /** Told of each part of a good answer. */
+  heard: () => void;
   release: (outcome: Outcome) => void;
 }
 
@@ -147,6 +165,8 @@ export interface Fleet {
   models(): readonly string[];
   /** Those that have a model, whatever their state. */
   holders(model: string): readonly Backend[];
+  /** A copy of the build that is served; undefined where nobody has the model. */
+  served(model: string): ModelCopy | undefined;
   /** Asks a backend of this node at once, as after a pull; announces what changed. */
   refresh(name: string): Promise<void>;
   /** Told after every change of anything above. @returns what ends it */

@@ -1,7 +1,7 @@
 /** Real Ollamas on 127.0.0.1, for tests. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, mkdtemp, rm } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -28,6 +28,8 @@ export interface RunningOllama {
   stop: () => Promise<void>;
   /** Ends it as a crash of the machine would, with the processes of its models. */
   kill: () => Promise<void>;
+  /** How often it has loaded a model. */
+  loads: () => number;
   /** Its last lines. */
   log: () => string;
 }
@@ -59,9 +61,11 @@ export async function startOllama(options: OllamaOptions = {}): Promise<RunningO
   const closed = once(child, "close");
   const exited = once(child, "exit");
   const lines: string[] = [];
+  let loads = 0;
   const listening = Promise.withResolvers<number>();
   createInterface({ input: child.stderr }).on("line", (line) => {
     lines.push(line);
+    if (line.includes("starting llama server")) loads += 1;
     if (lines.length > keptLines) lines.shift();
     const port = /Listening on 127\.0\.0\.1:(\d+)/.exec(line)?.[1];
     if (port !== undefined) listening.resolve(Number(port));
@@ -99,8 +103,14 @@ export async function startOllama(options: OllamaOptions = {}): Promise<RunningO
     modelsDirectory,
     stop: () => end("SIGTERM"),
     kill: () => end("SIGKILL"),
+    loads: () => loads,
     log: text,
   };
+}
+
+/** Gives one Ollama the models of another. Made there anew they would be other builds: a manifest names its directory. */
+export async function copyModels(from: RunningOllama, to: RunningOllama): Promise<void> {
+  await cp(from.modelsDirectory, to.modelsDirectory, { recursive: true });
 }
 
 function killGroup(group: number): void {

@@ -15,8 +15,8 @@ const words = ["▁the", "▁a", "▁node", "▁is", "▁up", "▁leader", "e", 
 /** How a chat becomes a prompt. */
 const template = "{{ range .Messages }}{{ .Role }}: {{ .Content }}\n{{ end }}";
 
-/** The file. The same seed gives the same bytes. */
-function tinyModelFile(seed = 7): Buffer {
+/** The file. The same seed gives the same bytes. @param padding bytes of text that make it larger */
+export function tinyModelFile(seed = 7, padding = 0): Buffer {
   const tokens = vocabulary();
   const normal = normalNumbers(seed);
   const random = (name: string, inner: number, outer: number): GgufTensor => ({
@@ -40,12 +40,18 @@ function tinyModelFile(seed = 7): Buffer {
       random(part("ffn_down"), feedForward, width),
     ];
   };
-  return encodeGguf(facts(tokens), [
-    random("token_embd", width, tokens.length),
-    random("output", width, tokens.length),
-    ones("output_norm"),
-    ...Array.from({ length: layers }, (_, number) => layer(number)).flat(),
-  ]);
+  return encodeGguf(
+    {
+      ...facts(tokens),
+      ...(padding === 0 ? {} : { "general.description": { type: "string", value: "x".repeat(padding) } }),
+    },
+    [
+      random("token_embd", width, tokens.length),
+      random("output", width, tokens.length),
+      ones("output_norm"),
+      ...Array.from({ length: layers }, (_, number) => layer(number)).flat(),
+    ],
+  );
 }
 
 /**

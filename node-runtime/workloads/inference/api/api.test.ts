@@ -70,7 +70,7 @@ test("what is wrong with a request is said with its place, in the shape of the A
 test("no place: queue full, waited too long, nobody there; with Retry-After", async (t) => {
   const gateway = await startGateway(t, { backends: [backend({ url: "http://127.0.0.1:1" })] });
   const cases: [Error, number, string | null][] = [
-    [new QueueFullError(256, 3), 429, "3"],
+    [new QueueFullError(256, 3), 503, "3"],
     [new QueueTimeoutError(30_000, 4), 503, "4"],
     [new NoBackendError(tiny, { "node-1/local": "connect ECONNREFUSED 10.1.2.3:11434" }, 5), 503, "5"],
     [new Error("secret"), 500, null],
@@ -186,6 +186,7 @@ test("show, copy and delete ask the holders; pull streams its progress and looks
   const failed = await remove();
   assert.equal(failed.status, 502);
   assert.match(await failed.text(), /not done on node-1\/b; ask again/);
+  gateway.fleet.backends.pop();
   first.answer = lines({ status: "pulling manifest" }, { status: "success" });
   const pulled = await post(gateway, "/api/pull", { model: "tiny" });
   assert.equal(pulled.text, '{"status":"pulling manifest"}\n{"status":"success"}\n');
@@ -198,6 +199,13 @@ test("show, copy and delete ask the holders; pull streams its progress and looks
   ]);
   first.answer = lines({ status: "pulling manifest" }, { error: "pull model manifest: file does not exist" });
   assert.match((await post(gateway, "/api/pull", { model: "none" })).text, /file does not exist/);
+  first.answer = lines({ status: "verifying sha256 digest" });
+  assert.match(
+    (await post(gateway, "/api/pull", { model: "none" })).text,
+    /digest"}\n{"error":"the model server broke off/,
+  );
+  first.answer = json({ error: "pull model manifest: file does not exist" }, 500);
+  assert.equal((await post(gateway, "/api/pull", { model: "none", stream: false })).status, 404);
   assert.equal(gateway.kept.length, 4, "what failed isn't there");
   first.answer = json({ error: "secret" }, 500);
   const broken = await post(gateway, "/api/pull", { model: "tiny" });
@@ -227,6 +235,8 @@ test("models come only from registries of the config", async (t) => {
     ["/api/create", { model: "new", from: "tiny", remote_host: "http://10.0.0.1" }, 403],
     ["/api/create", { model: "new", files: { "../../etc/passwd": digest } }, 400],
     ["/api/create", { model: "new", files: { "model.gguf": "http://10.0.0.1/x" } }, 400],
+    ["/api/create", '{"model":"new","from":"evil.example/owner/model","from":null}', 400],
+    ["/api/pull", '{"model":"tiny","insecure":true,"\\u0069nsecure":null}', 400],
     ["/api/copy", { source: "tiny", destination: "http://x/y" }, 400],
   ];
   for (const [path, body, status] of refused) {
@@ -235,6 +245,14 @@ test("models come only from registries of the config", async (t) => {
     errorIn(answer);
   }
   assert.equal(server.seen.length, 0);
+  const models = [
+    "owner/model:1b",
+    "hf.co/owner/model:Q4_K_M",
+    "hf.co/owner/model:latest",
+    "tiny:latest",
+    "new:latest",
+  ];
+  gateway.fleet.backends = [backend({ url: server.url, models: models.map((name) => copyOf(name)) })];
   for (const model of ["tiny", "owner/model:1b", "hf.co/owner/model:Q4_K_M", "HF.co/owner/model"]) {
     assert.equal((await post(gateway, "/api/pull", { model })).status, 200, model);
   }
@@ -259,7 +277,7 @@ test("blobs are streamed to the same backend as the model that is made of them",
   assert.equal((await post(gateway, "/api/blobs/sha256:..", "x")).status, 400);
 });
 
-test("the config's keep_alive stands in requests that have none, and nothing else is changed", async (t) => {
+test("the config's keep_alive is written into no request: the last one named holds for everybody", async (t) => {
   const server = await startStandIn(t, lines(done));
   const config = { inference: { keep_alive: "1h" } };
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
@@ -267,7 +285,7 @@ test("the config's keep_alive stands in requests that have none, and nothing els
   await post(gateway, "/api/chat", '{"model":"tiny","keep_alive":0}');
   assert.deepEqual(
     server.seen.map(({ body }) => body),
-    [' {"keep_alive":"3600000ms","model":"tiny"}', '{"model":"tiny","keep_alive":0}'],
+    [' {"model":"tiny"}', '{"model":"tiny","keep_alive":0}'],
   );
 });
 
@@ -298,10 +316,44 @@ test("a model is made where its parts are: uploads may have come through another
   ];
   const gateway = await startGateway(t, { backends });
   const created = async (body: Record<string, unknown>): Promise<StandIn | undefined> => {
-    assert.equal((await post(gateway, "/api/create", { model: "made", ...body })).status, 200);
+    assert.equal((await post(gateway, "/api/create", { model: "tiny", ...body })).status, 200);
     return [without, having].find(({ seen }) => seen.splice(0).some(({ url }) => url === "/api/create"));
   };
   assert.equal(await created({ files: { "model.gguf": digest } }), having);
   assert.equal(await created({ from: "base" }), having);
-  assert.equal(await created({ from: "nobody-has-it" }), without, "the first one pulls it");
+  assert.ok(await created({ from: "nobody-has-it" }), "any one pulls it");
+});
+
+test("a page of an allowed site gets its preflight, and can read answers and refusals", async (t) => {
+  const server = await startStandIn(t, lines(done));
+  const origin = "https://chat.example";
+  const key = "admin-token-2b8d5fe0c1a74396";
+  const config = { inference: { allowed_origins: [origin] }, security: { auth: { enabled: true }, admin_token: key } };
+  const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
+  const wanted = "authorization,x-stainless-os";
+  for (const path of ["/api/chat", "/v1/chat/completions"]) {
+    const knock = (from: string) =>
+      fetch(gateway.url + path, {
+        method: "OPTIONS",
+        headers: { origin: from, "access-control-request-headers": wanted },
+      });
+    const preflight = await knock(origin);
+    assert.equal(preflight.headers.get("access-control-allow-headers"), wanted);
+    const answers = [
+      preflight,
+      await post(gateway, path, chat, { origin, authorization: `Bearer ${key}` }),
+      await post(gateway, path, chat, { origin }),
+      await knock("https://elsewhere.example"),
+    ];
+    assert.deepEqual(
+      answers.map(({ status, headers }) => [status, headers.get("access-control-allow-origin")]),
+      [
+        [204, origin],
+        [200, origin],
+        [401, origin],
+        [403, null],
+      ],
+    );
+  }
+  assert.equal(server.seen[0]?.headers.origin, undefined);
 });

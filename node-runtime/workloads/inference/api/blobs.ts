@@ -1,12 +1,14 @@
-/** Uploads of files that new models are made of: streamed straight to a backend of this node, or one that this node reaches. */
+/** Uploads of files that new models are made of: streamed to a backend as they come. */
 import { Transform, type Readable } from "node:stream";
-import { buffer } from "node:stream/consumers";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { ask, AskError } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
 import { ollamaStyle } from "../proxy/style.ts";
-import { passStreamed } from "./model-changes.ts";
+import type { Backend } from "../types.ts";
+import { takeStreams } from "./body.ts";
+import { passChange } from "./pass-change.ts";
 import type { ApiParts } from "./index.ts";
 import { backendForUpload, requirePulls } from "./targets.ts";
 import { routeOptions } from "./route-options.ts";
@@ -15,10 +17,7 @@ const path = "/api/blobs/:digest";
 
 /** Adds the routes to a scope of their own: bodies stay streams there. */
 export function blobRoutes(app: FastifyInstance, parts: ApiParts): void {
-  app.removeAllContentTypeParsers();
-  app.addContentTypeParser("*", (_request: FastifyRequest, payload: Readable, done) => {
-    done(null, payload);
-  });
+  takeStreams(app);
   app.head(
     path,
     routeOptions(ollamaStyle, "cluster:models", { summary: "Whether a blob is there" }),
@@ -32,17 +31,23 @@ export function blobRoutes(app: FastifyInstance, parts: ApiParts): void {
       bodyLimit: Number.MAX_SAFE_INTEGER,
     },
     (request, reply) => {
-      post(parts, request, reply);
+      post(parts, request, reply).catch((error: unknown) => {
+        reply.send(error);
+      });
     },
   );
 }
 
 async function head(parts: ApiParts, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
   requirePulls(parts.settings().pulls);
-  const outgoing = outgoingOf(request, "HEAD", null);
+  const status = await statusOf(parts, backendForUpload(parts.fleet), request);
+  return reply.code(status < 500 ? status : 502).send();
+}
+
+/** 200 where the backend has the blob. */
+async function statusOf({ client }: ApiParts, backend: Backend, request: FastifyRequest): Promise<number> {
   try {
-    const { status } = await ask(parts.client, backendForUpload(parts.fleet), outgoing);
-    return await reply.code(status < 500 ? status : 502).send();
+    return (await ask(client, backend, outgoingOf(request, "HEAD", null))).status;
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
     throw new ApiProblem("no-backend", "the model server doesn't answer; try again", {
@@ -52,44 +57,35 @@ async function head(parts: ApiParts, request: FastifyRequest, reply: FastifyRepl
   }
 }
 
-function post(parts: ApiParts, request: FastifyRequest, reply: FastifyReply): void {
-  const { pulls, limits } = parts.settings();
-  requirePulls(pulls);
+async function post(parts: ApiParts, request: FastifyRequest, reply: FastifyReply): Promise<void> {
+  requirePulls(parts.settings().pulls);
   const backend = backendForUpload(parts.fleet);
-  const forwarded = parts.client.isForwarded(backend);
-  // What goes by way of another node is signed as a whole, so it has to be here as a whole first.
-  const most = forwarded ? limits.maxBodyBytes : parts.largestBlobBytes();
-  const option = forwarded
-    ? `inference.limits.max_body allows on the way to ${backend.nodeId}; send the upload to that node`
-    : "storage.max_size allows";
-  const tooLarge = new ApiProblem("body-too-large", `the blob is larger than the ${most} bytes that ${option}`, {
-    headers: { connection: "close" },
-  });
+  const most = parts.largestBlobBytes();
+  const tooLarge = new ApiProblem(
+    "body-too-large",
+    `the blob is larger than the ${most} bytes that storage.max_size allows`,
+    {
+      headers: { connection: "close" },
+    },
+  );
   if (Number(request.headers["content-length"] ?? 0) > most) throw tooLarge;
-  const pass = (body: Buffer | Readable | null): void => {
-    passStreamed(parts, { backend, outgoing: outgoingOf(request, "POST", body), request, reply, style: ollamaStyle });
-  };
-  const payload = request.body as Readable | undefined;
-  if (payload === undefined) {
-    pass(null);
+  allowSlowBody(request.raw);
+  // Ollama answers for one that it has without reading it, and ends the connection: that would look like a failure.
+  if ((await statusOf(parts, backend, request)) === 200) {
+    void reply.code(200).send();
     return;
   }
-  const limited = limitedTo(most, payload, () => {
+  if (reply.raw.closed) return;
+  const body = limitedTo(most, request.raw, () => {
     if (!reply.sent) reply.send(tooLarge);
   });
-  if (!forwarded) {
-    pass(limited);
-    return;
-  }
-  buffer(limited).then(pass, (error: unknown) => {
-    if (!reply.sent) reply.send(error);
-  });
+  passChange(parts, { backend, outgoing: outgoingOf(request, "POST", body), request, reply });
 }
 
 function outgoingOf(
   { id, params, headers }: FastifyRequest,
   method: "HEAD" | "POST",
-  body: Buffer | Readable | null,
+  body: Readable | null,
 ): BackendRequest {
   const { digest } = params as { digest: string };
   if (!/^sha256[:-][0-9a-f]{64}$/.test(digest)) {
@@ -115,6 +111,8 @@ function limitedTo(most: number, payload: Readable, onTooLarge: () => void): Rea
       done(new Error("the blob is too large"));
     },
   });
+  // It may end before anybody reads it; whoever does is told as well.
+  limited.on("error", () => undefined);
   payload.once("error", (error) => limited.destroy(error));
   payload.once("close", () => {
     if (!payload.readableEnded) limited.destroy(new Error("the client has gone"));

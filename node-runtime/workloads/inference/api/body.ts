@@ -1,8 +1,10 @@
 /** Takes the bodies of requests as bytes, which go to the backend unchanged, and reads them once. */
 import type { IncomingMessage } from "node:http";
 import type { FastifyInstance, FastifyRequest } from "fastify";
+import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { Watch, Watched } from "../proxy/watch.ts";
+import { skim } from "./skim.ts";
 
 /** A body that is there. */
 export class ReceivedBody {
@@ -27,11 +29,13 @@ export function takeBytes(app: FastifyInstance, limit: () => number, watch: Watc
   app.removeAllContentTypeParsers();
   app.addContentTypeParser("*", (request: FastifyRequest, payload: IncomingMessage, done) => {
     const most = limit();
-    const parts: Buffer[] = [];
+    const declared = Number(request.headers["content-length"] ?? most);
+    let room: Buffer = noBytes;
     let bytes = 0;
     const begin = performance.now();
     const watched: Watched = {
       look: (now) => {
+        allowSlowBody(payload);
         if (now - begin > arrivalMilliseconds) settle(tooSlow);
       },
     };
@@ -40,27 +44,53 @@ export function takeBytes(app: FastifyInstance, limit: () => number, watch: Watc
       payload.removeAllListeners("data");
       payload.removeListener("end", end);
       payload.removeListener("error", settle);
-      const [first] = parts;
       if (error !== null) done(error);
-      else
-        done(null, new ReceivedBody(parts.length === 1 && first !== undefined ? first : Buffer.concat(parts, bytes)));
+      else done(null, new ReceivedBody(room.length === bytes ? room : room.subarray(0, bytes)));
     };
     const end = (): void => {
       settle(null);
     };
-    if (Number(request.headers["content-length"] ?? 0) > most) {
+    if (declared > most) {
       done(tooLarge(most));
       return;
     }
     const place = watch.add(watched);
     payload.on("data", (part: Buffer) => {
+      if (bytes + part.length > most) {
+        settle(tooLarge(most));
+        return;
+      }
+      room = bytes === 0 ? part : append(room, bytes, part, declared);
       bytes += part.length;
-      parts.push(part);
-      if (bytes > most) settle(tooLarge(most));
     });
     payload.on("end", end);
     payload.on("error", settle);
   });
+}
+
+/** Leaves every body unread, whatever content type it says: the command `ollama` calls its blobs JSON. */
+export function takeStreams(app: FastifyInstance): void {
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser("*", (_request: FastifyRequest, payload: IncomingMessage, done) => {
+    done(null, payload);
+  });
+}
+
+const noBytes = Buffer.alloc(0);
+const smallBytes = 256 * 1024;
+
+/**
+ * Copies a part behind the others as it comes: putting 20 MB together at their end would hold up every other request.
+ * Room that isn't written to takes no memory.
+ * @param most bytes that the body can come to
+ */
+function append(room: Buffer, used: number, part: Buffer, most: number): Buffer {
+  const needed = used + part.length;
+  const target =
+    needed <= room.length ? room : Buffer.allocUnsafe(needed > smallBytes ? most : Math.min(most, 2 * needed));
+  if (target !== room) room.copy(target, 0, 0, used);
+  part.copy(target, used);
+  return target;
 }
 
 /** How long a body may take to arrive. */
@@ -79,12 +109,13 @@ function tooLarge(limit: number): ApiProblem {
   );
 }
 
-/** The fields of a JSON body. @throws ApiProblem saying where it stops to be JSON */
+/** The fields of a JSON body; large pictures are empty in them. @throws ApiProblem saying where it stops to be JSON */
 export function readFields(body: unknown): { received: ReceivedBody; fields: Fields } {
   if (!(body instanceof ReceivedBody) || body.bytes.length === 0) {
     throw new ApiProblem("invalid-request", "missing request body");
   }
-  const text = body.bytes.toString("utf8");
+  const { members, light } = skim(body.bytes);
+  const text = light.toString("utf8");
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -93,12 +124,15 @@ export function readFields(body: unknown): { received: ReceivedBody; fields: Fie
     const found = position < text.length ? `not ${JSON.stringify(text.slice(position, position + 10))}` : "but it ends";
     throw new ApiProblem(
       "invalid-request",
-      `the body is not JSON: at position ${position} ${expected} is expected, ${found}`,
+      `the body is not JSON: at position ${position}${light === body.bytes ? "" : " (without pictures)"} ${expected} is expected, ${found}`,
     );
   }
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new ApiProblem("invalid-request", `the body must be a JSON object, not ${kindOf(value)}`);
   }
+  // Ollama merges the two, and keeps the first where the second is null: it would read what was never looked at here.
+  if (members !== Object.keys(value).length)
+    throw new ApiProblem("invalid-request", "the body has one of its fields twice");
   return { received: body, fields: value as Fields };
 }
 

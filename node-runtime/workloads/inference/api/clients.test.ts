@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import { test } from "node:test";
 import { Ollama } from "ollama";
 import OpenAI from "openai";
@@ -90,6 +91,8 @@ test("the official openai client works unchanged", async (t) => {
   assert.equal(completion.choices[0]?.text, "Hello");
   const embedding = await client.embeddings.create({ model: "tiny", input: "hi", encoding_format: "float" });
   assert.deepEqual(embedding.data[0]?.embedding, [0.5, 0.25]);
+  const decoded = await client.embeddings.create({ model: "tiny", input: "hi" });
+  assert.deepEqual(decoded.data[0]?.embedding, [0.5, 0.25], "it asks for base64 by itself");
   const models: string[] = [];
   for await (const { id } of client.models.list()) models.push(id);
   assert.deepEqual(models, ["tiny:latest"]);
@@ -107,4 +110,24 @@ test("the official openai client works unchanged", async (t) => {
       said += part.choices[0]?.delta.content ?? "";
     }
   }, /the model server broke off its answer; ask again/);
+});
+
+test("the openai client takes no stream without [DONE] for whole, and doesn't repeat what failed twice", async (t) => {
+  const server = await startStandIn(t, (_request, response) =>
+    response.end(`data: ${JSON.stringify(chunk("Hel"))}\n\n`),
+  );
+  const gateway = await startGateway(t, {
+    backends: ["a", "b", "c"].map((name) => backend({ url: server.url, name })),
+  });
+  const { completions } = new OpenAI({ baseURL: `${gateway.url}/v1`, apiKey: "unused" }).chat;
+  const chat = { model: "tiny", messages: [] };
+  await assert.rejects(
+    Readable.from(await completions.create({ ...chat, stream: true })).toArray(),
+    /broke off its answer/,
+  );
+  assert.match(await gateway.metrics.text(), /cut_streams_total{node="node-1"} 1/);
+  server.seen.length = 0;
+  server.answer = (_request, response) => response.destroy();
+  await assert.rejects(completions.create(chat), /502 the request failed twice/);
+  assert.equal(server.seen.length, 2);
 });

@@ -14,6 +14,7 @@ type Kind =
   | "string or object"
   | "string or boolean"
   | "string or array"
+  | "options"
   | "messages"
   | "messages of parts";
 
@@ -30,6 +31,7 @@ const checks: Readonly<Record<Kind, (value: unknown) => boolean>> = {
   "string or object": (value) => typeof value === "string" || isObject(value),
   "string or boolean": (value) => typeof value === "string" || typeof value === "boolean",
   "string or array": (value) => typeof value === "string" || Array.isArray(value),
+  options: isObject,
   messages: Array.isArray,
   "messages of parts": Array.isArray,
 };
@@ -45,6 +47,7 @@ const words: Readonly<Record<Kind, string>> = {
   "string or object": "a string or an object",
   "string or boolean": "a string or a boolean",
   "string or array": "a string or an array",
+  options: "an object",
   messages: "an array of messages",
   "messages of parts": "an array of messages",
 };
@@ -59,7 +62,29 @@ const ollamaMessage: FieldTable = {
 };
 const openAiMessage: FieldTable = { role: "string", content: "string or array", tool_calls: "array" };
 
-const common: FieldTable = { model: "string", keep_alive: "string or number", options: "object" };
+/** A change of one of these makes Ollama load the model anew (server/sched.go). */
+const loadOptions: FieldTable = {
+  ...{ num_ctx: "number", num_batch: "number", num_gpu: "number", main_gpu: "number" },
+  ...{ use_mmap: "boolean", num_thread: "number" },
+};
+/** For a wrong one Ollama says 500, as if it had failed. */
+const options: FieldTable = {
+  ...loadOptions,
+  ...{ num_keep: "number", seed: "number", num_predict: "number", top_k: "number", top_p: "number", min_p: "number" },
+  ...{ typical_p: "number", repeat_last_n: "number", temperature: "number", repeat_penalty: "number" },
+  ...{ presence_penalty: "number", frequency_penalty: "number", stop: "strings" },
+};
+
+/** The load options of a request whose fields were checked, as one text: equal for equal ones. */
+export function loadOptionsOf({ options: given }: Fields): string {
+  if (!isObject(given)) return "";
+  return Object.keys(loadOptions)
+    .filter((name) => given[name] !== undefined && given[name] !== null)
+    .map((name) => `${name}=${JSON.stringify(given[name])}`)
+    .join(",");
+}
+
+const common: FieldTable = { model: "string", keep_alive: "string or number", options: "options" };
 
 export const fieldTables = {
   generate: {
@@ -115,7 +140,7 @@ export const fieldTables = {
     top_p: "number",
     suffix: "string",
   },
-  openAiEmbedding: { model: "string", input: "string or array" },
+  openAiEmbedding: { model: "string", input: "string or array", encoding_format: "string" },
   show: {
     model: "string",
     name: "string",
@@ -162,6 +187,7 @@ export function checkFields(fields: Fields, table: FieldTable, path = ""): void 
     const value = fields[name];
     if (value === null || value === undefined) continue;
     if (!checks[kind](value)) throw invalid(`${path}${name}`, `must be ${words[kind]}, not ${kindOf(value)}`);
+    if (kind === "options") checkFields(value as Fields, options, `${name}.`);
     if (kind === "messages") checkMessages(value as readonly unknown[], name, ollamaMessage);
     if (kind === "messages of parts") checkMessages(value as readonly unknown[], name, openAiMessage);
   }

@@ -1,16 +1,20 @@
 /** The owner's side: requests that other nodes send by way of this one to its model servers. */
+import { Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { requestIdHeader } from "../../../http/request.ts";
 import { ApiProblem } from "../../../http/problem.ts";
+import { modelKey } from "../model-name.ts";
 import {
   forwardBase,
   forwardedModelHeader,
+  forwardedOptionsHeader,
   forwardedRequestIdHeader,
   type BackendRequest,
 } from "../proxy/backend-client.ts";
-import { loadHeader } from "../proxy/answer.ts";
+import { loadHeader } from "../proxy/failure.ts";
 import { Passage } from "../proxy/passage.ts";
-import { ReceivedBody, takeBytes } from "./body.ts";
+import { ReceivedBody, takeBytes, takeStreams } from "./body.ts";
 import type { ApiParts } from "./index.ts";
 
 /** What other nodes may ask of a model server: whether a model works on it, and whether it changes models. */
@@ -32,6 +36,8 @@ const forwarded: Readonly<Record<string, { method: BackendRequest["method"]; wor
 };
 const blobPath = /^\/api\/blobs\/sha256[:-][0-9a-f]{64}$/;
 
+const config = { access: "admin", peers: true, untimed: true, waits: true, audited: false } as const;
+
 /** Adds the route in a scope of its own: its answers are problem documents, and its bodies bytes. */
 export function forwardRoute(app: FastifyInstance, parts: ApiParts): void {
   takeBytes(app, () => parts.settings().limits.maxBodyBytes, parts.relay.watch);
@@ -39,12 +45,23 @@ export function forwardRoute(app: FastifyInstance, parts: ApiParts): void {
     method: ["GET", "HEAD", "POST", "DELETE"],
     url: `${forwardBase}/:name/forward/*`,
     schema: { hide: true },
-    config: { access: "admin", peers: true, untimed: true, waits: true, audited: false },
+    config,
     helmet: false,
     exposeHeadRoute: false,
     handler: (request, reply) => {
       forward(parts, request, reply);
     },
+  });
+}
+
+/** Adds the route for blobs in a scope of its own: they go on as they come. */
+export function uploadRoute(app: FastifyInstance, parts: ApiParts): void {
+  takeStreams(app);
+  const options = { schema: { hide: true }, config: { ...config, unsignedBody: true }, helmet: false as const };
+  app.post<{ Params: { "*": string } }>(`${forwardBase}/:name/upload/*`, options, (request, reply) => {
+    if (!blobPath.test(`/${request.params["*"]}`)) throw new ApiProblem("not-found", "only blobs are uploaded");
+    allowSlowBody(request.raw);
+    forward(parts, request, reply);
   });
 }
 
@@ -61,8 +78,9 @@ function forward(parts: ApiParts, request: FastifyRequest, reply: FastifyReply):
   if (backend?.local !== true) {
     throw new ApiProblem("not-found", `${parts.nodeId} has no model server ${name}`);
   }
-  const model = request.headers[forwardedModelHeader];
-  const place = known?.works === true ? parts.enter(name, typeof model === "string" ? model : "") : undefined;
+  const { [forwardedModelHeader]: model = "", [forwardedOptionsHeader]: options = "" } = request.headers;
+  const runner = { model: modelKey(String(model)), loadOptions: String(options) };
+  const place = known?.works === true ? parts.enter(name, runner) : undefined;
   if (known?.works === true && place === undefined) {
     throw new ApiProblem("backend-busy", `${backend.id} works on as many requests as it can`, {
       headers: { "retry-after": "1" },
@@ -77,10 +95,13 @@ function forward(parts: ApiParts, request: FastifyRequest, reply: FastifyReply):
       ...["content-type", type, "x-content-type-options", "nosniff", requestIdHeader, request.id],
       ...[loadHeader, String(place?.load ?? backend.load)],
     ],
-    ...(known?.changes === true ? { beforeEnd: () => parts.fleet.refresh(name) } : {}),
-    onFailure: ({ cause }) => {
+    ...(known?.changes === true ? { beforeEnd: () => parts.fleet.refresh(name).then(() => "") } : {}),
+    onPart: place?.heard,
+    onFailure: ({ cause, outcome }) => {
       parts.log.warn({ backend: backend.id, request: id, cause }, "a request to a model server failed");
-      reply.send(new ApiProblem("backend-unreachable", `the model server ${backend.id} can't be reached`));
+      // By the code the node that asked knows whether a model may have worked on it.
+      const code = outcome.kind === "dropped" ? "backend-failed" : "backend-unreachable";
+      reply.send(new ApiProblem(code, `the model server ${backend.id} gave no answer`));
     },
     // The node that asked writes what its client is told.
     onCut: (raw) => raw.destroy(),
@@ -90,6 +111,7 @@ function forward(parts: ApiParts, request: FastifyRequest, reply: FastifyReply):
 }
 
 function bodyOf({ body, headers }: FastifyRequest): Pick<BackendRequest, "contentType" | "body"> {
+  if (body instanceof Readable) return { contentType: "application/octet-stream", body };
   if (!(body instanceof ReceivedBody)) return { contentType: undefined, body: null };
   return { contentType: headers["content-type"] ?? "application/json", body: body.bytes };
 }

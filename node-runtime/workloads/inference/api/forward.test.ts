@@ -49,11 +49,11 @@ test("the owner says when it is full, when its backend is gone and when it faile
   for (const answer of [failed, gone]) assert.doesNotMatch(answer.text, /secret|127\.0\.0\.1/);
   assert.deepEqual(
     second.scheduler.outcomes.map(({ outcome }) => outcome.kind),
-    ["error-answer", "unreachable"],
+    ["doubtful", "unreachable"],
   );
   assert.deepEqual(
     open.left.map(({ kind }) => kind),
-    ["error-answer", "unreachable"],
+    ["neutral", "unreachable"],
   );
 });
 
@@ -102,9 +102,27 @@ test("changes of models on other nodes go through them, so that they look again"
   assert.equal((await post(gateway, "/api/pull", { model: "tiny" })).status, 200);
   assert.equal((await post(gateway, "/api/copy", { source: "tiny", destination: "big" })).status, 200);
   assert.deepEqual(owner.fleet.refreshed, ["local", "local"]);
-  assert.equal((await post(gateway, "/api/chat", chat)).status, 200);
+  assert.equal((await post(gateway, "/api/chat", { ...chat, stream: false })).status, 200);
   assert.deepEqual(owner.left, [], "requests for models go straight to it");
-  const uploaded = await post(gateway, `/api/blobs/sha256:${"0".repeat(64)}`, "x".repeat(1000));
-  assert.equal(uploaded.status, 200);
-  assert.equal(server.seen.at(-1)?.body.length, 1000);
+});
+
+test("a blob goes through the owner as a stream, beyond the limit of bodies; nothing else goes that way", async (t) => {
+  const server = await startStandIn(t, (seen, response) =>
+    response.writeHead(seen.method === "HEAD" ? 404 : 201).end(),
+  );
+  const config = { inference: { limits: { max_body: "1Ki", max_prompt: "1Ki" } } };
+  const owner = await startGateway(t, { joinToken, config, backends: [backend({ url: server.url })] });
+  const uploaded = await post(await gatewayTo(t, owner), `/api/blobs/sha256:${"0".repeat(64)}`, "x".repeat(900_000));
+  assert.equal(uploaded.status, 201);
+  assert.equal(server.seen.at(-1)?.body.length, 900_000);
+  assert.equal((await post(owner, "/api/v1/inference/backends/local/upload/api/pull", { model: "tiny" })).status, 404);
+});
+
+test("a large picture arrives as it was sent, and is no text", async (t) => {
+  const server = await startStandIn(t, (_seen, response) => response.end("data: [DONE]\n\n"));
+  const gateway = await gatewayTo(t, await startGateway(t, { joinToken, backends: [backend({ url: server.url })] }));
+  const content = [{ type: "image_url", image_url: { url: `data:image/png;base64,${"QUJ".repeat(1_000_000)}` } }];
+  const body = { model: "tiny", messages: [{ role: "user", content }], stream: true };
+  assert.equal((await post(gateway, "/v1/chat/completions", body)).status, 200);
+  assert.ok(server.seen[0]?.body === JSON.stringify({ ...body, stream_options: { include_usage: true } }));
 });

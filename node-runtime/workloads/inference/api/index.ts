@@ -10,7 +10,7 @@ import type { RelayParts } from "../proxy/request.ts";
 import { Watch } from "../proxy/watch.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { BackendId, Fleet, Scheduler } from "../types.ts";
-import { forwardRoute } from "./forward-route.ts";
+import { forwardRoute, uploadRoute } from "./forward-route.ts";
 import { ollamaRoutes, openAiRoutes } from "./routes.ts";
 
 /** What the founder of the workload gives. */
@@ -65,10 +65,12 @@ export function registerInferenceApi(app: FastifyInstance, given: InferenceApiPa
   });
   void app.register(ollamaRoutes(parts));
   void app.register((scope) => openAiRoutes(scope, parts));
-  void app.register((scope, _options, done) => {
-    forwardRoute(scope, parts);
-    done();
-  });
+  for (const addRoute of [forwardRoute, uploadRoute]) {
+    void app.register((scope, _options, done) => {
+      addRoute(scope, parts);
+      done();
+    });
+  }
   return {
     client,
     stop: async () => {

@@ -3,11 +3,8 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { mayUseOf, requireAllowed } from "../access.ts";
 import { withTag } from "../model-name.ts";
-import { answerHeaders, finalProblem } from "../proxy/answer.ts";
 import { ask, AskError, type WholeAnswer } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
-import { Passage } from "../proxy/passage.ts";
-import { type ApiStyle, ollamaStyle } from "../proxy/style.ts";
 import type { Backend } from "../types.ts";
 import { readFields, type Fields } from "./body.ts";
 import {
@@ -23,6 +20,7 @@ import {
 import { checkFields, fieldTables, type FieldTable } from "./fields.ts";
 import { requireModel } from "./model-requests.ts";
 import type { ApiParts } from "./index.ts";
+import { passChange, remember } from "./pass-change.ts";
 import { unknownModel } from "./route-options.ts";
 
 /** What is passed on. */
@@ -44,7 +42,7 @@ export class ModelChanges {
     const { pulls } = this.#parts.settings();
     const change = this.#read(request, "/api/pull", fieldTables.pull);
     requireRegistry("model", change.model, pulls);
-    this.#pass(change, backendForPull(this.#parts.fleet), request, reply, withTag(change.model));
+    this.#pass(change, backendForPull(this.#parts.fleet, change.model), request, reply, withTag(change.model));
   }
 
   /** From any backend that has it. */
@@ -134,8 +132,7 @@ export class ModelChanges {
   }
 
   #pass({ outgoing }: Change, backend: Backend, request: FastifyRequest, reply: FastifyReply, made?: string): void {
-    const options = { backend, outgoing, request, reply, style: ollamaStyle };
-    passStreamed(this.#parts, made === undefined ? options : { ...options, made });
+    passChange(this.#parts, { backend, outgoing, request, reply, made });
   }
 
   async #everywhere(outgoing: BackendRequest, request: FastifyRequest, before?: () => Promise<void>): Promise<void> {
@@ -172,53 +169,6 @@ export class ModelChanges {
 
   #log(backend: Backend, request: FastifyRequest, cause: string): void {
     this.#parts.log.warn({ backend: backend.id, request: request.id, cause }, "a request to a model server failed");
-  }
-}
-
-/** Streams the answer of a backend that changes its models, and lets the fleet look again before it ends. */
-export function passStreamed(
-  parts: ApiParts,
-  options: {
-    backend: Backend;
-    outgoing: BackendRequest;
-    request: FastifyRequest;
-    reply: FastifyReply;
-    style: ApiStyle;
-    /** The model that is there afterwards, with its tag. */
-    made?: string;
-  },
-): void {
-  const { backend, outgoing, request, reply, style, made } = options;
-  const { client, fleet, log } = parts;
-  const passage = new Passage({
-    ...{ client, backend, reply, passErrors: false },
-    throughNode: Buffer.isBuffer(outgoing.body),
-    headers: (contentType) =>
-      answerHeaders(request.id, contentType, { backend, queueMilliseconds: 0, gatewayMilliseconds: 0 }),
-    beforeEnd: async (succeeded) => {
-      if (backend.local) await fleet.refresh(backend.name);
-      if (succeeded && made !== undefined) await remember(parts, made, request);
-    },
-    onFailure: (failure) => {
-      log.warn(
-        { backend: backend.id, request: request.id, cause: failure.cause },
-        "a request to a model server failed",
-      );
-      reply.send(finalProblem(failure, backend, 1));
-    },
-    onCut: (raw) => {
-      raw.end(style.cutRecord("the model server broke off its answer; ask again"));
-    },
-  });
-  passage.start(outgoing);
-}
-
-/** The model is there in any case; only whether further copies come back at once hangs on this. */
-async function remember(parts: ApiParts, model: string, request: FastifyRequest): Promise<void> {
-  try {
-    await parts.remember(model);
-  } catch (error) {
-    parts.log.warn({ err: error, model, request: request.id }, "it can't be written down that a model is wanted again");
   }
 }
 

@@ -1,14 +1,22 @@
 /** Requests that a model works on: generate, chat, embeddings, of either API. */
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { mayUseOf, priorityOf, requireAllowed, requireOutputTokens, requireTextSize, tokenRefusal } from "../access.ts";
+import {
+  mayUseOf,
+  priorityOf,
+  requireAllowed,
+  requireOutputTokens,
+  requireTextSize,
+  textBytes,
+  tokenRefusal,
+} from "../access.ts";
 import type { Operation } from "../metrics.ts";
-import { withTag } from "../model-name.ts";
+import { modelKey } from "../model-name.ts";
 import { Relay } from "../proxy/relay.ts";
 import { type ApiStyle, ollamaStyle, openAiStyle } from "../proxy/style.ts";
 import type { ModelRequest } from "../proxy/request.ts";
 import type { InferenceSettings } from "../settings.ts";
 import { type Fields, readFields } from "./body.ts";
-import { checkFields, type FieldTable, fieldTables, invalid } from "./fields.ts";
+import { checkFields, type FieldTable, fieldTables, invalid, loadOptionsOf } from "./fields.ts";
 import type { ApiParts } from "./index.ts";
 
 // How a conversation begins: its further requests begin the same way.
@@ -102,9 +110,6 @@ export const openAiModelRoutes: readonly ModelRoute[] = [
   },
 ];
 
-/** Ollama's own: a request has to say something else only where the config does. */
-const defaultKeepAliveMilliseconds = 300_000;
-
 /** The handler of a route. It makes no promise: the answer is written when the backend gives it. */
 export function modelHandler(parts: ApiParts, route: ModelRoute) {
   return (request: FastifyRequest, reply: FastifyReply): void => {
@@ -135,22 +140,37 @@ function readRequest(parts: ApiParts, route: ModelRoute, request: FastifyRequest
   const settings = parts.settings();
   const { received, fields } = readFields(request.body);
   checkFields(fields, route.table);
-  const model = withTag(requireModel(fields));
+  const model = modelKey(requireModel(fields));
   const { holderLimits } = request;
   const mayUse = mayUseOf(holderLimits);
   requireAllowed(model, mayUse);
   requireTextSize(received.bytes, fields, settings.limits);
   if (settings.limits.maxOutputTokens !== null) checkOutputTokens(fields, settings);
-  const { stream } = fields;
+  const stream = route.streams !== undefined && (fields["stream"] ?? route.streams) === true;
+  const ofOpenAi = route.style === openAiStyle;
+  const counted = ofOpenAi && stream ? withUsage(received.bytes) : undefined;
   return {
     style: route.style,
     operation: route.operation,
     path: route.path,
     model,
-    stream: route.streams !== undefined && (typeof stream === "boolean" ? stream : route.streams),
+    loadOptions: ofOpenAi ? "" : loadOptionsOf(fields),
+    stream,
     priority: priorityOf(request.headers["x-priority"], holderLimits),
     prefix: settings.affinity.prefix ? route.prefix?.(fields) : undefined,
-    body: withKeepAlive(received.bytes, fields, route, settings),
+    body: counted ?? received.bytes,
+    hidesUsage:
+      counted !== undefined && (fields["stream_options"] as Fields | null | undefined)?.["include_usage"] !== true,
+    base64: ofOpenAi && route.operation === "embed" && fields["encoding_format"] === "base64",
+    textBytes: () =>
+      textBytes([
+        fields["system"],
+        fields["prompt"],
+        fields["suffix"],
+        fields["messages"],
+        fields["tools"],
+        fields["input"],
+      ]),
     receivedAt: received.receivedAt,
     quota: holderLimits?.tokens,
     mayUse,
@@ -177,11 +197,12 @@ function checkOutputTokens(fields: Fields, { limits }: InferenceSettings): void 
   requireOutputTokens("max_completion_tokens", fields["max_completion_tokens"], limits);
 }
 
-/** The bytes of the client; with `keep_alive` before them where the config has another one than Ollama and the request none. */
-function withKeepAlive(bytes: Buffer, fields: Fields, { style }: ModelRoute, { keepAlive }: InferenceSettings): Buffer {
-  if (keepAlive === defaultKeepAliveMilliseconds || style !== ollamaStyle) return bytes;
-  if (fields["keep_alive"] !== undefined && fields["keep_alive"] !== null) return bytes;
-  const place = bytes.indexOf("{") + 1;
-  const option = Buffer.from(`"keep_alive":"${keepAlive}ms",`);
-  return Buffer.concat([bytes.subarray(0, place), option, bytes.subarray(place)]);
+const usageOption = Buffer.from(',"stream_options":{"include_usage":true}}');
+/** A larger body isn't copied for it. */
+const copiedBytes = 256 * 1024;
+
+/** Streams of OpenAI's API have their numbers of tokens only where they are asked for. What stands last holds for Ollama. */
+function withUsage(bytes: Buffer): Buffer | Buffer[] {
+  const parts = [bytes.subarray(0, bytes.lastIndexOf("}")), usageOption];
+  return bytes.length > copiedBytes ? parts : Buffer.concat(parts);
 }

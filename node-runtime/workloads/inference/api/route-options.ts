@@ -3,11 +3,13 @@ import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from 
 import { toProblem } from "../../../http/error-handlers.ts";
 import { ApiProblem, type ProblemCode } from "../../../http/problem.ts";
 import { requestIdHeader } from "../../../http/request.ts";
-import { requireOwnOrigin } from "../access.ts";
-import type { InferenceMetrics, RefusalReason } from "../metrics.ts";
+import type { RefusalReason } from "../metrics.ts";
+import { noRetry } from "../proxy/failure.ts";
 import type { ApiStyle } from "../proxy/style.ts";
 import { nearestModels, NoBackendError, SchedulingError, UnknownModelError } from "../scheduling/errors.ts";
 import type { Fleet } from "../types.ts";
+import type { ApiParts } from "./index.ts";
+import { answerPreflight, requireOrigin, shareAnswer } from "./origins.ts";
 
 type ModelPermission = "data:inference" | "data:read" | "cluster:models";
 
@@ -26,7 +28,7 @@ export function routeOptions(
 }
 
 const reasons: Readonly<Partial<Record<ProblemCode, RefusalReason>>> = {
-  "queue-full": "queue-full",
+  "model-queue-full": "queue-full",
   "queue-timeout": "queue-timeout",
   "no-backend": "no-backend",
   "unknown-model": "unknown-model",
@@ -40,9 +42,11 @@ const reasons: Readonly<Partial<Record<ProblemCode, RefusalReason>>> = {
 };
 
 /** Refuses pages of other sites, and answers every refusal of a scope, those of the entrance too, in the shape of its API. */
-export function answerInStyle(app: FastifyInstance, style: ApiStyle, metrics: InferenceMetrics): void {
-  app.addHook("onRequest", (request, _reply, done) => {
-    requireOwnOrigin(request);
+export function answerInStyle(app: FastifyInstance, style: ApiStyle, { metrics, settings }: ApiParts): void {
+  app.addHook("onRequest", (request, reply, done) => {
+    const { allowedOrigins } = settings();
+    requireOrigin(request, allowedOrigins);
+    shareAnswer(request, reply, allowedOrigins);
     done();
   });
   app.setErrorHandler((error, request, reply) => {
@@ -52,20 +56,22 @@ export function answerInStyle(app: FastifyInstance, style: ApiStyle, metrics: In
     }
     const reason = reasons[problem.code];
     if (reason !== undefined) metrics.refused(reason);
+    shareAnswer(request, reply, settings().allowedOrigins);
     return sendError(problem, style, request, reply);
   });
 }
 
 function sendError(problem: ApiProblem, style: ApiStyle, request: FastifyRequest, reply: FastifyReply): FastifyReply {
   for (const [name, value] of Object.entries(problem.headers)) void reply.header(name, value);
+  if (problem.code === "quota-exceeded" || problem.code === "deadline-exceeded") void reply.headers(noRetry);
   void reply.header(requestIdHeader, request.id).header("x-content-type-options", "nosniff");
   return reply.code(problem.statusCode).type("application/json; charset=utf-8").send(style.errorBody(problem));
 }
 
-const allMethods = ["GET", "POST", "PUT", "PATCH", "DELETE"] as const satisfies HTTPMethods[];
+const allMethods = ["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] as const satisfies HTTPMethods[];
 
-/** Answers the other methods of a path, which would else get a problem document. */
-export function refuseOthers(app: FastifyInstance, path: string, taken: readonly string[]): void {
+/** Answers the other methods of a path, which would else get a problem document, and the preflights of browsers. */
+export function otherMethods(app: FastifyInstance, path: string, taken: readonly string[]): void {
   app.route({
     method: allMethods.filter((method) => !taken.includes(method)),
     url: path,
@@ -73,8 +79,9 @@ export function refuseOthers(app: FastifyInstance, path: string, taken: readonly
     config: { access: "public" },
     helmet: false,
     exposeHeadRoute: false,
-    handler: (request) => {
+    handler: (request, reply) => {
       const allow = taken.join(", ");
+      if (request.method === "OPTIONS") return answerPreflight(request, reply, allow);
       const detail = `${request.url.split("?")[0] ?? path} takes ${allow}, not ${request.method}`;
       throw new ApiProblem("method-not-allowed", detail, { headers: { allow } });
     },

@@ -2,25 +2,28 @@
 import type { FastifyInstance } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { sendJson } from "../../../http/send-json.ts";
-import { mayUseOf } from "../access.ts";
-import { withTag } from "../model-name.ts";
+import { type MayUse, mayUseOf } from "../access.ts";
+import { modelKey } from "../model-name.ts";
 import { answerHeaders } from "../proxy/answer.ts";
 import { ollamaStyle, openAiStyle } from "../proxy/style.ts";
-import type { Backend, Fleet, ModelCopy } from "../types.ts";
+import type { Fleet, ModelCopy } from "../types.ts";
 import { blobRoutes } from "./blobs.ts";
 import { takeBytes } from "./body.ts";
 import type { ApiParts } from "./index.ts";
 import { ModelChanges } from "./model-changes.ts";
 import { modelHandler, ollamaModelRoutes, openAiModelRoutes } from "./model-requests.ts";
-import { answerInStyle, refuseOthers, routeOptions, unknownModel } from "./route-options.ts";
+import { answerInStyle, otherMethods, routeOptions, unknownModel } from "./route-options.ts";
 
 // Models of the whole cluster, in the shapes of the two APIs.
 
-type MayUse = (model: string) => boolean;
+type Catalog = Pick<Fleet, "models" | "served">;
 
-/** One entry for each model: its newest copy. Latest change first, as Ollama sorts. */
-function listTags(fleet: Pick<Fleet, "list">, mayUse: MayUse): Record<string, unknown>[] {
-  return [...newestCopies(fleet, mayUse).values()]
+/** One entry for each model: the build that is served. Latest change first, as Ollama sorts. */
+function listTags(fleet: Catalog, mayUse: MayUse): Record<string, unknown>[] {
+  return fleet
+    .models()
+    .filter(mayUse)
+    .flatMap((name) => fleet.served(name) ?? [])
     .sort(
       (left, right) => Date.parse(right.modifiedAt) - Date.parse(left.modifiedAt) || (left.name < right.name ? -1 : 1),
     )
@@ -37,12 +40,12 @@ function listTags(fleet: Pick<Fleet, "list">, mayUse: MayUse): Record<string, un
 /** One entry for each model that is loaded anywhere: the one that stays loaded longest. */
 function listLoaded(fleet: Pick<Fleet, "list">, mayUse: MayUse): Record<string, unknown>[] {
   const entries = new Map<string, { copy: ModelCopy; loaded: NonNullable<ModelCopy["loaded"]> }>();
-  for (const { copy } of copies(fleet, mayUse)) {
+  for (const copy of fleet.list().flatMap(({ models }) => models)) {
     const { loaded } = copy;
-    if (loaded === null) continue;
-    const known = entries.get(copy.name);
+    if (loaded === null || !mayUse(copy.name)) continue;
+    const known = entries.get(modelKey(copy.name));
     if (known === undefined || Date.parse(known.loaded.expiresAt) < Date.parse(loaded.expiresAt)) {
-      entries.set(copy.name, { copy, loaded });
+      entries.set(modelKey(copy.name), { copy, loaded });
     }
   }
   return [...entries.values()]
@@ -59,7 +62,7 @@ function listLoaded(fleet: Pick<Fleet, "list">, mayUse: MayUse): Record<string, 
 }
 
 /** OpenAI's entry for each model, as Ollama makes it. */
-function listOpenAi(fleet: Pick<Fleet, "list">, mayUse: MayUse): Record<string, unknown>[] {
+function listOpenAi(fleet: Catalog, mayUse: MayUse): Record<string, unknown>[] {
   return listTags(fleet, mayUse).map(({ name, modified_at: modifiedAt }) => ({
     id: name,
     object: "model",
@@ -74,22 +77,6 @@ function lowestVersion(fleet: Pick<Fleet, "list">): string | undefined {
   return versions.sort((left, right) => left.localeCompare(right, "en", { numeric: true }))[0];
 }
 
-function newestCopies(fleet: Pick<Fleet, "list">, mayUse: MayUse): Map<string, ModelCopy> {
-  const newest = new Map<string, ModelCopy>();
-  for (const { copy } of copies(fleet, mayUse)) {
-    const known = newest.get(copy.name);
-    if (known === undefined || Date.parse(known.modifiedAt) < Date.parse(copy.modifiedAt)) newest.set(copy.name, copy);
-  }
-  return newest;
-}
-
-function copies(fleet: Pick<Fleet, "list">, mayUse: MayUse): { backend: Backend; copy: ModelCopy }[] {
-  return fleet
-    .list()
-    .flatMap((backend) => backend.models.map((copy) => ({ backend, copy })))
-    .filter(({ copy }) => mayUse(withTag(copy.name)));
-}
-
 /** `library` for models of Ollama itself, else their namespace. */
 function ownerOf(name: string): string {
   return name.split("/").at(-2) ?? "library";
@@ -98,7 +85,7 @@ function ownerOf(name: string): string {
 /** A fastify plug-in. */
 export function ollamaRoutes(parts: ApiParts) {
   return async (app: FastifyInstance): Promise<void> => {
-    answerInStyle(app, ollamaStyle, parts.metrics);
+    answerInStyle(app, ollamaStyle, parts);
     takeBytes(app, () => parts.settings().limits.maxBodyBytes, parts.relay.watch);
     for (const route of ollamaModelRoutes) {
       const { path, summary, streams } = route;
@@ -111,7 +98,7 @@ export function ollamaRoutes(parts: ApiParts) {
         routeOptions(ollamaStyle, "data:inference", { summary, description, untimed: true }),
         modelHandler(parts, route),
       );
-      refuseOthers(app, path, ["POST"]);
+      otherMethods(app, path, ["POST"]);
     }
     listRoutes(app, parts);
     changeRoutes(app, parts);
@@ -144,7 +131,7 @@ function listRoutes(app: FastifyInstance, parts: ApiParts): void {
       throw new ApiProblem("no-backend", "no model server answers", { headers: { "retry-after": "5" } });
     },
   );
-  for (const path of ["/api/tags", "/api/ps", "/api/version"]) refuseOthers(app, path, ["GET"]);
+  for (const path of ["/api/tags", "/api/ps", "/api/version"]) otherMethods(app, path, ["GET"]);
 }
 
 function changeRoutes(app: FastifyInstance, parts: ApiParts): void {
@@ -169,7 +156,7 @@ function changeRoutes(app: FastifyInstance, parts: ApiParts): void {
     "/api/pull",
     options(
       "Pull a model",
-      `Onto a model server of this node; copies on others follow. Progress is streamed. ${registries}`,
+      `Onto one model server, the same from every node; copies on others follow. Progress is streamed. ${registries}`,
     ),
     (request, reply) => {
       changes.pull(request, reply);
@@ -200,8 +187,8 @@ function changeRoutes(app: FastifyInstance, parts: ApiParts): void {
     },
   );
   for (const path of ["/api/show", "/api/pull", "/api/push", "/api/create", "/api/copy"])
-    refuseOthers(app, path, ["POST"]);
-  refuseOthers(app, "/api/delete", ["DELETE"]);
+    otherMethods(app, path, ["POST"]);
+  otherMethods(app, "/api/delete", ["DELETE"]);
 }
 
 const base = "/v1";
@@ -210,7 +197,7 @@ const base = "/v1";
 export async function openAiRoutes(parent: FastifyInstance, parts: ApiParts): Promise<void> {
   await parent.register(
     (app, _options, done) => {
-      answerInStyle(app, openAiStyle, parts.metrics);
+      answerInStyle(app, openAiStyle, parts);
       app.setNotFoundHandler((request) => {
         throw new ApiProblem("not-found", `there is nothing at ${request.url.split("?")[0] ?? base}`);
       });
@@ -227,7 +214,7 @@ export async function openAiRoutes(parent: FastifyInstance, parts: ApiParts): Pr
           routeOptions(openAiStyle, "data:inference", { summary, description, untimed: true }),
           modelHandler(parts, route),
         );
-        refuseOthers(app, path, ["POST"]);
+        otherMethods(app, path, ["POST"]);
       }
       app.get(
         "/models",
@@ -240,17 +227,15 @@ export async function openAiRoutes(parent: FastifyInstance, parts: ApiParts): Pr
         "/models/*",
         routeOptions(openAiStyle, "data:read", { summary: "Describe a model" }),
         (request, reply) => {
-          const model = withTag((request.params as { "*": string })["*"]);
+          const model = modelKey((request.params as { "*": string })["*"]);
           const mayUse = mayUseOf(request.holderLimits);
-          const found = listOpenAi(parts.fleet, mayUse).find(
-            ({ id }) => String(id).toLowerCase() === model.toLowerCase(),
-          );
+          const found = listOpenAi(parts.fleet, mayUse).find(({ id }) => modelKey(String(id)) === model);
           if (found === undefined) throw unknownModel({ model, mayUse }, parts.fleet);
           return sendJson(reply, found);
         },
       );
-      refuseOthers(app, "/models", ["GET"]);
-      refuseOthers(app, "/models/*", ["GET"]);
+      otherMethods(app, "/models", ["GET"]);
+      otherMethods(app, "/models/*", ["GET"]);
       done();
     },
     { prefix: base },

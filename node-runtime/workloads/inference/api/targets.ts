@@ -1,9 +1,11 @@
 /** Which backends a change of models, or a question about one, goes to. */
 import type { FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
-import { parseModelName, withTag } from "../model-name.ts";
+import { copiesByModel, newestOf } from "../fleet/catalog.ts";
+import { modelKey, parseModelName, withTag } from "../model-name.ts";
 import { ask, AskError } from "../proxy/attempt.ts";
 import { question } from "../proxy/backend-client.ts";
+import { hashOf, rendezvous, serverHash } from "../scheduling/score.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Backend, Fleet } from "../types.ts";
 import type { Fields } from "./body.ts";
@@ -12,36 +14,48 @@ import type { ApiParts } from "./index.ts";
 
 const retryAfter = { "retry-after": "5" };
 
-/** A backend of this node, else the least loaded one. @throws ApiProblem where none is healthy */
-export function backendForPull(fleet: Pick<Fleet, "list">): Backend {
-  return requireOne(usableBackends(fleet).sort((left, right) => locality(left, right) || left.load - right.load)[0]);
+/**
+ * The same one on every node, since Ollama joins the pulls of one model: one with an older build of it, else one that has
+ * it, else any.
+ * @throws ApiProblem where none is healthy
+ */
+export function backendForPull(fleet: Pick<Fleet, "list">, model: string): Backend {
+  const usable = usableBackends(fleet, modelKey(model));
+  const held = copiesByModel(usable).get(modelKey(model)) ?? [];
+  const outdated = held.find(({ copy }) => copy.digest !== newestOf(held).digest);
+  return requireOne((outdated ?? held[0])?.backend ?? usable[0]);
 }
 
 /**
- * The same one for the uploads of a model and its making, as long as it is healthy: of this node, else the first.
+ * The same one on every node: a load balancer spreads the uploads of a model and its making over all of them.
  * @throws ApiProblem where none is healthy
  */
 export function backendForUpload(fleet: Pick<Fleet, "list">): Backend {
   return requireOne(usableBackends(fleet)[0]);
 }
 
-/** Those that have a model, this node's own first, healthy ones before others. */
-export function holdersOf(fleet: Pick<Fleet, "holders">, model: string): Backend[] {
-  return [...fleet.holders(model)].sort(
-    (left, right) => Number(right.healthy) - Number(left.healthy) || locality(left, right),
-  );
+/** Those that have a model: healthy ones first, then those with the build that is served, then this node's own. */
+export function holdersOf(fleet: Pick<Fleet, "holders" | "served">, model: string): Backend[] {
+  const build = fleet.served(model)?.digest;
+  const serves = ({ models }: Backend): number =>
+    Number(models.some(({ name, digest }) => digest === build && modelKey(name) === modelKey(model)));
+  return fleet
+    .holders(model)
+    .toSorted(
+      (left, right) =>
+        Number(right.healthy) - Number(left.healthy) ||
+        serves(right) - serves(left) ||
+        Number(right.local) - Number(left.local),
+    );
 }
 
-/** Those that changes can go to, this node's own first. */
-function usableBackends(fleet: Pick<Fleet, "list">): Backend[] {
+/** Those that changes can go to, in an order that follows from the subject and that all nodes agree on. */
+function usableBackends(fleet: Pick<Fleet, "list">, subject = ""): Backend[] {
+  const placeOf = (backend: Backend): number => rendezvous(hashOf(subject), serverHash(backend));
   return fleet
     .list()
     .filter(({ healthy, draining, breaker }) => healthy && !draining && breaker !== "open")
-    .sort(locality);
-}
-
-function locality(left: Backend, right: Backend): number {
-  return Number(right.local) - Number(left.local);
+    .sort((left, right) => placeOf(left) - placeOf(right));
 }
 
 function requireOne(backend: Backend | undefined): Backend {
@@ -64,10 +78,10 @@ export async function backendForCreate(
   const byDefault = backendForUpload(fleet);
   const source = typeof from === "string" && from !== "" ? withTag(from) : undefined;
   const digests = [files, adapters].flatMap((part) => Object.values((part ?? {}) as Readonly<Record<string, string>>));
-  const holders = source === undefined ? [] : fleet.holders(source);
+  const holders = source === undefined ? [] : holdersOf(fleet, source);
   const usable = usableBackends(fleet);
   // Of a model that nobody has, the first one pulls it.
-  const candidates = holders.length === 0 ? usable : usable.filter((backend) => holders.includes(backend));
+  const candidates = holders.length === 0 ? usable : holders.filter((backend) => usable.includes(backend));
   if (digests.length === 0) return candidates[0] ?? byDefault;
   const hasBlob = async (backend: Backend, digest: string): Promise<boolean> => {
     try {

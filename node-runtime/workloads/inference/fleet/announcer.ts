@@ -33,6 +33,7 @@ const record = z.object({
     }),
   ),
   offers_blocks: z.boolean(),
+  runners: z.object({ loading: z.boolean(), load_options: z.record(z.string(), z.string()) }).optional(),
   /** Said last of all by a node that goes on purpose; one that fails can't. */
   leaving: z.boolean().optional(),
 });
@@ -46,6 +47,7 @@ export interface Announcement {
 }
 
 function writeAnnouncement(backend: AnnouncedBackend, leaving = false): string {
+  const { runners } = backend;
   const body: AnnouncementRecord = {
     node_id: backend.nodeId,
     name: backend.name,
@@ -69,6 +71,7 @@ function writeAnnouncement(backend: AnnouncedBackend, leaving = false): string {
           : { size_vram: loaded.sizeVramBytes, size: loaded.sizeBytes, expires_at: loaded.expiresAt },
     })),
     offers_blocks: backend.offersBlocks,
+    ...(runners === undefined ? {} : { runners: { loading: runners.loading, load_options: runners.loadOptions } }),
     ...(leaving ? { leaving } : {}),
   };
   return JSON.stringify(body);
@@ -84,6 +87,7 @@ export function readAnnouncement(text: string): Announcement | undefined {
   }
   const { data } = record.safeParse(json);
   if (data === undefined) return undefined;
+  const { runners } = data;
   return {
     leaving: data.leaving ?? false,
     backend: {
@@ -110,6 +114,7 @@ export function readAnnouncement(text: string): Announcement | undefined {
             : { sizeVramBytes: loaded.size_vram, sizeBytes: loaded.size, expiresAt: loaded.expires_at },
       })),
       offersBlocks: data.offers_blocks,
+      ...(runners === undefined ? {} : { runners: { loading: runners.loading, loadOptions: runners.load_options } }),
     },
   };
 }

@@ -2,7 +2,7 @@
 import { Agent, request } from "undici";
 import { z } from "zod";
 import { connectionReason, readLimited } from "../../../common/calls.ts";
-import { withTag } from "../model-name.ts";
+import { modelKey, withTag } from "../model-name.ts";
 import type { ModelCopy } from "../types.ts";
 import type { LiveBackend } from "./live-backend.ts";
 
@@ -63,10 +63,10 @@ export async function askBackend(fetchJson: FetchJson, url: string, signal: Abor
     ask("/api/tags", tagsAnswer),
     ask("/api/ps", processesAnswer),
   ]);
-  const loaded = new Map((processes.models ?? []).map((model) => [withTag(model.name), model]));
+  const loaded = new Map((processes.models ?? []).map((model) => [modelKey(model.name), model]));
   const models = (tags.models ?? []).map((model): ModelCopy => {
     const name = withTag(model.name);
-    const process = loaded.get(name);
+    const process = loaded.get(modelKey(name));
     return {
       name,
       digest: model.digest.replace(/^sha256:/, ""),

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { Breaker } from "./breaker.ts";
 
-const settings = { enabled: true, failures: 3, openFor: 1_000, slowStart: 0 };
+const settings = { enabled: true, failures: 3, openFor: 1_000, slowStart: 0, silence: 30_000 };
 
 describe("a breaker", () => {
   it("opens at once for what can't be reached, and lets one probe through after its time", () => {
@@ -19,20 +19,6 @@ describe("a breaker", () => {
     assert.equal(breaker.state(1_000), "closed");
   });
 
-  it("opens after as many error answers in a row as the config says, and again for a probe that fails", () => {
-    const breaker = new Breaker();
-    breaker.fail(0, false, settings);
-    breaker.fail(0, false, settings);
-    breaker.succeed(false);
-    for (const [row, opens] of [false, false, true].entries()) {
-      assert.equal(breaker.fail(row, false, settings), opens);
-    }
-    assert.equal(breaker.beginProbe(1_002), true);
-    assert.equal(breaker.fail(1_002, true, settings), true);
-    assert.equal(breaker.state(2_001), "open");
-    assert.equal(breaker.state(2_002), "half-open");
-  });
-
   it("takes another probe where one said nothing, and an early one where it is told to", () => {
     const breaker = new Breaker();
     breaker.trip(0, false, settings);
@@ -45,30 +31,22 @@ describe("a breaker", () => {
   it("never opens where it is off", () => {
     const breaker = new Breaker();
     const off = { ...settings, enabled: false };
-    for (let row = 0; row < 10; row += 1) breaker.fail(row, false, off);
     breaker.trip(11, false, off);
     assert.equal(breaker.state(11), "closed");
   });
 
   it("behaves as a plain model of it, whatever happens", () => {
-    const event = fc.constantFrom("succeed", "fail", "trip", "probe", "probe-good", "probe-bad", "cancel", "wait");
+    const event = fc.constantFrom("succeed", "trip", "probe", "probe-good", "probe-bad", "cancel", "wait");
     fc.assert(
       fc.property(fc.array(event, { maxLength: 60 }), (events) => {
         const breaker = new Breaker();
         let now = 0;
-        let model: { open: boolean; until: number; row: number; probing: boolean } = closed();
+        let model: { open: boolean; until: number; probing: boolean } = closed();
         for (const name of events) {
           const halfOpen = model.open && now >= model.until;
-          const opened = { open: true, until: now + settings.openFor, row: 0, probing: false };
+          const opened = { open: true, until: now + settings.openFor, probing: false };
           if (name === "wait") now += 400;
-          if (name === "succeed") {
-            breaker.succeed(false);
-            if (!model.open) model.row = 0;
-          }
-          if (name === "fail") {
-            breaker.fail(now, false, settings);
-            if (!model.open) model = model.row + 1 >= settings.failures ? opened : { ...model, row: model.row + 1 };
-          }
+          if (name === "succeed") breaker.succeed(false);
           if (name === "trip") {
             breaker.trip(now, false, settings);
             if (!model.open || (halfOpen && !model.probing)) model = opened;
@@ -100,5 +78,5 @@ describe("a breaker", () => {
 });
 
 function closed() {
-  return { open: false, until: 0, row: 0, probing: false };
+  return { open: false, until: 0, probing: false };
 }

@@ -10,7 +10,6 @@ export type BreakerState = "closed" | "open" | "half-open";
 export class Breaker {
   #state: "closed" | "open" = "closed";
   #openUntil = 0;
-  #failures = 0;
   #probing = false;
 
   /** Half-open from the moment on at which the time is over. */
@@ -38,20 +37,9 @@ export class Breaker {
 
   /** A request or probe went well. @returns whether the breaker closed by it */
   succeed(probe: boolean): boolean {
-    if (this.#state === "closed") {
-      this.#failures = 0;
-      return false;
-    }
-    if (!probe) return false;
+    if (this.#state === "closed" || !probe) return false;
     this.close();
     return true;
-  }
-
-  /** It answered with an error. @returns whether the breaker opened by it */
-  fail(now: number, probe: boolean, settings: BreakerSettings): boolean {
-    if (this.#state === "open") return probe && this.trip(now, probe, settings);
-    this.#failures += 1;
-    return this.#failures >= settings.failures && this.trip(now, probe, settings);
   }
 
   /** It can't be reached. @returns whether the breaker opened by it, also where it was half-open before */
@@ -62,7 +50,6 @@ export class Breaker {
     if (this.#state === "open" && this.#probing) return false;
     this.#state = "open";
     this.#openUntil = now + settings.openFor;
-    this.#failures = 0;
     return true;
   }
 
@@ -79,7 +66,6 @@ export class Breaker {
   /** Closes it, as when breakers are turned off. */
   close(): void {
     this.#state = "closed";
-    this.#failures = 0;
     this.#probing = false;
   }
 }

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { StoreUnavailableError } from "../../../store/errors.ts";
 import type { Store } from "../../../store/store.ts";
 import { backendsPrefix } from "./announcer.ts";
-import { makeFleet, openTestStore, startStandIn, tagOf, testSettings, until } from "./test-support.ts";
+import { makeFleet, openTestStore, runner, startStandIn, tagOf, testSettings, until } from "./test-support.ts";
 
 const answered = { kind: "answered", firstTokenMilliseconds: 5 } as const;
 const unreachable = { kind: "unreachable" } as const;
@@ -46,7 +46,7 @@ describe("fleets on one store", () => {
         fleet.holders("QWEN:0.5B").map(({ id }) => id),
         ["node-2/local"],
       );
-      assert.equal(fleet.find("node-2/local")?.hasLoaded("qwen:0.5b", 0), true);
+      assert.equal(fleet.find("node-2/local")?.memory.holds(runner("qwen:0.5b"), 0), true);
       assert.equal(fleet.find("node-2/local")?.via, "node");
       assert.equal(fleet.find("node-2/local")?.nodeUrl, "http://node-2:8080");
     }
@@ -210,7 +210,7 @@ describe("a fleet", () => {
     const backend = fleet.find("node-1/local");
     assert.ok(backend);
     await standIn.stop();
-    backend.end(unreachable, "llama3:latest", backend.begin());
+    backend.end(unreachable, backend.begin(runner("llama3:latest")));
     assert.equal(backend.breaker, "open");
     await until(fleet, () => !backend.healthy);
     assert.equal(backend.reason, "nothing listens there");
@@ -230,7 +230,7 @@ describe("a fleet", () => {
     standIn.processes = [{ name: "llama3:latest", size: 10, size_vram: 9, expires_at: "2026-01-01T00:00:00Z" }];
     const backend = fleet.find("node-1/local");
     assert.ok(backend);
-    backend.end(answered, "llama3:latest", backend.begin());
+    backend.end(answered, backend.begin(runner("llama3:latest")));
     await until(fleet, () => backend.copyOf("llama3:latest")?.loaded !== null);
     const text = await metrics.text();
     assert.match(text, /ollama_inference_model_loads_total\{model="llama3:latest"\} 1/);
@@ -259,13 +259,14 @@ describe("a fleet", () => {
     const settings = testSettings({ backends: [{ name: "local", url: standIn.url, max_concurrent: 2 }] });
     const { fleet } = makeFleet(test, store, { nodeId: "node-1", settings: () => settings });
     await fleet.start();
+    fleet.find("node-1/local")?.begin(runner("llama3:latest"));
+    const place = fleet.enter("local", runner("llama3:latest"));
+    assert.equal(place?.load, 2);
+    assert.equal(fleet.enter("local", runner("llama3:latest")), undefined);
+    assert.equal(fleet.enter("other", runner("llama3:latest")), undefined);
+    place.heard();
     let rooms = 0;
     fleet.onRoom(() => (rooms += 1));
-    fleet.find("node-1/local")?.begin();
-    const place = fleet.enter("local", "llama3:latest");
-    assert.equal(place?.load, 2);
-    assert.equal(fleet.enter("local", "llama3:latest"), undefined);
-    assert.equal(fleet.enter("other", "llama3:latest"), undefined);
     place.leave(answered);
     place.leave(answered);
     assert.equal(rooms, 1);
@@ -298,7 +299,7 @@ describe("a fleet", () => {
     await until(two, () => two.list().length === 2 && two.list().every(({ healthy }) => healthy));
     const [a, b] = two.list();
     assert.ok(a && b);
-    a.end(unreachable, "m:1", a.begin());
+    a.end(unreachable, a.begin(runner("m:1")));
     assert.deepEqual([a.breaker, b.breaker], ["open", "half-open"]);
     assert.equal(b.admits(Date.now()), false);
     await until(two, () => b.breaker === "open");

@@ -3,10 +3,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import type { Metrics } from "../../../metrics/metrics.ts";
 import type { Store } from "../../../store/store.ts";
+import { modelKey } from "../model-name.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { AnnouncedBackend, Backend, BackendId, Fleet, Outcome } from "../types.ts";
+import type { AnnouncedBackend, Backend, BackendId, Fleet, ModelCopy, Outcome, Runner } from "../types.ts";
 import { Announcer } from "./announcer.ts";
-import { askVersion, type FetchJson, healthClient, Probes } from "./ask.ts";
+import { askBackend, askVersion, type FetchJson, healthClient, Probes } from "./ask.ts";
+import { type CatalogEntry, catalogOf } from "./catalog.ts";
 import { Directory, Drains, mergeBackends } from "./directory.ts";
 import { registerFleetMetrics } from "../metrics.ts";
 import { LiveBackend, type BackendEvents } from "./live-backend.ts";
@@ -15,6 +17,8 @@ import { OwnBackends } from "./own-backends.ts";
 const probeMilliseconds = 5_000;
 /** How often it is looked whether the config has changed, and who has been gone for long. */
 const tickMilliseconds = 1_000;
+/** How often a backend that loads a model is asked how far it is: a request without a stream tells only at its end. */
+const loadingMilliseconds = 2_000;
 /** How long what was learnt of a backend is kept after it has left the list. */
 const keptMilliseconds = 10 * 60_000;
 /** The start waits this long for the first answers; those that come later are taken as they come. */
@@ -47,6 +51,8 @@ export interface FleetOptions {
 interface PassedOn {
   /** Requests that the backend works on, this one included. */
   readonly load: number;
+  /** Told of each part of a good answer. */
+  readonly heard: () => void;
   /** Ends it; has to be called exactly once. */
   readonly leave: (outcome: Outcome) => void;
 }
@@ -57,8 +63,8 @@ export interface LiveFleet extends Fleet {
   /** By any of its ids, where several nodes announce the same one. */
   find(id: BackendId): LiveBackend | undefined;
   holders(model: string): readonly LiveBackend[];
-  /** A place for a request that another node passes on; undefined where the backend is full or isn't this node's. */
-  enter(name: string, model: string): PassedOn | undefined;
+  /** A place for a request that another node passes on; undefined where it has to wait, or the backend isn't this node's. */
+  enter(name: string, runner: Runner): PassedOn | undefined;
   /** Drains a backend, or stops draining it, on all nodes and under all of its ids. @throws the store's errors */
   drain(id: BackendId, draining: boolean): Promise<void>;
   /** Whether somebody drains what has this id, also where it isn't listed now. */
@@ -83,13 +89,13 @@ export class ClusterFleet implements LiveFleet {
   readonly #roomListeners = new Set<(backend: LiveBackend) => void>();
   /** By key; also those that have left the list a while ago. */
   readonly #states = new Map<string, { backend: LiveBackend; seenAt: number }>();
+  /** Backends that were asked within this turn of `loadingMilliseconds`, and whether there was a further reason. */
+  readonly #asked = new Map<LiveBackend, boolean>();
   #list: readonly LiveBackend[] = [];
   #byId = new Map<BackendId, LiveBackend>();
-  #byModel = new Map<string, LiveBackend[]>();
-  /** Ollama doesn't mind the case of names. */
-  #bySmallModel = new Map<string, LiveBackend[]>();
+  #catalog = new Map<string, CatalogEntry<LiveBackend>>();
   #models: readonly string[] = [];
-  #tick: NodeJS.Timeout | undefined;
+  #timers: NodeJS.Timeout[] = [];
   #seenSettings: InferenceSettings | undefined;
 
   constructor(options: FleetOptions) {
@@ -118,7 +124,7 @@ export class ClusterFleet implements LiveFleet {
       onLoads: registerFleetMetrics(metrics, this),
     });
     const leaseOption = options.leaseMilliseconds === undefined ? {} : { ttlMilliseconds: options.leaseMilliseconds };
-    this.#announcer = new Announcer({ store, backends: () => this.#own.announced(), now, log, ...leaseOption });
+    this.#announcer = new Announcer({ store, backends: () => this.#toAnnounce(), now, log, ...leaseOption });
     this.#directory = new Directory({ store, nodeId, now, onChange: settled, onError });
     this.#drains = new Drains({ store, now, onChange: rebuild, onError });
     this.#probes = new Probes({ ask: (backend, signal) => this.#probe(backend, signal), now });
@@ -130,8 +136,12 @@ export class ClusterFleet implements LiveFleet {
       trouble: (backend, outcome) => {
         this.#trouble(backend, outcome);
       },
+      loading: (backend) => {
+        if (backend.local) this.#announcer.refresh();
+      },
       loaded: (backend) => {
-        if (backend.local) void this.#own.ask(backend.name);
+        if (backend.local) this.#announcer.refresh();
+        this.#askSoon(backend);
       },
       room: (backend) => {
         for (const listener of this.#roomListeners) listener(backend);
@@ -152,7 +162,15 @@ export class ClusterFleet implements LiveFleet {
   }
 
   holders(model: string): readonly LiveBackend[] {
-    return this.#byModel.get(model) ?? this.#bySmallModel.get(model.toLowerCase()) ?? [];
+    return this.#entryOf(model)?.holders ?? [];
+  }
+
+  served(model: string): ModelCopy | undefined {
+    return this.#entryOf(model)?.served;
+  }
+
+  #entryOf(model: string): CatalogEntry<LiveBackend> | undefined {
+    return this.#catalog.get(model) ?? this.#catalog.get(modelKey(model));
   }
 
   async refresh(name: string): Promise<void> {
@@ -160,16 +178,21 @@ export class ClusterFleet implements LiveFleet {
     await this.#own.ask(name);
   }
 
-  enter(name: string, model: string): PassedOn | undefined {
+  enter(name: string, runner: Runner): PassedOn | undefined {
     const backend = this.#byId.get(`${this.#options.nodeId}/${name}`);
-    if (backend?.local !== true || !backend.enter()) return undefined;
+    if (backend?.local !== true) return undefined;
+    const visit = backend.enter(runner);
+    if (visit === undefined) return undefined;
     let left = false;
     return {
       load: backend.inFlight + backend.passedOn,
+      heard: () => {
+        backend.hear(visit);
+      },
       leave: (outcome) => {
         if (left) return;
         left = true;
-        backend.leave(outcome, model);
+        backend.end(outcome, visit);
       },
     };
   }
@@ -200,18 +223,21 @@ export class ClusterFleet implements LiveFleet {
     this.#directory.start();
     this.#drains.start();
     this.#announcer.start();
-    this.#tick = setInterval(() => {
+    const tick = setInterval(() => {
       this.#followConfig();
       this.#directory.forget();
       this.#forget();
     }, tickMilliseconds);
-    this.#tick.unref();
+    const loads = setInterval(() => {
+      this.#followLoads();
+    }, loadingMilliseconds);
+    this.#timers = [tick.unref(), loads.unref()];
     const first = Promise.all([this.#own.askAll(), this.#directory.ready]);
     await Promise.race([first, delay(startMilliseconds, undefined, { ref: false })]);
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#tick);
+    for (const timer of this.#timers) clearInterval(timer);
     this.#probes.stop();
     // Without a quorum it can't be said; then the lease ends by itself.
     await Promise.race([this.#announcer.withdraw(), delay(withdrawMilliseconds, undefined, { ref: false })]);
@@ -226,10 +252,45 @@ export class ClusterFleet implements LiveFleet {
     this.#own.reconcile();
   }
 
+  /** This node's backends, with what it can tell from their requests. */
+  #toAnnounce(): AnnouncedBackend[] {
+    return this.#own.announced().map((announced) => {
+      const memory = this.#byId.get(announced.id)?.memory;
+      if (memory === undefined) return announced;
+      return { ...announced, runners: { loading: memory.loading, loadOptions: memory.loadOptions } };
+    });
+  }
+
+  #followLoads(): void {
+    const due = this.#list.filter((backend) => backend.memory.loading || this.#asked.get(backend) === true);
+    this.#asked.clear();
+    for (const backend of due) this.#askSoon(backend);
+  }
+
+  /** Asks what it has in memory, but never for each request: Ollama 0.9.6 reads that list without a lock. */
+  #askSoon(backend: LiveBackend): void {
+    const asked = this.#asked.has(backend);
+    this.#asked.set(backend, asked);
+    if (asked) return;
+    if (backend.local) void this.#own.ask(backend.name);
+    // Its own node doesn't see the requests of this one.
+    else if (backend.via === "direct") void this.#askDirectly(backend);
+  }
+
+  async #askDirectly(backend: LiveBackend): Promise<void> {
+    const limit = AbortSignal.timeout(loadingMilliseconds);
+    // Whether it is well is for its node and its breaker to say.
+    const answer = await askBackend(this.#fetchJson, backend.url, limit).catch(() => undefined);
+    if (answer === undefined) return;
+    const loaded = new Map(answer.models.map((copy) => [copy.name, copy.loaded]));
+    const models = backend.models.map((copy) => ({ ...copy, loaded: loaded.get(copy.name) ?? null }));
+    backend.memory.list(models, this.#options.now());
+    this.#events.room(backend);
+  }
+
   #rebuild(): void {
     const merged = mergeBackends(this.#own.announced(), this.#directory.known());
     const byId = new Map<BackendId, LiveBackend>();
-    const byModel = new Map<string, LiveBackend[]>();
     const seenAt = this.#options.now();
     const cameBack: LiveBackend[] = [];
     this.#list = merged.map(({ key, announced, local, gone, ids }) => {
@@ -241,18 +302,14 @@ export class ClusterFleet implements LiveFleet {
       backend.draining = ids.some((id) => this.#drains.has(id));
       backend.askedForProbes = local || announced.via === "direct" || this.#options.probeThroughNode !== undefined;
       for (const id of ids) byId.set(id, backend);
-      for (const { name } of announced.models) {
-        const holders = byModel.get(name);
-        if (holders === undefined) byModel.set(name, [backend]);
-        else holders.push(backend);
-      }
       return backend;
     });
     this.#byId = byId;
-    this.#byModel = byModel;
-    this.#bySmallModel = new Map([...byModel].map(([name, holders]) => [name.toLowerCase(), holders]));
-    this.#models = [...byModel.keys()].sort();
+    this.#catalog = catalogOf(this.#list);
+    this.#models = [...this.#catalog.values()].map(({ served }) => served.name).sort();
     this.#probes.retain(new Set(this.#list));
+    // One that had left the list with an open breaker needs its probe again.
+    for (const backend of this.#list) this.#probes.follow(backend);
     for (const backend of cameBack) backend.hurryProbe();
     this.#tellChange();
   }
@@ -262,18 +319,21 @@ export class ClusterFleet implements LiveFleet {
     return new LiveBackend({ announced, local, settings, now, events: this.#events });
   }
 
-  #trouble(backend: LiveBackend, outcome: "unreachable" | "error-answer"): void {
+  #trouble(backend: LiveBackend, outcome: "unreachable" | "model-failed"): void {
+    if (outcome === "model-failed") {
+      this.#askSoon(backend);
+      return;
+    }
     if (backend.local) {
       void this.#own.ask(backend.name);
       return;
     }
-    if (outcome === "error-answer" || backend.via === "direct") return;
+    if (backend.via === "direct") return;
     // It may be the node that has gone: what is reached through it has to show that it is there.
     for (const other of this.#list) {
       const sibling = other !== backend && other.nodeId === backend.nodeId && other.via === "node";
       if (!sibling || other.breaker !== "closed") continue;
       other.suspect();
-      other.hurryProbe();
     }
   }
 

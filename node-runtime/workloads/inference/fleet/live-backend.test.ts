@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FadingAverage } from "./breaker.ts";
-import { announcedBackend, liveBackend, modelCopy, testSettings, type TestClock } from "./test-support.ts";
+import { announcedBackend, liveBackend, modelCopy, runner, testSettings, type TestClock } from "./test-support.ts";
 
 const answered = (firstTokenMilliseconds: number | null = null) =>
   ({ kind: "answered", firstTokenMilliseconds }) as const;
@@ -21,9 +21,9 @@ describe("the latency of a backend", () => {
 
   it("comes from answers alone", () => {
     const backend = liveBackend("node-1/local");
-    backend.end(answered(80), "llama3:latest", backend.begin());
-    backend.end({ kind: "neutral" }, "llama3:latest", backend.begin());
-    backend.end({ kind: "error-answer" }, "llama3:latest", backend.begin());
+    backend.end(answered(80), backend.begin(runner("llama3:latest")));
+    backend.end({ kind: "neutral" }, backend.begin(runner("llama3:latest")));
+    backend.end({ kind: "model-failed" }, backend.begin(runner("llama3:latest")));
     assert.equal(backend.latencyMilliseconds, 80);
     assert.equal(backend.inFlight, 0);
   });
@@ -36,7 +36,7 @@ describe("a backend that comes back", () => {
     const clock: TestClock = { time: 0 };
     const backend = liveBackend("node-1/local", { settings: () => settings, now: () => clock.time });
     assert.equal(backend.warmth, 1, "the first time it is warm");
-    backend.end({ kind: "unreachable" }, "llama3:latest", backend.begin());
+    backend.end({ kind: "unreachable" }, backend.begin(runner("llama3:latest")));
     assert.equal(backend.breaker, "open");
     clock.time = 1_000;
     assert.equal(backend.breaker, "half-open");
@@ -72,26 +72,26 @@ describe("the breaker of a backend", () => {
     const settings = testSettings({ breaker: { open_for: "1s" } });
     const clock: TestClock = { time: 0 };
     const backend = liveBackend("node-1/local", { settings: () => settings, now: () => clock.time });
-    backend.end({ kind: "unreachable" }, "m", backend.begin());
+    backend.end({ kind: "unreachable" }, backend.begin(runner("m")));
     assert.equal(backend.admits(0), false);
     clock.time = 1_000;
     assert.equal(backend.admits(1_000), false);
     backend.askedForProbes = false;
     assert.equal(backend.admits(1_000), true);
-    const probe = backend.begin();
-    assert.equal(probe, true);
+    const probe = backend.begin(runner("m"));
+    assert.equal(probe.probe, true);
     assert.equal(backend.admits(1_000), false, "one probe is enough");
-    backend.end({ kind: "neutral" }, "m", probe);
+    backend.end({ kind: "neutral" }, probe);
     assert.equal(backend.admits(1_000), true, "it said nothing: another one");
-    backend.end(answered(), "m", backend.begin());
+    backend.end(answered(), backend.begin(runner("m")));
     assert.equal(backend.breaker, "closed");
   });
 
   it("tells of trouble once, however many requests fail by it", () => {
     let troubles = 0;
     const backend = liveBackend("node-1/local", { events: { trouble: () => (troubles += 1) } });
-    const probes = [backend.begin(), backend.begin(), backend.begin()];
-    for (const probe of probes) backend.end({ kind: "unreachable" }, "m", probe);
+    const probes = [backend.begin(runner("m")), backend.begin(runner("m")), backend.begin(runner("m"))];
+    for (const probe of probes) backend.end({ kind: "unreachable" }, probe);
     assert.equal(troubles, 1);
   });
 });
@@ -100,31 +100,32 @@ describe("the load of a backend", () => {
   it("is what this node sends there, what it passes on, and for a while what its node has said", () => {
     const clock: TestClock = { time: 0 };
     const backend = liveBackend("node-1/local", { now: () => clock.time, differs: { maxConcurrent: 2 } });
-    backend.begin();
+    backend.begin(runner("m"));
     backend.reportLoad(5);
     assert.equal(backend.load, 5);
     assert.equal(backend.full, false, "only what is known for sure makes it full");
     assert.equal(backend.busyUntil, 100, "but it is left alone for a moment");
     clock.time = 5_000;
     assert.equal(backend.load, 1);
-    assert.equal(backend.enter(), true);
+    const passedOn = backend.enter(runner("m"));
+    assert.ok(passedOn);
     assert.equal(backend.load, 2);
-    assert.equal(backend.enter(), false, "it works on as many as it can");
-    backend.leave(answered(), "m");
-    assert.equal(backend.enter(), true);
+    assert.equal(backend.enter(runner("m")), undefined, "it works on as many as it can");
+    backend.end(answered(), passedOn);
+    assert.ok(backend.enter(runner("m")));
   });
 
   it("leaves one alone that is busy, and then goes there one by one until it takes a request", () => {
     const clock: TestClock = { time: 0 };
     const backend = liveBackend("node-1/local", { now: () => clock.time });
-    const first = backend.begin();
-    const second = backend.begin();
-    backend.end({ kind: "busy" }, "m", first);
+    const first = backend.begin(runner("m"));
+    const second = backend.begin(runner("m"));
+    backend.end({ kind: "busy" }, first);
     assert.equal(backend.busyUntil, 100);
     clock.time = 100;
-    backend.begin();
+    backend.begin(runner("m"));
     assert.equal(backend.busyUntil, 200);
-    backend.end(answered(), "m", second);
+    backend.end(answered(), second);
     assert.equal(backend.busyUntil, 0);
     assert.equal(backend.breaker, "closed");
   });
@@ -140,13 +141,13 @@ describe("a model", () => {
       now: () => clock.time,
       events: { loaded: () => (told += 1) },
     });
-    assert.equal(backend.hasLoaded("a:latest", 0), false);
-    assert.equal(backend.hasLoaded("b:latest", 0), true);
-    backend.end(answered(), "a:latest", backend.begin());
-    backend.end(answered(), "a:latest", backend.begin());
-    backend.end(answered(), "b:latest", backend.begin());
-    assert.equal(backend.hasLoaded("a:latest", 29_999), true);
-    assert.equal(backend.hasLoaded("a:latest", 30_000), false);
+    assert.equal(backend.memory.holds(runner("a:latest"), 0), false);
+    assert.equal(backend.memory.holds(runner("b:latest"), 0), true);
+    backend.end(answered(), backend.begin(runner("a:latest")));
+    backend.end(answered(), backend.begin(runner("a:latest")));
+    backend.end(answered(), backend.begin(runner("b:latest")));
+    assert.equal(backend.memory.holds(runner("a:latest"), 29_999), true);
+    assert.equal(backend.memory.holds(runner("a:latest"), 30_000), false);
     assert.equal(told, 1);
   });
 });

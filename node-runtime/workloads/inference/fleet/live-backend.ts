@@ -2,14 +2,18 @@
  * A backend as this node sees it. There is one object for each as long as it is known, and what depends on the time is
  * worked out when it is read: the scheduler reads it for each request, so nothing here makes a promise or a copy.
  */
-import { withTag } from "../model-name.ts";
-import { hashOf } from "../scheduling/score.ts";
+import { serverHash } from "../scheduling/score.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { AnnouncedBackend, Backend, BackendId, ModelCopy, Outcome } from "../types.ts";
+import type { AnnouncedBackend, Backend, BackendId, ModelCopy, Outcome, Runner } from "../types.ts";
 import { Breaker, type BreakerState, FadingAverage } from "./breaker.ts";
+import { ModelFailures } from "./model-failures.ts";
+import { type Load, ModelMemory } from "./model-memory.ts";
+import { Silence } from "./silence.ts";
 
 /** How long a backend that is busy is left alone. */
 const busyPauseMilliseconds = 100;
+/** One whose own queue is full says so at once, and would so look best of all: its pause doubles from here. */
+const overloadPauseMilliseconds = { first: 500, most: 8_000 };
 /** How long it is believed what a node said of the load of its backend. */
 const loadMilliseconds = 5_000;
 /** A backend that comes back gets this share at least, so that it gets anything. */
@@ -20,11 +24,26 @@ export interface BackendEvents {
   /** Its breaker opened, closed, or can be probed. */
   breakerChanged: (backend: LiveBackend) => void;
   /** A request on it failed. */
-  trouble: (backend: LiveBackend, outcome: "unreachable" | "error-answer") => void;
+  trouble: (backend: LiveBackend, outcome: "unreachable" | "model-failed") => void;
+  /** A load has begun, or was given up. */
+  loading: (backend: LiveBackend) => void;
   /** It has just answered with a model that it wasn't known to have loaded. */
   loaded: (backend: LiveBackend) => void;
   /** A place on it has become free. */
   room: (backend: LiveBackend) => void;
+}
+
+/** A request while it is on a backend. */
+export interface Visit {
+  readonly runner: Runner;
+  readonly beganAt: number;
+  /** Whether it is another node's. */
+  readonly passedOn: boolean;
+  /** Whether it is the probe of a half-open breaker. */
+  readonly probe: boolean;
+  /** What it has to wait for. */
+  readonly load: Load | undefined;
+  heard: boolean;
 }
 
 interface LiveBackendOptions {
@@ -62,21 +81,23 @@ export class LiveBackend implements Backend {
   hash = 0;
   /** Whether probes are health questions; a request may be one where they aren't. */
   askedForProbes = true;
+  readonly memory = new ModelMemory();
+  readonly failures = new ModelFailures();
+  readonly silence = new Silence();
 
   readonly #settings: () => InferenceSettings;
   readonly #now: () => number;
   readonly #events: BackendEvents;
   readonly #breaker = new Breaker();
   readonly #latency = new FadingAverage();
-  #copies: ReadonlyMap<string, ModelCopy> = new Map();
-  /** Models that answered since the last announcement, by when that stops to count. */
-  readonly #answering = new Map<string, number>();
+  /** Since when its node says that it loads a model. */
+  #toldLoadingAt: number | undefined;
   #wasHealthy = false;
   #cameBackAt = -Infinity;
   #othersLoad = 0;
   #othersUntil = 0;
-  /** Its node said that it is busy, and hasn't taken a request since. */
-  #paced = false;
+  /** Time between two requests while it has said that it is busy, and hasn't taken one since; else 0. */
+  #pause = 0;
   #busyUntil = 0;
 
   constructor({ announced, local, settings, now, events }: LiveBackendOptions) {
@@ -89,19 +110,22 @@ export class LiveBackend implements Backend {
   /** Takes over what its node announces. @returns whether its health has changed */
   update(announced: AnnouncedBackend, local: boolean): boolean {
     const before = this.healthy;
-    const { models } = announced;
-    if (models !== (this.models as typeof models | undefined)) {
-      this.#copies = new Map(models.map((copy) => [withTag(copy.name), copy]));
-      for (const copy of models) if (copy.loaded !== null) this.#answering.delete(copy.name);
-    }
+    const { models, runners } = announced;
+    const now = this.#now();
+    if (models !== (this.models as typeof models | undefined)) this.memory.list(models, now);
+    if (runners !== undefined) this.memory.tell(runners.loadOptions, now, this.#believedLoaded);
+    this.#toldLoadingAt = runners?.loading === true ? (this.#toldLoadingAt ?? now) : undefined;
     const { id, nodeId, name, url, via, nodeUrl, weight, maxConcurrent, version, healthy, reason, offersBlocks } =
       announced;
     Object.assign(this, { id, nodeId, name, url, via, nodeUrl, weight, maxConcurrent, version, healthy, reason });
     this.models = models;
-    this.hash = hashOf(via === "direct" ? url : id);
+    this.hash = serverHash(announced);
     this.offersBlocks = offersBlocks;
     this.local = local;
-    if (healthy && !before && this.#wasHealthy) this.#cameBackAt = this.#now();
+    if (healthy && !before && this.#wasHealthy) {
+      this.#cameBackAt = now;
+      this.failures.clear();
+    }
     this.#wasHealthy ||= healthy;
     return healthy !== before;
   }
@@ -154,13 +178,34 @@ export class LiveBackend implements Backend {
   }
 
   copyOf(model: string): ModelCopy | undefined {
-    return this.#copies.get(model);
+    return this.memory.copyOf(model);
   }
 
-  /** Whether it has the model in memory: announced, or it has just answered with it. */
-  hasLoaded(model: string, now: number): boolean {
-    const copy = this.#copies.get(model);
-    return (copy !== undefined && copy.loaded !== null) || (this.#answering.get(model) ?? 0) > now;
+  /** Whether it loads a model. Its node's word counts only as long as a load may take: without a quorum it can't be taken back. */
+  isLoading(now: number): boolean {
+    const told = this.#toldLoadingAt;
+    return this.memory.loading || (told !== undefined && now - told < this.#settings().firstTokenTimeout);
+  }
+
+  /** Whether it answers health questions, and no requests. */
+  get hangs(): boolean {
+    return this.silence.hangs(this.#now(), this.#settings().breaker.silence);
+  }
+
+  /** Models that keep failing there. */
+  get failing(): Runner[] {
+    return this.failures.list(this.#now());
+  }
+
+  /** Until when a model that keeps failing there isn't asked. */
+  refusedUntil(runner: Runner): number {
+    const until = this.failures.refusedUntil(runner);
+    return until > 0 && this.#settings().breaker.enabled ? until : 0;
+  }
+
+  /** Whether a health question is about to tell if it is there. */
+  isProbed(now: number): boolean {
+    return this.askedForProbes && this.#breaker.state(now) === "half-open" && this.#settings().breaker.enabled;
   }
 
   /** Whether the breaker lets a request through. */
@@ -170,74 +215,109 @@ export class LiveBackend implements Backend {
     return state === "half-open" && !this.askedForProbes && this.#breaker.mayProbe(now);
   }
 
-  /** A request goes there. @returns whether it is the probe of a half-open breaker, to be given to {@link end} */
-  begin(): boolean {
+  /** A request of this node goes there. */
+  begin(runner: Runner): Visit {
     const now = this.#now();
     this.inFlight += 1;
-    if (this.#paced) this.#busyUntil = now + busyPauseMilliseconds;
-    return this.#breaker.beginProbe(now);
+    if (this.#pause > 0) this.#busyUntil = now + this.#pause;
+    this.failures.begin(runner, now, this.#settings().breaker);
+    return this.#visit(runner, now, false);
   }
 
-  /** That request has ended. */
-  end(outcome: Outcome, model: string, probe: boolean): void {
-    this.inFlight -= 1;
-    this.#learn(outcome, model, probe);
-    this.#events.room(this);
-  }
-
-  /** A request that another node passes on goes there. @returns false where it works on as many as it can */
-  enter(): boolean {
-    if (this.full) return false;
-    this.passedOn += 1;
-    return true;
-  }
-
-  /** That request has ended. */
-  leave(outcome: Outcome, model: string): void {
-    this.passedOn -= 1;
-    this.#learn(outcome, model, false);
-    this.#events.room(this);
-  }
-
-  #learn(outcome: Outcome, model: string, probe: boolean): void {
-    const settings = this.#settings();
+  /** A request that another node passes on goes there. @returns undefined where it has to wait */
+  enter(runner: Runner): Visit | undefined {
     const now = this.#now();
+    if (this.full || this.memory.mustWait(runner, now)) return undefined;
+    this.passedOn += 1;
+    return this.#visit(runner, now, true);
+  }
+
+  #visit(runner: Runner, now: number, passedOn: boolean): Visit {
+    this.silence.begin(now);
+    const load = this.memory.enter(runner, now);
+    if (load !== undefined) this.#events.loading(this);
+    return { runner, beganAt: now, passedOn, probe: !passedOn && this.#breaker.beginProbe(now), load, heard: false };
+  }
+
+  /** A part of a good answer has come. */
+  hear(visit: Visit): void {
+    const now = this.#now();
+    this.silence.heard(now, visit.heard || visit.load === undefined);
+    if (visit.heard) return;
+    visit.heard = true;
+    this.memory.answered(visit.runner, now, this.#believedLoaded);
+    if (visit.load === undefined) return;
+    // Its node's word that the load is over comes later than the answer.
+    if (this.#toldLoadingAt !== undefined) this.#toldLoadingAt = -Infinity;
+    this.#events.loaded(this);
+    this.#events.room(this);
+  }
+
+  end(outcome: Outcome, visit: Visit): void {
+    if (outcome.kind === "answered" && !visit.heard) this.hear(visit);
+    if (visit.passedOn) this.passedOn -= 1;
+    else this.inFlight -= 1;
+    if (visit.load !== undefined) {
+      this.memory.leave(visit.load);
+      this.#events.loading(this);
+    }
+    this.#learn(outcome, visit);
+    this.#events.room(this);
+  }
+
+  #learn(outcome: Outcome, { runner, beganAt, probe }: Visit): void {
+    const { breaker, latency } = this.#settings();
+    const now = this.#now();
+    this.silence.end(now, breaker.silence);
     switch (outcome.kind) {
       case "answered":
-        this.#paced = false;
-        this.#busyUntil = 0;
+        this.#pauseFor(0, 0);
         if (outcome.firstTokenMilliseconds !== null) {
-          this.#latency.observe(outcome.firstTokenMilliseconds, now, settings.latency.halfLife);
+          this.#latency.observe(outcome.firstTokenMilliseconds, now, latency.halfLife);
         }
-        this.#noteLoaded(model, now, settings);
+        this.failures.succeed(runner);
         if (this.#breaker.succeed(probe)) this.#cameBack(now);
         return;
       case "unreachable":
+      case "dropped": {
+        if (outcome.kind === "dropped") this.failures.fail(runner, beganAt, now, breaker);
         // Those that were under way when it opened tell nothing new.
-        if (this.#breaker.trip(now, probe, settings.breaker)) this.#events.breakerChanged(this);
-        else if (settings.breaker.enabled) return;
+        if (!this.#breaker.trip(now, probe, breaker) && breaker.enabled) return;
+        // One connection says little: a probe tells at once whether the server has gone with it.
+        if (outcome.kind === "dropped" && this.askedForProbes) this.#breaker.hurry(now);
+        this.#events.breakerChanged(this);
         this.#events.trouble(this, "unreachable");
         return;
-      case "error-answer":
-        if (this.#breaker.fail(now, probe, settings.breaker)) this.#events.breakerChanged(this);
-        else if (this.#breaker.state(now) !== "closed") return;
-        this.#events.trouble(this, "error-answer");
-        return;
+      }
+      case "model-failed":
+        this.failures.fail(runner, beganAt, now, breaker);
+        this.#events.trouble(this, "model-failed");
+        break;
+      case "doubtful":
+        this.failures.doubt(runner, now, breaker);
+        break;
+      case "overloaded": {
+        const { first, most } = overloadPauseMilliseconds;
+        this.#pauseFor(Math.min(most, Math.max(first, 2 * this.#pause)), now);
+        break;
+      }
       case "busy":
-        this.#paced = true;
-        this.#busyUntil = now + busyPauseMilliseconds;
+        this.#pauseFor(busyPauseMilliseconds, now);
         break;
       case "neutral":
     }
     if (probe) this.#breaker.cancelProbe();
   }
 
-  /** A model that has just answered is in memory, whatever was announced last. */
-  #noteLoaded(model: string, now: number, { keepAlive, healthCheckInterval }: InferenceSettings): void {
-    if (this.#copies.get(model)?.loaded !== null) return;
-    const known = (this.#answering.get(model) ?? 0) > now;
-    this.#answering.set(model, now + Math.min(keepAlive, healthCheckInterval));
-    if (!known) this.#events.loaded(this);
+  #pauseFor(milliseconds: number, from: number): void {
+    this.#pause = milliseconds;
+    this.#busyUntil = from + milliseconds;
+  }
+
+  /** How long a model that has answered counts as loaded: until the next health question would have told. */
+  get #believedLoaded(): number {
+    const { keepAlive, healthCheckInterval } = this.#settings();
+    return Math.min(keepAlive, healthCheckInterval);
   }
 
   /** Its node said how many requests of all nodes it works on. */
@@ -264,9 +344,9 @@ export class LiveBackend implements Backend {
     }
   }
 
-  /** Something else on its way failed, such as its node: opens the breaker until a probe says otherwise. */
+  /** Something else on its way failed, such as its node: nothing goes there until a probe, which comes at once, has told. */
   suspect(): void {
-    if (this.#breaker.trip(this.#now(), false, this.#settings().breaker)) this.#events.breakerChanged(this);
+    if (this.#breaker.trip(this.#now(), false, this.#settings().breaker)) this.hurryProbe();
   }
 
   /** It is said to be back: the breaker takes a probe now. */

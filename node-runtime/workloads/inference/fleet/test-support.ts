@@ -1,4 +1,5 @@
 /** Model servers that only answer health questions, a store, and fleets on it. */
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
@@ -12,7 +13,7 @@ import { Metrics } from "../../../metrics/metrics.ts";
 import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import type { Store } from "../../../store/store.ts";
 import { inferenceSettings, type InferenceSettings } from "../settings.ts";
-import type { AnnouncedBackend, ModelCopy } from "../types.ts";
+import type { AnnouncedBackend, ModelCopy, Runner } from "../types.ts";
 import type { FetchJson } from "./ask.ts";
 import { ClusterFleet, type FleetOptions, type LiveFleet } from "./fleet.ts";
 import { LiveBackend, type BackendEvents } from "./live-backend.ts";
@@ -54,7 +55,7 @@ export async function openTestStore(test: TestContext): Promise<Store> {
 export function modelCopy(name: string, loaded = false): ModelCopy {
   return {
     name,
-    digest: "a".repeat(64),
+    digest: createHash("sha256").update(name).digest("hex"),
     sizeBytes: 1_000,
     modifiedAt: "2026-01-01T00:00:00Z",
     details: { family: "llama" },
@@ -90,7 +91,14 @@ export function liveBackend(
     local: options.local ?? false,
     settings: options.settings ?? (() => settings),
     now: options.now ?? (() => 0),
-    events: { breakerChanged: nothing, trouble: nothing, loaded: nothing, room: nothing, ...options.events },
+    events: {
+      breakerChanged: nothing,
+      trouble: nothing,
+      loading: nothing,
+      loaded: nothing,
+      room: nothing,
+      ...options.events,
+    },
   });
 }
 
@@ -195,4 +203,8 @@ export async function until(fleet: Pick<LiveFleet, "onChange">, check: () => boo
   } finally {
     end();
   }
+}
+
+export function runner(model: string, loadOptions = ""): Runner {
+  return { model, loadOptions };
 }

@@ -1,5 +1,6 @@
 /** From what the fleet is to what this node has to do for copies of models. Pure. */
 import { createHash } from "node:crypto";
+import { copiesByModel, type Held, newestOf, servedOf } from "../fleet/catalog.ts";
 import { registryOf } from "../model-name.ts";
 import type { Backend, BackendId, ModelCopy } from "../types.ts";
 import type { CopySource } from "./copy-by-blocks.ts";
@@ -100,10 +101,7 @@ export interface CopyPlan {
   stuck: readonly { backend: OwnBackend; model: string; reason: string }[];
 }
 
-interface Holder {
-  backend: Backend;
-  copy: ModelCopy;
-}
+type Holder = Held<Backend>;
 
 export function planCopies(facts: CopyFacts): CopyPlan {
   const { backends, own, factor, isDeleted } = facts;
@@ -117,9 +115,10 @@ export function planCopies(facts: CopyFacts): CopyPlan {
     if (seen?.healthy !== true) continue;
     for (const copy of seen.models) if (isDeleted(copy)) deletions.push({ backend, model: copy.name });
   }
-  for (const [model, holders] of livingCopies(facts)) {
+  for (const holders of livingCopies(facts)) {
     const newest = newestOf(holders);
-    wanted.set(model, Math.max(1, Math.min(factor, available.length)));
+    const model = newest.name;
+    wanted.set(servedOf(holders).name, Math.max(1, Math.min(factor, available.length)));
     const desired = desiredCopies(
       model,
       factor,
@@ -138,6 +137,11 @@ export function planCopies(facts: CopyFacts): CopyPlan {
       if (!desired.has(backend.id) || !available.some(({ id }) => id === backend.id)) continue;
       const held = holders.find((holder) => holder.backend.id === backend.id);
       if (held?.copy.digest === newest.digest) continue;
+      if (held !== undefined && held.copy.name !== model) {
+        // A copy would lie beside it, and Ollama answer with either.
+        stuck.push({ backend, model, reason: `another version of it is there, spelled ${held.copy.name}` });
+        continue;
+      }
       const way = wayOf(facts, { backend, model, newest, holders, outdated: held !== undefined });
       if (typeof way !== "string") needs.push({ backend, model, digest: newest.digest, way });
       else stuck.push({ backend, model, reason: way });
@@ -147,24 +151,11 @@ export function planCopies(facts: CopyFacts): CopyPlan {
 }
 
 /** Copies that weren't deleted, by model, sorted by name. */
-function livingCopies({ backends, isDeleted }: CopyFacts): [string, Holder[]][] {
-  const models = new Map<string, Holder[]>();
-  for (const backend of backends) {
-    for (const copy of backend.models) {
-      if (isDeleted(copy)) continue;
-      models.set(copy.name, [...(models.get(copy.name) ?? []), { backend, copy }]);
-    }
-  }
-  return [...models].sort(([left], [right]) => (left < right ? -1 : 1));
-}
-
-/** The copy that the others should equal: the one that was made last. */
-function newestOf(holders: readonly Holder[]): ModelCopy {
-  const copies = holders.map(({ copy }) => copy);
-  return copies.reduce((best, copy) => {
-    const difference = Date.parse(copy.modifiedAt) - Date.parse(best.modifiedAt);
-    return difference > 0 || (difference === 0 && copy.digest > best.digest) ? copy : best;
-  });
+function livingCopies({ backends, isDeleted }: CopyFacts): Holder[][] {
+  return [...copiesByModel(backends)]
+    .sort(([left], [right]) => (left < right ? -1 : 1))
+    .map(([, holders]) => holders.filter(({ copy }) => !isDeleted(copy)))
+    .filter(({ length }) => length > 0);
 }
 
 /** How a copy can be made; a text says why it can't be. */

@@ -7,6 +7,7 @@
  * node runs gets `inference.keep_alive` as OLLAMA_KEEP_ALIVE when it starts; one that somebody else runs has its own.
  */
 import type { Logger } from "pino";
+import { modelKey } from "../model-name.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Fleet, ModelCopy } from "../types.ts";
 import { FleetLoop, type OwnBackend } from "./fleet-watch.ts";
@@ -87,7 +88,7 @@ export class Preloader {
     { name, loaded }: ModelCopy,
     { preload, keepAlive }: { preload: readonly string[]; keepAlive: number },
   ): KeepAlive | undefined {
-    if (!preload.includes(name)) {
+    if (!preload.includes(modelKey(name))) {
       // One that somebody else loaded for good is none of ours.
       return this.#kept.has(key) ? keepAlive / 1_000 : undefined;
     }

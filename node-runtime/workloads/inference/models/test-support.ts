@@ -1,6 +1,7 @@
 /** Fleets for tests of this folder. */
 import { inferenceSettings, type InferenceSettings } from "../settings.ts";
 import { testConfig } from "../../../node/test-support.ts";
+import { catalogOf } from "../fleet/catalog.ts";
 import type { Backend, Fleet, ModelCopy } from "../types.ts";
 
 /** Settings of a node, from options as a file has them. */
@@ -81,6 +82,10 @@ export class TestFleet implements Fleet {
 
   models(): readonly string[] {
     return [...new Set(this.#backends.flatMap(({ models }) => models.map(({ name }) => name)))].sort();
+  }
+
+  served(model: string): ModelCopy | undefined {
+    return catalogOf(this.list()).get(model)?.served;
   }
 
   holders(model: string): readonly Backend[] {

@@ -6,7 +6,7 @@ import type { Logger } from "pino";
 import { z } from "zod";
 import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
 import type { Store } from "../../../store/store.ts";
-import { withTag } from "../model-name.ts";
+import { modelKey, withTag } from "../model-name.ts";
 import type { ModelCopy } from "../types.ts";
 
 const prefix = "inference/deleted/";
@@ -59,21 +59,25 @@ export class Tombstones {
 
   /** There is a model of this name again. @throws the store's errors */
   async remember(model: string): Promise<void> {
-    const name = withTag(model);
     // Of most models nothing was ever deleted, and then there is nothing to write.
-    if (this.#mirror?.values.has(name) === false) return;
-    await this.#store.txn({ then: [{ operation: "delete", key: prefix + name }] });
+    for (const [name] of this.#of(model))
+      await this.#store.txn({ then: [{ operation: "delete", key: prefix + name }] });
   }
 
   /** Whether a copy is one of those that were deleted: it is no younger than the deletion. */
   covers({ name, modifiedAt }: Pick<ModelCopy, "name" | "modifiedAt">): boolean {
-    const deletedAt = this.#mirror?.values.get(name)?.value;
-    return deletedAt !== undefined && Date.parse(modifiedAt) <= deletedAt;
+    return this.deletedSince(name, Date.parse(modifiedAt));
   }
 
   /** Whether a model was deleted at this time or later. */
   deletedSince(model: string, time: number): boolean {
-    return (this.#mirror?.values.get(model)?.value ?? -Infinity) >= time;
+    return this.#of(model).some(([, { value }]) => value >= time);
+  }
+
+  /** Each is spelled as the client did who deleted the model. */
+  #of(model: string): [name: string, { value: number }][] {
+    const key = modelKey(model);
+    return [...(this.#mirror?.values ?? [])].filter(([name]) => modelKey(name) === key);
   }
 
   /** Removes those that are so old that no node can have been away for as long. */

@@ -1,10 +1,8 @@
 /** The answer to a client: the head once, then the backend's bytes as they come, no faster than the client reads. */
 import type { ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
-import { ApiProblem } from "../../../http/problem.ts";
 import { requestIdHeader } from "../../../http/request.ts";
-import type { RetryReason } from "../metrics.ts";
-import type { Backend, Outcome } from "../types.ts";
+import type { Backend } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
 
 /** The backend that answered, `<node>/<name>`. */
@@ -41,17 +39,28 @@ export function answerHeaders(
   ];
 }
 
-/** Begins an answer that fastify takes no further part in. */
-export function beginAnswer(reply: FastifyReply, status: number, headers: string[]): ServerResponse {
+/** Begins an answer that fastify takes no further part in. @param length undefined where it goes out as it comes */
+export function beginAnswer(
+  reply: FastifyReply,
+  status: number,
+  headers: string[],
+  length?: number | string,
+): ServerResponse {
+  // Proxies in front would collect a stream, to pass it on in lumps or to compress it.
+  if (length === undefined) headers.push("x-accel-buffering", "no", "cache-control", "no-cache, no-transform");
+  else headers.push("content-length", String(length));
   reply.hijack();
   const { raw } = reply;
   raw.writeHead(status, headers);
   return raw;
 }
 
-/** Writes a part; while the client doesn't read, nothing more is read from the backend either. */
+/** What may wait for a slow client: enough for most answers, so that the model seldom waits with it. */
+const aheadBytes = 2 * 1024 * 1024;
+
+/** Writes a part; while the client is far behind, nothing more is read from the backend either. */
 export function passOn(raw: ServerResponse, chunk: Buffer, attempt: Pick<Attempt<never>, "pause" | "resume">): void {
-  if (raw.write(chunk)) return;
+  if (raw.write(chunk) || raw.writableLength < aheadBytes) return;
   attempt.pause();
   raw.once("drain", () => {
     attempt.resume();
@@ -60,71 +69,4 @@ export function passOn(raw: ServerResponse, chunk: Buffer, attempt: Pick<Attempt
 
 function inWords(milliseconds: number): string {
   return (Math.round(milliseconds * 1000) / 1000).toString();
-}
-
-// What a failed attempt means, for the backend and for the client.
-
-/** The load of the backend as its node has it: only answers of the backend itself carry it, none of its node's refusals. */
-export const loadHeader = "x-quorumkit-backend-load";
-
-/** Why an attempt has to be made again elsewhere. */
-export interface Failure {
-  reason: RetryReason;
-  outcome: Outcome;
-  /** For the log; may hold anything that the backend said. */
-  cause: string;
-}
-
-const unreachable = { kind: "unreachable" } as const;
-const retryAfter = { "retry-after": "2" };
-
-/** A connection that failed, or broke off. */
-export function connectionFailure(error: Error): Failure {
-  const { code } = error as NodeJS.ErrnoException;
-  // Nothing was sent: that says nothing about the backend.
-  if (code === "UND_ERR_INVALID_ARG") {
-    return { reason: "error-answer", outcome: { kind: "neutral" }, cause: error.message };
-  }
-  return {
-    reason: "unreachable",
-    outcome: unreachable,
-    cause: code === undefined ? error.message : `${code}: ${error.message}`,
-  };
-}
-
-/**
- * Reads an answer that is no success.
- * @param forwarded whether the backend's node passed it on
- * @returns undefined where it is about the request, so that the client should see it
- */
-export function answerFailure(
-  status: number,
-  headers: Readonly<Record<string, unknown>>,
-  body: string,
-  forwarded: boolean,
-): Failure | undefined {
-  const cause = `answered ${status}: ${body.slice(0, 2_000)}`;
-  if (forwarded && headers[loadHeader] === undefined) {
-    return status === 503 && body.includes('"backend-busy"')
-      ? { reason: "busy", outcome: { kind: "busy" }, cause }
-      : { reason: "unreachable", outcome: unreachable, cause };
-  }
-  // Ollama's word for a full queue.
-  if (status === 503) return { reason: "busy", outcome: { kind: "busy" }, cause };
-  if (status >= 500) return { reason: "error-answer", outcome: { kind: "error-answer" }, cause };
-  return undefined;
-}
-
-/** What the client is told when nobody could answer. Nothing that a backend said is in it. */
-export function finalProblem({ reason }: Failure, { id }: Backend, attempts: number): ApiProblem {
-  const tries = attempts === 1 ? "" : `; ${attempts} attempts were made`;
-  if (reason === "busy") {
-    return new ApiProblem("backend-busy", `the model servers have as much as they can do${tries}`, {
-      headers: retryAfter,
-    });
-  }
-  if (reason === "unreachable") {
-    return new ApiProblem("no-backend", `the model server ${id} can't be reached${tries}`, { headers: retryAfter });
-  }
-  return new ApiProblem("backend-failed", `the model server ${id} failed${tries}; the log of the node has the cause`);
 }

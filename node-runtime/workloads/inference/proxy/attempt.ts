@@ -2,8 +2,9 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { Dispatcher } from "undici";
 import type { Backend, Outcome, Placement } from "../types.ts";
-import { loadHeader } from "./answer.ts";
-import type { BackendClient, BackendRequest } from "./backend-client.ts";
+import { type BackendClient, type BackendRequest, question } from "./backend-client.ts";
+import type { Delivery } from "./delivery.ts";
+import { loadHeader } from "./failure.ts";
 
 /** Whoever waits for an answer. After `onEnd`, `onFailed` or a cancellation nothing comes any more. */
 export interface AnswerListener<Of> {
@@ -15,6 +16,8 @@ export interface AnswerListener<Of> {
 }
 
 const cancelled = new Error("the client has gone");
+/** How long a backend that had to wait for its reader is read on before its connection ends. */
+const drainMilliseconds = 500;
 
 /** @typeParam Of what the listener is given: the attempt itself, as the class that it is of */
 export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
@@ -33,6 +36,11 @@ export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
     return this.#over;
   }
 
+  /** Whether it got as far as a connection. */
+  get sent(): boolean {
+    return this.#controller !== undefined;
+  }
+
   /** Reads no further until {@link resume}. */
   pause(): void {
     this.#controller?.pause();
@@ -46,7 +54,16 @@ export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
   cancel(): void {
     if (this.#over) return;
     this.#over = true;
-    this.#controller?.abort(cancelled);
+    const controller = this.#controller;
+    if (controller?.paused !== true) {
+      controller?.abort(cancelled);
+      return;
+    }
+    // Where the connection ends while Ollama can't write, its generation keeps its place for good.
+    controller.resume();
+    setTimeout(() => {
+      controller.abort(cancelled);
+    }, drainMilliseconds).unref();
   }
 
   /** It never got as far as a connection. */
@@ -62,7 +79,7 @@ export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
   }
 
   onResponseStart(_controller: Dispatcher.DispatchController, status: number, headers: IncomingHttpHeaders): void {
-    if (!this.#over) this.#listener.onHead(this.self, status, headers);
+    if (!this.#over && status >= 200) this.#listener.onHead(this.self, status, headers);
   }
 
   onResponseData(_controller: Dispatcher.DispatchController, chunk: Buffer): void {
@@ -120,8 +137,7 @@ export class PlacedAttempt extends Attempt<PlacedAttempt> {
   readonly sentAt = performance.now();
   /** 0 until the head of the answer is there. */
   status = 0;
-  headers: IncomingHttpHeaders = {};
-  #collector: Collector | undefined;
+  delivery: Delivery | undefined;
   #released = false;
 
   constructor(listener: AnswerListener<PlacedAttempt>, placement: Placement) {
@@ -131,12 +147,6 @@ export class PlacedAttempt extends Attempt<PlacedAttempt> {
 
   protected override get self(): this {
     return this;
-  }
-
-  /** What is kept of the answer. */
-  get collected(): Collector {
-    this.#collector ??= new Collector();
-    return this.#collector;
   }
 
   /** Gives the place back, once. */
@@ -160,6 +170,12 @@ export interface WholeAnswer {
 
 const largestAnswerBytes = 64 * 1024 * 1024;
 const askMilliseconds = 30_000;
+
+/** Asks a backend whether it is there. @throws as {@link ask} */
+export async function knock(client: BackendClient, backend: Backend, signal: AbortSignal): Promise<void> {
+  const { status } = await ask(client, backend, question("GET", "/api/version", "probe"), { signal });
+  if (status !== 200) throw new AskError(`${backend.id} answered ${status}`);
+}
 
 /**
  * Asks a backend for an answer that is kept whole: for what the gateway itself reads, or puts together from several.

@@ -1,8 +1,9 @@
 /** Sends requests to backends: straight to those that every node reaches, the others by way of their node. */
-import type { Readable } from "node:stream";
+import { createHash } from "node:crypto";
+import { Readable } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Dispatcher, Pool } from "undici";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
-import { digestOf } from "../../../cluster/peer-auth/signer.ts";
 import type { PeerWays } from "../../workload.ts";
 import type { Backend } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
@@ -93,7 +94,7 @@ function destinationOf(url: string, tls?: PeerTls): Destination {
   const { ca, ...rest } = tls ?? {};
   const pool = new Pool(origin, {
     allowH2: false,
-    // One look a second over all requests is cheaper than timers for each of them (see deadlines.ts).
+    // One look a second over all requests is cheaper than timers for each of them (see watch.ts).
     headersTimeout: 0,
     bodyTimeout: 0,
     keepAliveTimeout: idleMilliseconds,
@@ -122,12 +123,13 @@ export interface BackendRequest {
   path: string;
   contentType: string | undefined;
   accept: string | undefined;
-  /** A stream only straight to a backend. */
-  body: Buffer | Readable | null;
+  /** A stream for blobs alone. */
+  body: Buffer | readonly Buffer[] | Readable | null;
   /** Of the client's request. */
   requestId: string;
   /** Which model it is for, where it is for one; its node counts by it. */
   model: string;
+  loadOptions?: string;
 }
 
 /** A question of the node's own, without a body. */
@@ -140,6 +142,7 @@ export const forwardedRequestIdHeader = "x-quorumkit-request-id";
 
 /** The model of a request that a node passes on. */
 export const forwardedModelHeader = "x-quorumkit-model";
+export const forwardedOptionsHeader = "x-quorumkit-load-options";
 
 /** Where a node passes requests on to its backends. */
 export const forwardBase = "/api/v1/inference/backends";
@@ -183,16 +186,33 @@ export class BackendClient {
       throw new NoWayError(`${backend.id} is reached through its node, and this node has no join token`);
     }
     const { body, method } = request;
-    if (body !== null && !Buffer.isBuffer(body)) throw new NoWayError(`a stream can't be signed for ${backend.nodeId}`);
-    const path = `${forwardBase}/${backend.name}/forward${request.path}`;
+    // A blob isn't signed itself: its digest is in the path, and the model server holds it against that.
+    const streamed = body instanceof Readable;
+    const path = `${forwardBase}/${backend.name}/${streamed ? "upload" : "forward"}${request.path}`;
+    const bodyDigest = await digestInTurns(streamed || body === null ? [] : [body].flat());
     const [destination, authorization] = await Promise.all([
       this.#pools.peer(backend.nodeUrl),
-      this.#peers.authorize({ method, path, bodyDigest: digestOf(body ?? "") }),
+      this.#peers.authorize({ method, path, bodyDigest }),
     ]);
     if (attempt.over) return;
     const headers = [...headersOf(request), forwardedModelHeader, request.model, "authorization", authorization];
+    if (request.loadOptions !== undefined) headers.push(forwardedOptionsHeader, request.loadOptions);
     dispatch(destination, destination.basePath + path, headers, request, attempt);
   }
+}
+
+const turnBytes = 256 * 1024;
+
+/** The digest that signatures have of a body; between the parts of a large one other requests have their turn. */
+async function digestInTurns(parts: readonly Buffer[]): Promise<string> {
+  const hash = createHash("sha256");
+  for (const part of parts) {
+    for (let start = 0; start < part.length; start += turnBytes) {
+      if (start > 0) await nextTurn();
+      hash.update(part.subarray(start, start + turnBytes));
+    }
+  }
+  return hash.digest("base64url");
 }
 
 /** Nothing else of the client's headers goes further: neither credentials nor cookies. */
@@ -210,5 +230,6 @@ function dispatch(
   { method, body }: BackendRequest,
   attempt: SentAttempt,
 ): void {
-  pool.dispatch({ path, method, headers, body }, attempt);
+  const whole = body === null || Buffer.isBuffer(body) || body instanceof Readable;
+  pool.dispatch({ path, method, headers, body: whole ? body : Readable.from(body) }, attempt);
 }

@@ -2,9 +2,10 @@
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
 import type { Backend, Outcome } from "../types.ts";
-import { answerFailure, beginAnswer, connectionFailure, type Failure, passOn } from "./answer.ts";
+import { beginAnswer, passOn } from "./answer.ts";
 import { type AnswerListener, Collector, PlainAttempt } from "./attempt.ts";
 import type { BackendClient, BackendRequest } from "./backend-client.ts";
+import { answerFailure, connectionFailure, type Failure, loadHeader, nodeFailure } from "./failure.ts";
 
 interface PassageOptions {
   client: BackendClient;
@@ -15,18 +16,20 @@ interface PassageOptions {
   /** By way of the backend's node in any case. */
   throughNode?: boolean;
   headers: (contentType: string) => string[];
-  /** Before the answer ends, so that whoever has read it finds what it did; told whether it was a success. */
-  beforeEnd?: (succeeded: boolean) => Promise<void>;
+  /** Told of each part of a good answer. */
+  onPart?: (() => void) | undefined;
+  /** Before the answer ends, so that whoever has read it finds what it did. @returns what is added to it */
+  beforeEnd?: (status: number, tail: string) => Promise<string>;
   /** Nothing has been sent to the client. */
   onFailure: (failure: Failure) => void;
   /** The backend broke off; ends the answer. */
-  onCut: (raw: ServerResponse) => void;
+  onCut: (raw: ServerResponse, tail: string) => void;
   /** Once, with how it went. */
   onOver?: (outcome: Outcome) => void;
 }
 
-/** How Ollama's last line begins where progress ended in an error. */
-const errorStart = '{"error":';
+/** As much of the end of an answer as tells how a change went. */
+const tailLength = 4_096;
 
 export class Passage implements AnswerListener<PlainAttempt> {
   readonly #options: PassageOptions;
@@ -35,7 +38,7 @@ export class Passage implements AnswerListener<PlainAttempt> {
   #headers: IncomingHttpHeaders = {};
   #raw: ServerResponse | undefined;
   #collected: Collector | undefined;
-  #last: Buffer | undefined;
+  #tail = "";
   #sentAt = 0;
   #firstByteAt: number | undefined;
   #over = false;
@@ -46,6 +49,10 @@ export class Passage implements AnswerListener<PlainAttempt> {
 
   start(request: BackendRequest): void {
     const { client, backend, reply, throughNode = false } = this.#options;
+    if (reply.raw.closed) {
+      this.#end({ kind: "neutral" });
+      return;
+    }
     reply.raw.once("close", () => {
       this.#attempt.cancel();
       this.#end({ kind: "neutral" });
@@ -57,7 +64,7 @@ export class Passage implements AnswerListener<PlainAttempt> {
   onHead(_attempt: PlainAttempt, status: number, headers: IncomingHttpHeaders): void {
     this.#status = status;
     this.#headers = headers;
-    if (status >= 500 && !this.#options.passErrors) this.#collected = new Collector();
+    if (!this.#options.passErrors && (status >= 500 || this.#ofNode)) this.#collected = new Collector();
   }
 
   onData(attempt: PlainAttempt, chunk: Buffer): void {
@@ -65,7 +72,9 @@ export class Passage implements AnswerListener<PlainAttempt> {
       this.#collected.push(chunk);
       return;
     }
-    this.#last = chunk;
+    const { onPart, beforeEnd } = this.#options;
+    if (this.#status === 200) onPart?.();
+    if (beforeEnd !== undefined) this.#tail = (this.#tail + chunk.toString("latin1")).slice(-tailLength);
     passOn(this.#begin(), chunk, attempt);
   }
 
@@ -79,47 +88,45 @@ export class Passage implements AnswerListener<PlainAttempt> {
     const raw = this.#begin();
     const firstTokenMilliseconds = this.#firstByteAt === undefined ? null : this.#firstByteAt - this.#sentAt;
     const status = this.#status;
-    this.#end(
-      status < 400
-        ? { kind: "answered", firstTokenMilliseconds }
-        : status >= 500
-          ? { kind: status === 503 ? "neutral" : "error-answer" }
-          : { kind: "neutral" },
-    );
+    // What an error says of the backend is judged by the node that reads it.
+    this.#end(status === 200 ? { kind: "answered", firstTokenMilliseconds } : { kind: "neutral" });
     const { beforeEnd } = this.#options;
     if (beforeEnd === undefined) {
       raw.end();
       return;
     }
     // Whether the backend's node could look again is in its log; the client's change is made in any case.
-    beforeEnd(status < 400 && this.#last?.includes(errorStart) !== true).then(
-      () => raw.end(),
+    beforeEnd(status, this.#tail).then(
+      (last) => raw.end(last),
       () => raw.end(),
     );
   }
 
-  onFailed(_attempt: PlainAttempt, error: Error): void {
-    const failure = connectionFailure(error);
+  onFailed(attempt: PlainAttempt, error: Error): void {
+    const failure = connectionFailure(error, attempt.sent);
     this.#end(failure.outcome);
     if (this.#raw === undefined) this.#options.onFailure(failure);
-    else this.#options.onCut(this.#raw);
+    else this.#options.onCut(this.#raw, this.#tail);
+  }
+
+  /** Whether the answer is the word of the backend's node, and not of the backend. */
+  get #ofNode(): boolean {
+    const { client, backend, throughNode = false } = this.#options;
+    return client.isForwarded(backend, throughNode) && this.#headers[loadHeader] === undefined;
   }
 
   #failure(): Failure | undefined {
-    if (this.#options.passErrors || this.#raw !== undefined) return undefined;
-    const { client, backend, throughNode = false } = this.#options;
-    const forwarded = client.isForwarded(backend, throughNode);
-    const text = this.#collected?.bytes().toString() ?? "";
-    return answerFailure(this.#status, this.#headers, text, forwarded);
+    if (this.#collected === undefined) return undefined;
+    return (this.#ofNode ? nodeFailure : answerFailure)(this.#status, this.#collected.bytes().toString());
   }
 
   #begin(): ServerResponse {
     if (this.#raw !== undefined) return this.#raw;
     this.#firstByteAt = performance.now();
     const head = this.#options.headers(this.#headers["content-type"] ?? "application/json; charset=utf-8");
-    const length = this.#headers["content-length"];
-    if (length !== undefined) head.push("content-length", length);
-    this.#raw = beginAnswer(this.#options.reply, this.#status, head);
+    // With a length, the client would have its answer before `beforeEnd` is through.
+    const length = this.#options.beforeEnd === undefined ? this.#headers["content-length"] : undefined;
+    this.#raw = beginAnswer(this.#options.reply, this.#status, head, length);
     return this.#raw;
   }
 

@@ -42,11 +42,11 @@ test("passes a stream on byte for byte, and says where it came from", async (t) 
   assert.match(text, /ollama_inference_output_tokens_total{model="tiny:latest"} 2/);
 });
 
-test("goes elsewhere until something was sent: nothing listens, 5xx, an error as the first line, a broken first line", async (t) => {
+test("goes elsewhere until something was sent: nothing listens, a full queue, a model that is gone, a broken first line", async (t) => {
   const gone = await startStandIn(t, hang);
   await gone.stop();
-  const failing = await startStandIn(t, json({ error: "secret path /root/.ollama" }, 500));
-  const saying = await startStandIn(t, lines({ error: "llama runner process has terminated" }));
+  const failing = await startStandIn(t, json({ error: "server busy" }, 503));
+  const saying = await startStandIn(t, json({ error: "model not found" }, 404));
   const cutting = await startStandIn(t, (_request, response) => {
     response.writeHead(200, { "content-type": "application/x-ndjson" });
     response.write('{"model":"ti', () => response.destroy());
@@ -65,28 +65,74 @@ test("goes elsewhere until something was sent: nothing listens, 5xx, an error as
     gateway.scheduler.outcomes.map(({ backend: id, outcome }) => [id, outcome.kind]),
     [
       ["node-1/a", "unreachable"],
-      ["node-1/b", "error-answer"],
-      ["node-1/c", "error-answer"],
-      ["node-1/d", "unreachable"],
+      ["node-1/b", "overloaded"],
+      ["node-1/c", "doubtful"],
+      ["node-1/d", "dropped"],
       ["node-1/e", "answered"],
     ],
   );
   assert.match(await gateway.metrics.text(), /inference_retries_total{reason="unreachable"} 2/);
 });
 
-test("goes elsewhere only as often as the attempts and the budget allow, and says nothing of what failed", async (t) => {
-  const failing = await startStandIn(t, json({ error: "secret path /root/.ollama" }, 500));
-  const backends = ["a", "b", "c", "d"].map((name) => backend({ url: failing.url, name }));
-  const config = { fault_tolerance: { retry_attempts: 2 } };
-  const gateway = await startGateway(t, { backends, config });
+test("goes elsewhere only as often as the attempts and the budget allow", async (t) => {
+  const gone = await startStandIn(t, hang);
+  await gone.stop();
+  const backends = ["a", "b", "c", "d"].map((name) => backend({ url: gone.url, name }));
+  const gateway = await startGateway(t, { backends, config: { fault_tolerance: { retry_attempts: 2 } } });
   const answer = await post(gateway, "/api/chat", chat);
-  assert.equal(answer.status, 502);
-  assert.equal(failing.seen.length, 3);
-  assert.match(errorIn(answer), /the model server node-1\/c failed; 3 attempts were made/);
-  assert.doesNotMatch(answer.text, /secret/);
+  assert.deepEqual([answer.status, errorIn(answer)], [503, "the model server node-1/c can't be reached"]);
   gateway.scheduler.budget = 0;
-  assert.equal((await post(gateway, "/api/chat", chat)).status, 502);
-  assert.equal(failing.seen.length, 4, "no retry without budget");
+  assert.equal((await post(gateway, "/api/chat", chat)).status, 503);
+  assert.equal(gateway.scheduler.outcomes.length, 4, "no retry without budget");
+});
+
+test("an error that a backend answers isn't tried elsewhere, and counts against it only where it is its own", async (t) => {
+  const server = await startStandIn(t, hang);
+  const gateway = await startGateway(t, { backends: ["a", "b"].map((name) => backend({ url: server.url, name })) });
+  const cases = [
+    ["llama runner process has terminated: secret", 502, "model-failed"],
+    ['invalid format: "secret runner"', 400, "neutral"],
+    ["secret", 502, "doubtful"],
+  ] as const;
+  for (const [error, status, kind] of cases) {
+    for (server.answer of [json({ error }, 500), lines({ error })]) {
+      const answer = await post(gateway, "/api/chat", chat);
+      assert.equal(answer.status, status);
+      assert.doesNotMatch(answer.text, /secret/);
+      assert.deepEqual(gateway.scheduler.outcomes.splice(0), [{ backend: "node-1/a", outcome: { kind } }]);
+    }
+  }
+});
+
+test("the only backend is asked once more where a connection ends without an answer", async (t) => {
+  const server = await startStandIn(t, (_request, response) => {
+    server.answer = lines(...parts);
+    response.destroy();
+  });
+  const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
+  assert.equal((await post(gateway, "/api/chat", chat)).status, 200);
+  assert.equal(server.seen.length, 2);
+});
+
+test("letters cut in two, unknown fields and a line of 2 MB arrive as they were sent", async (t) => {
+  const first = Buffer.from('{"response":"🦙é","unheard_of":{"done":true},"done":false}\n');
+  const last = `{"done":true,"context":[${"1,".repeat(1_000_000)}1],"prompt_eval_count":7,"eval_count":1}\n`;
+  const server = await startStandIn(t, (_request, response) => {
+    for (const byte of first) response.write(Buffer.of(byte));
+    response.end(last);
+  });
+  const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
+  const answer = await post(gateway, "/api/generate", { model: "tiny", prompt: "hi" });
+  assert.ok(answer.text === first.toString() + last);
+  assert.equal(answer.headers.get("x-accel-buffering"), "no");
+  assert.match(answer.headers.get("cache-control") ?? "", /no-transform/);
+  assert.match(await gateway.metrics.text(), /input_tokens_total{model="tiny:latest"} 7/);
+  server.answer = (_request, response) => response.end(first);
+  assert.match(
+    (await post(gateway, "/api/generate", { model: "tiny" })).text,
+    /false}\n{"error":/,
+    "an end without the last line",
+  );
 });
 
 test("busy ones don't count as attempts; when all are, it is 503 with Retry-After", async (t) => {
@@ -113,7 +159,7 @@ test("a stream that breaks off ends with the error record of its API, whole reco
   assert.equal(end, "");
   assert.equal(other.seen.length, 0, "never after the first byte");
   assert.match(await gateway.metrics.text(), /inference_cut_streams_total{node="node-1"} 1/);
-  assert.equal(gateway.scheduler.outcomes[0]?.outcome.kind, "error-answer", "it was there");
+  assert.equal(gateway.scheduler.outcomes[0]?.outcome.kind, "dropped");
 
   const event = 'data: {"choices":[{"delta":{"content":"Hel"}}]}\n\n';
   server.answer = (_request, response) => {
@@ -178,6 +224,7 @@ test("a client that hangs up ends the work upstream at once", async (t) => {
 
 test("a client that reads slowly slows the backend down: nothing piles up here", async (t) => {
   const line = `${JSON.stringify({ message: { content: "x".repeat(10_000) }, done: false })}\n`;
+  const end = '{"done":true}\n';
   let written = 0;
   const total = 5_000;
   const server = await startStandIn(t, (_request, response) => {
@@ -190,7 +237,7 @@ test("a client that reads slowly slows the backend down: nothing piles up here",
           return;
         }
       }
-      response.end();
+      response.end(end);
     };
     write();
   });
@@ -207,7 +254,7 @@ test("a client that reads slowly slows the backend down: nothing piles up here",
   assert.ok(written < total / 2, `${written} of ${total} lines were read while the client read none`);
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) bytes += chunk.length;
-  assert.equal(bytes, line.length * total);
+  assert.equal(bytes, line.length * total + end.length);
 });
 
 test("time limits: 504 before the answer, the error record in a stream", async (t) => {
@@ -216,6 +263,7 @@ test("time limits: 504 before the answer, the error record in a stream", async (
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
   const first = await post(gateway, "/api/chat", chat);
   assert.equal(first.status, 504);
+  assert.equal(first.headers.get("x-should-retry"), "false");
   assert.match(errorIn(first), /inference.first_token_timeout \(1000 ms\); it may still be loading the model/);
   await server.seen[0]?.left;
   server.answer = (_request, response) => {

@@ -8,41 +8,37 @@ import { ApiProblem } from "../../../http/problem.ts";
 import { toProblem } from "../../../http/error-handlers.ts";
 import type { Place } from "../../../common/in-flight.ts";
 import { placementProblem } from "../api/route-options.ts";
+import type { RetryReason } from "../metrics.ts";
 import type { Backend, BackendId, Outcome, Placement, PlacementRequest, Priority } from "../types.ts";
-import {
-  answerFailure,
-  answerHeaders,
-  beginAnswer,
-  connectionFailure,
-  type Failure,
-  finalProblem,
-  loadHeader,
-  passOn,
-} from "./answer.ts";
-import { type AnswerListener, PlacedAttempt } from "./attempt.ts";
+import { answerHeaders, beginAnswer } from "./answer.ts";
+import { type AnswerListener, knock, PlacedAttempt } from "./attempt.ts";
 import type { BackendRequest } from "./backend-client.ts";
+import { ErrorDelivery, StreamDelivery, WholeDelivery } from "./delivery.ts";
+import { connectionFailure, cutMessage, type Failure, finalProblem, loadHeader } from "./failure.ts";
 import type { ModelRequest, RelayParts } from "./request.ts";
+import { TokenMeter } from "./tokens.ts";
 import type { Watched } from "./watch.ts";
-import { errorRecordIn, Records } from "./style.ts";
-import { AnswerTail, report } from "./report.ts";
 
 const neutral: Outcome = { kind: "neutral" };
-const cutMessage = "the model server broke off its answer; ask again";
+const knockMilliseconds = 5_000;
+const noTokens = { input: 0, output: 0 };
 /** The client left; nginx' number for it. */
 const clientGone = 499;
 
 export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, Watched {
   readonly requestId: string;
   readonly model: string;
+  readonly loadOptions: string;
   readonly priority: Priority;
   readonly prefix: string | undefined;
+  readonly oneBuild: boolean;
   readonly exclude = new Set<BackendId>();
   waited = 0;
   readonly #parts: RelayParts;
   readonly #asked: ModelRequest;
   readonly #outgoing: BackendRequest;
   readonly #reply: FastifyReply;
-  readonly #tail = new AnswerTail();
+  readonly #meter: TokenMeter;
   readonly #running: PlacedAttempt[] = [];
   /** Among the requests that are looked at for their time limits. */
   #watched: Place<Watched> | undefined;
@@ -50,6 +46,8 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
   #placing = false;
   #made = 0;
   #retries = 0;
+  /** Attempts that failed after a model may have worked on them. */
+  #worked = 0;
   /** When the first backend turned out to be busy; the wait for another place counts from then. */
   #busySince: number | undefined;
   #hedge: NodeJS.Timeout | undefined;
@@ -57,8 +55,6 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
   #failed: { failure: Failure; backend: Backend } | undefined;
   /** The attempt whose answer the client gets, as it comes. */
   #chosen: PlacedAttempt | undefined;
-  #raw: ServerResponse | undefined;
-  #records: Records | undefined;
   #firstByteAt: number | undefined;
   #overhead: number | undefined;
   #over = false;
@@ -69,23 +65,28 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     this.#reply = reply;
     this.requestId = request.id;
     this.model = asked.model;
+    this.loadOptions = asked.loadOptions;
+    this.#meter = new TokenMeter(asked, parts.quotas);
+    this.oneBuild = asked.operation === "embed";
     this.priority = asked.priority;
     this.prefix = asked.prefix;
-    const { path, body, model } = asked;
+    const { path, body, model, loadOptions } = asked;
     const { accept } = request.headers;
     const contentType = "application/json";
-    this.#outgoing = { method: "POST", path, contentType, accept, body, requestId: request.id, model };
+    this.#outgoing = { method: "POST", path, contentType, accept, body, requestId: request.id, model, loadOptions };
   }
 
-  /** Aborts when the client has gone. Made when somebody asks for it: hardly any request has to wait. */
+  /** Aborts when the request is over. Made when somebody asks for it: hardly any request has to wait. */
   get signal(): AbortSignal {
     this.#left ??= new AbortController();
     return this.#left.signal;
   }
 
   start(): void {
+    // It may have left while its key or its quota was looked up.
+    if (this.#reply.raw.closed) return;
     this.#watched = this.#parts.watch.add(this);
-    this.#reply.raw.once("close", () => {
+    this.#reply.raw.on("close", () => {
       this.#clientGone();
     });
     this.#place();
@@ -95,6 +96,12 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     const { requestTimeout, firstTokenTimeout } = this.#parts.settings();
     if (now - this.#asked.receivedAt > requestTimeout) {
       this.#giveUp(`the answer took longer than inference.request_timeout (${requestTimeout} ms)`, neutral);
+      return;
+    }
+    if (this.#chosen !== undefined && !this.#meter.book()) {
+      this.#cancel(neutral);
+      this.#chosen.delivery?.cut("the API key has used up its tokens of the day (UTC)");
+      this.#finish(this.#chosen.status);
       return;
     }
     const [attempt] = this.#running;
@@ -108,45 +115,41 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
 
   onHead(attempt: PlacedAttempt, status: number, headers: IncomingHttpHeaders): void {
     attempt.status = status;
-    attempt.headers = headers;
+    const { backend } = attempt.placement;
     const load = headers[loadHeader];
-    if (typeof load === "string") this.#parts.onLoad(attempt.placement.backend.id, Number(load));
+    if (typeof load === "string") this.#parts.onLoad(backend.id, Number(load));
+    const begin = (length?: number) => this.#begin(attempt, headers["content-type"], length);
+    const parts = { asked: this.#asked, attempt, meter: this.#meter, begin };
+    if (status === 200) attempt.delivery = this.#asked.stream ? new StreamDelivery(parts) : new WholeDelivery(parts);
+    else
+      attempt.delivery = new ErrorDelivery(
+        parts,
+        status,
+        load === undefined && this.#parts.client.isForwarded(backend),
+      );
   }
 
   onData(attempt: PlacedAttempt, chunk: Buffer): void {
-    if (this.#records !== undefined || (this.#asked.stream && attempt.status === 200)) this.#streamed(attempt, chunk);
-    else if (attempt === this.#chosen) this.#pass(attempt, chunk);
-    else if (!attempt.collected.push(chunk)) this.#tooLarge(attempt);
+    if (attempt.status === 200) attempt.placement.heard();
+    const failure = attempt.delivery?.push(chunk);
+    if (failure === undefined) return;
+    attempt.cancel();
+    this.#fail(attempt, failure);
   }
 
   onEnd(attempt: PlacedAttempt): void {
-    if (attempt === this.#chosen) {
-      const rest = this.#records?.rest();
-      if (rest !== undefined) this.#pass(attempt, rest);
-      this.#raw?.end();
-      this.#answered(attempt);
+    const failure = attempt.delivery?.end();
+    if (failure !== undefined) {
+      this.#fail(attempt, failure);
       return;
     }
-    const { status, headers, placement } = attempt;
-    const body = this.#records?.rest() ?? attempt.collected.bytes();
-    if (status >= 300) {
-      const forwarded = this.#parts.client.isForwarded(placement.backend);
-      const failure = answerFailure(status, headers, status < 500 && !forwarded ? "" : body.toString(), forwarded);
-      if (failure !== undefined) {
-        this.#fail(attempt, failure);
-        return;
-      }
-    }
-    this.#choose(attempt);
-    this.#tail.push(body);
-    const head = this.#head(attempt);
-    head.push("content-length", String(body.length));
-    beginAnswer(this.#reply, status, head).end(body);
-    this.#answered(attempt);
+    const first = this.#asked.stream && this.#firstByteAt !== undefined ? this.#firstByteAt - attempt.sentAt : null;
+    attempt.release(attempt.status === 200 ? { kind: "answered", firstTokenMilliseconds: first } : neutral);
+    this.#finish(attempt.status, true);
   }
 
   onFailed(attempt: PlacedAttempt, error: Error): void {
-    this.#fail(attempt, connectionFailure(error));
+    this.#fail(attempt, connectionFailure(error, attempt.sent));
   }
 
   #place(): void {
@@ -166,15 +169,28 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     this.#running.push(attempt);
     this.#made += 1;
     this.#overhead ??= attempt.sentAt - this.#asked.receivedAt - placement.queueMilliseconds;
-    this.#parts.client.send(placement.backend, this.#outgoing, attempt);
+    if (this.#worked === 0) this.#parts.client.send(placement.backend, this.#outgoing, attempt);
+    else void this.#sendAgain(attempt);
     if (this.#made === 1 && this.#asked.operation === "embed") this.#hedgeLater(attempt);
   };
+
+  /** There is one second try, and servers often die together: it isn't spent before this one has shown that it is there. */
+  async #sendAgain(attempt: PlacedAttempt): Promise<void> {
+    const { client } = this.#parts;
+    const { backend } = attempt.placement;
+    try {
+      await knock(client, backend, AbortSignal.timeout(knockMilliseconds));
+    } catch (error) {
+      attempt.fail(error as Error);
+    }
+    if (!attempt.over) client.send(backend, this.#outgoing, attempt);
+  }
 
   readonly #unplaced = (error: unknown): void => {
     this.#placing = false;
     if (this.#over || this.#running.length > 0) return;
     if (this.#failed === undefined) this.#refuse(placementProblem(error, this.#asked, this.#parts.fleet));
-    else this.#refuse(finalProblem(this.#failed.failure, this.#failed.backend, this.#made));
+    else this.#refuse(finalProblem(this.#failed.failure, this.#failed.backend, this.#worked));
   };
 
   /** Sends embeddings to a second backend too where the first one takes long. */
@@ -189,130 +205,77 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     }, delay);
   }
 
-  #streamed(attempt: PlacedAttempt, chunk: Buffer): void {
-    const { style } = this.#asked;
-    this.#records ??= new Records(style.separator);
-    const data = this.#records.push(chunk);
-    if (data === undefined) return;
-    const error = errorRecordIn(data, style.errorStart);
-    if (error !== -1) {
-      const cause = `said in its stream: ${data.subarray(error, error + 2_000).toString()}`;
-      if (error > 0) this.#streamPart(attempt, data.subarray(0, error));
-      attempt.cancel();
-      this.#fail(attempt, { reason: "error-answer", outcome: { kind: "error-answer" }, cause });
-      return;
-    }
-    this.#streamPart(attempt, data);
-  }
-
-  #streamPart(attempt: PlacedAttempt, data: Buffer): void {
-    if (this.#chosen === undefined) {
-      this.#choose(attempt);
-      this.#raw = beginAnswer(this.#reply, attempt.status, this.#head(attempt));
-    }
-    this.#pass(attempt, data);
-  }
-
-  #pass(attempt: PlacedAttempt, data: Buffer): void {
-    this.#tail.push(data);
-    if (this.#raw !== undefined) passOn(this.#raw, data, attempt);
-  }
-
-  /** A whole answer that isn't kept until its end goes out as it comes from here on. */
-  #tooLarge(attempt: PlacedAttempt): void {
-    if (attempt.status >= 500) {
-      attempt.cancel();
-      this.#fail(attempt, { reason: "error-answer", outcome: { kind: "error-answer" }, cause: "a very long error" });
-      return;
-    }
-    this.#choose(attempt);
-    this.#raw = beginAnswer(this.#reply, attempt.status, this.#head(attempt));
-    this.#pass(attempt, attempt.collected.bytes());
-  }
-
   /** From now on this attempt is the answer. */
-  #choose(attempt: PlacedAttempt): void {
+  #begin(attempt: PlacedAttempt, contentType: string | undefined, length: number | undefined): ServerResponse {
     this.#chosen = attempt;
     this.#firstByteAt = performance.now();
     if (this.#hedged !== undefined) this.#parts.metrics.hedged(this.#hedged === attempt ? "second" : "first");
-    for (const other of this.#running) {
-      if (other === attempt) continue;
-      other.cancel();
-      other.release(neutral);
-    }
-  }
-
-  #head({ headers, placement }: PlacedAttempt): string[] {
-    return answerHeaders(this.requestId, headers["content-type"] ?? "application/json", {
-      backend: placement.backend,
-      queueMilliseconds: placement.queueMilliseconds,
-      gatewayMilliseconds: this.#overhead ?? 0,
-    });
+    this.#cancel(neutral, attempt);
+    const { backend, queueMilliseconds } = attempt.placement;
+    const origin = { backend, queueMilliseconds, gatewayMilliseconds: this.#overhead ?? 0 };
+    const headers = answerHeaders(this.requestId, contentType ?? "application/json", origin);
+    return beginAnswer(this.#reply, attempt.status, headers, length);
   }
 
   #fail(attempt: PlacedAttempt, failure: Failure): void {
-    const { placement } = attempt;
-    const cut = attempt === this.#chosen;
-    // It was there a moment ago: that it is gone has to show by another failure, or by the question that this one brings.
-    attempt.release(cut && failure.reason === "unreachable" ? { kind: "error-answer" } : failure.outcome);
-    this.#parts.log.warn(
-      { backend: placement.backend.id, request: this.requestId, model: this.model, cause: failure.cause },
-      "a request to a model server failed",
-    );
-    if (cut) {
+    const { backend } = attempt.placement;
+    const { outcome, retry, cause } = failure;
+    attempt.release(outcome);
+    if (outcome.kind !== "busy") {
+      const facts = { backend: backend.id, request: this.requestId, model: this.model, cause };
+      this.#parts.log.warn(facts, "a request to a model server failed");
+    }
+    if (attempt === this.#chosen) {
       this.#cut(attempt, cutMessage);
       return;
     }
-    this.#records = undefined;
     this.#running.splice(this.#running.indexOf(attempt), 1);
-    this.#failed = { failure, backend: placement.backend };
+    this.#failed = { failure, backend };
+    if (retry === undefined || outcome.kind === "dropped") this.#worked += 1;
     if (this.#running.length > 0 || this.#placing) return;
-    if (failure.reason === "busy") {
+    if (retry === "busy") {
       // The scheduler leaves it alone until it has room again; meanwhile the request waits as any other does.
-      this.#busySince ??= performance.now();
+      this.#busySince ??= attempt.sentAt - attempt.placement.queueMilliseconds;
       this.waited = performance.now() - this.#busySince;
-    } else {
-      this.exclude.add(placement.backend.id);
+    } else if (outcome.kind !== "dropped" || this.#parts.fleet.holders(this.model).length > 1) {
+      // The only one is asked again: a connection that was kept may end just as it is used.
+      this.exclude.add(backend.id);
     }
-    if (this.#mayRetry(failure)) {
-      this.#parts.metrics.retried(failure.reason);
+    if (retry !== undefined && this.#mayRetry(retry)) {
+      this.#parts.metrics.retried(retry);
       this.#place();
     } else {
-      this.#refuse(finalProblem(failure, placement.backend, this.#made));
+      this.#refuse(finalProblem(failure, backend, this.#worked));
     }
   }
 
   /** A busy backend has done nothing, so asking again adds no work. */
-  #mayRetry({ reason }: Failure): boolean {
+  #mayRetry(reason: RetryReason): boolean {
     const { queue, retries } = this.#parts.settings();
     if (reason === "busy") return this.waited < queue.timeout;
-    if (this.#retries >= retries.attempts) return false;
+    if (this.#worked > 1 || this.#retries >= retries.attempts) return false;
     this.#retries += 1;
     return this.#parts.scheduler.mayRetry();
   }
 
-  #giveUp(detail: string, outcome: Outcome): void {
+  #cancel(outcome: Outcome, except?: PlacedAttempt): void {
     for (const attempt of this.#running) {
+      if (attempt === except) continue;
       attempt.cancel();
       attempt.release(outcome);
     }
+  }
+
+  #giveUp(detail: string, outcome: Outcome): void {
+    this.#cancel(outcome);
     if (this.#chosen === undefined) this.#refuse(new ApiProblem("deadline-exceeded", detail));
     else this.#cut(this.#chosen, detail);
   }
 
-  /** Ends an answer that has begun. Only a stream can say that it isn't whole; any other one just ends too early. */
   #cut(attempt: PlacedAttempt, message: string): void {
     this.#parts.metrics.cut(attempt.placement.backend.nodeId);
-    if (this.#records === undefined) this.#reply.raw.destroy();
-    else this.#raw?.end(this.#asked.style.cutRecord(message));
+    attempt.delivery?.cut(message);
     this.#finish(attempt.status);
-  }
-
-  #answered(attempt: PlacedAttempt): void {
-    const { status } = attempt;
-    const first = this.#asked.stream && this.#firstByteAt !== undefined ? this.#firstByteAt - attempt.sentAt : null;
-    attempt.release(status < 400 ? { kind: "answered", firstTokenMilliseconds: first } : neutral);
-    this.#finish(status);
   }
 
   #refuse(error: unknown): void {
@@ -323,24 +286,32 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
   #clientGone(): void {
     if (this.#over) return;
     this.#finish(clientGone);
-    this.#left?.abort();
-    for (const attempt of this.#running) {
-      attempt.cancel();
-      attempt.release(neutral);
-    }
+    this.#cancel(neutral);
   }
 
-  #finish(code: number): void {
+  /** @param whole whether the client has all of the backend's answer */
+  #finish(code: number, whole = false): void {
     if (this.#over) return;
     this.#over = true;
     clearTimeout(this.#hedge);
-    if (this.#watched !== undefined) this.#parts.watch.remove(this.#watched);
-    report(this.#parts, this.#asked, {
+    if (this.#placing) this.#left?.abort();
+    const { watch, metrics, fleet } = this.#parts;
+    if (this.#watched !== undefined) watch.remove(this.#watched);
+    // A model works also for a client who doesn't wait for it.
+    const used = code === 200 || (code === clientGone && this.#running.length > 0);
+    const tokens = used ? this.#meter.close(whole) : noTokens;
+    const { operation, receivedAt } = this.#asked;
+    metrics.finished({
+      operation,
+      // As the cluster spells it, so that clients can't make up series.
+      model: fleet.served(this.model)?.name ?? "(unknown)",
       code,
-      backend: this.#chosen?.placement.backend,
-      tail: this.#tail,
-      firstByteAt: this.#firstByteAt,
-      overhead: this.#overhead,
+      node: this.#chosen?.placement.backend.nodeId ?? "",
+      milliseconds: performance.now() - receivedAt,
+      firstTokenMilliseconds: this.#firstByteAt === undefined ? null : this.#firstByteAt - receivedAt,
+      inputTokens: tokens.input,
+      outputTokens: tokens.output,
+      overheadMilliseconds: this.#overhead ?? null,
     });
   }
 }

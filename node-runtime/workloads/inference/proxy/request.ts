@@ -3,7 +3,7 @@ import type { Logger } from "pino";
 import type { Quota, Quotas } from "../../../http/access/quotas.ts";
 import type { InferenceMetrics, Operation } from "../metrics.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { BackendId, Fleet, Priority, Scheduler } from "../types.ts";
+import type { BackendId, Fleet, Priority, Runner, Scheduler } from "../types.ts";
 import type { BackendClient } from "./backend-client.ts";
 import type { ApiStyle } from "./style.ts";
 import type { Watch } from "./watch.ts";
@@ -22,16 +22,20 @@ export interface RelayParts {
 }
 
 /** A request for a model that has been found to be good. */
-export interface ModelRequest {
+export interface ModelRequest extends Runner {
   style: ApiStyle;
   operation: Operation;
   path: string;
-  /** With its tag. */
-  model: string;
   stream: boolean;
   priority: Priority;
   prefix: string | undefined;
-  body: Buffer;
+  body: Buffer | readonly Buffer[];
+  /** Whether the gateway asks for `usage` in a stream, and the client didn't. */
+  hidesUsage: boolean;
+  /** Whether vectors are wanted in base64. */
+  base64: boolean;
+  /** Of its text, without pictures. */
+  textBytes: () => number;
   /** When the whole request was there, by `performance.now()`. */
   receivedAt: number;
   /** What its tokens count against. */

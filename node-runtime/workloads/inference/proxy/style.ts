@@ -9,11 +9,19 @@ export interface ApiStyle {
   errorStart: Buffer;
   /** Lines of a stream for each token. */
   linesPerToken: 1 | 2;
+  /** Whether the last of these records is the last of a whole stream; undefined where they don't say. */
+  endsIn: (records: Buffer) => boolean | undefined;
+  /** What stands before the numbers of tokens. Quotes inside strings are escaped, so no text of a model has these. */
+  counts: { input: string; output: string };
   /** The last record of a stream that was broken off. */
   cutRecord: (message: string) => string;
   /** The body of an error. */
   errorBody: (problem: ApiProblem) => string;
 }
+
+const doneKey = Buffer.from('"done":');
+const durationKey = Buffer.from('"total_duration":');
+const doneEvent = Buffer.from("data: [DONE]\n");
 
 /** Lines of JSON; errors are `{"error":"…"}`. */
 export const ollamaStyle: ApiStyle = {
@@ -21,6 +29,13 @@ export const ollamaStyle: ApiStyle = {
   separator: Buffer.from("\n"),
   errorStart: Buffer.from('{"error":'),
   linesPerToken: 1,
+  endsIn: (records) => {
+    const place = records.lastIndexOf(doneKey);
+    // A long record comes in parts, which may be cut anywhere.
+    if (place === -1) return records.includes(durationKey) || undefined;
+    return records.toString("latin1", place + doneKey.length, place + doneKey.length + 5).includes("true");
+  },
+  counts: { input: '"prompt_eval_count":', output: '"eval_count":' },
   cutRecord: (message) => `${JSON.stringify({ error: message })}\n`,
   errorBody: ({ message }) => JSON.stringify({ error: message }),
 };
@@ -31,6 +46,8 @@ export const openAiStyle: ApiStyle = {
   separator: Buffer.from("\n\n"),
   errorStart: Buffer.from('data: {"error":'),
   linesPerToken: 2,
+  endsIn: (records) => records.includes(doneEvent) || undefined,
+  counts: { input: '"prompt_tokens":', output: '"completion_tokens":' },
   cutRecord: (message) =>
     `data: ${JSON.stringify({ error: { message, type: "server_error", param: null, code: "stream_cut" } })}\n\n`,
   errorBody: (problem) => JSON.stringify({ error: openAiError(problem) }),
@@ -51,6 +68,7 @@ const types: Readonly<Record<number, string>> = {
 /** Codes that clients of OpenAI know by another name. */
 const codes: Readonly<Record<string, string>> = {
   "unknown-model": "model_not_found",
+  "model-queue-full": "queue_full",
   "quota-exceeded": "insufficient_quota",
   "too-many-requests": "rate_limit_exceeded",
   unauthorized: "invalid_api_key",
@@ -64,50 +82,4 @@ function openAiError(problem: ApiProblem): Record<string, unknown> {
     param: typeof field === "string" ? field : null,
     code: codes[problem.code] ?? problem.code.replaceAll("-", "_"),
   };
-}
-
-/** A record that is longer goes out in parts. */
-const longestHeld = 64 * 1024;
-
-/** Cuts a stream between its records, so that one that breaks off ends with a whole record before ours. */
-export class Records {
-  readonly #separator: Buffer;
-  #held: Buffer | undefined;
-
-  constructor(separator: Buffer) {
-    this.#separator = separator;
-  }
-
-  /** @returns the whole records that there are now, as they came; undefined where there is none */
-  push(chunk: Buffer): Buffer | undefined {
-    const data = this.#held === undefined ? chunk : Buffer.concat([this.#held, chunk]);
-    this.#held = undefined;
-    const separator = this.#separator;
-    const { length } = separator;
-    const place = data.lastIndexOf(separator);
-    if (place === data.length - length && place !== -1) return data;
-    if (place === -1) {
-      if (data.length > longestHeld) return data;
-      this.#held = data;
-      return undefined;
-    }
-    this.#held = data.subarray(place + length);
-    return data.subarray(0, place + length);
-  }
-
-  /** What is left at the end. */
-  rest(): Buffer | undefined {
-    const held = this.#held;
-    this.#held = undefined;
-    return held;
-  }
-}
-
-/** Where a record begins that says that the stream failed; -1 where there is none. */
-export function errorRecordIn(data: Buffer, start: Buffer): number {
-  const newline = 10;
-  for (let place = data.indexOf(start); place !== -1; place = data.indexOf(start, place + 1)) {
-    if (place === 0 || data[place - 1] === newline) return place;
-  }
-  return -1;
 }

@@ -3,7 +3,8 @@ import { Ring } from "../../../common/series.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { SchedulingPolicy } from "../settings.ts";
 import type { BackendId, Candidate, Decision, Priority } from "../types.ts";
-import { exclusions, type Findings } from "./evaluate.ts";
+import type { Findings } from "./evaluate.ts";
+import type { Exclusion } from "./exclusions.ts";
 import { affinityBonus, loadCost, loadedBonus } from "./score.ts";
 
 const kept = 1_000;
@@ -28,7 +29,8 @@ export class RecordedDecision implements Decision {
   readonly chosen: BackendId | null;
   readonly #holders: readonly LiveBackend[];
   readonly #hashed: boolean;
-  /** `width` numbers for each backend. */
+  readonly #exclusions: readonly Exclusion[];
+  /** Six numbers for each backend. */
   readonly #figures: number[];
 
   constructor(facts: DecisionFacts, holders: readonly LiveBackend[], found: Findings) {
@@ -41,9 +43,10 @@ export class RecordedDecision implements Decision {
     this.chosen = holders[found.chosen]?.id ?? null;
     this.#holders = holders;
     this.#hashed = found.hashed;
+    this.#exclusions = found.exclusion.slice(0, holders.length);
     const figures: number[] = [];
     for (let index = 0; index < holders.length; index += 1) {
-      const flags = (found.loaded[index] ?? 0) + 2 * (found.preferred[index] ?? 0) + 4 * (found.exclusion[index] ?? 0);
+      const flags = (found.loaded[index] ?? 0) + 2 * (found.preferred[index] ?? 0);
       figures.push(
         flags,
         found.load[index] ?? 0,
@@ -62,8 +65,8 @@ export class RecordedDecision implements Decision {
 
   #candidate(backend: BackendId, index: number): Candidate {
     const [flags = 0, load = 0, capacity = 1, second = 0, turn = 0, score = 0] = this.#figures.slice(6 * index);
-    const excluded = exclusions[flags >> 2];
-    if (excluded !== undefined && excluded !== "") return { backend, score: null, parts: {}, excluded };
+    const excluded = this.#exclusions[index] ?? null;
+    if (excluded !== null) return { backend, score: null, parts: {}, excluded };
     const parts = this.policy === "round_robin" ? { turn: -turn } : this.#parts(flags, load, capacity, second);
     return { backend, score, parts, excluded: null };
   }

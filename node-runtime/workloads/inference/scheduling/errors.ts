@@ -2,13 +2,11 @@
 import { nearest } from "@quorumkit/schema";
 import type { BackendId, Fleet } from "../types.ts";
 
-type SchedulingErrorCode = "unknown-model" | "no-backend" | "queue-full" | "queue-timeout";
+type SchedulingErrorCode = "unknown-model" | "no-backend" | "model-queue-full" | "queue-timeout";
 
 /** There is no place for a request; nothing was sent to a backend. */
 export abstract class SchedulingError extends Error {
   abstract readonly code: SchedulingErrorCode;
-  /** What the answer's status is. */
-  abstract readonly status: 404 | 429 | 503;
   /** When it is worth another try; null where another try changes nothing. */
   readonly retryAfterSeconds: number | null;
 
@@ -28,7 +26,6 @@ interface NearModel {
 export class UnknownModelError extends SchedulingError {
   override readonly name = "UnknownModelError";
   readonly code = "unknown-model";
-  readonly status = 404;
   readonly model: string;
   readonly nearest: readonly NearModel[];
 
@@ -47,7 +44,6 @@ export class UnknownModelError extends SchedulingError {
 export class NoBackendError extends SchedulingError {
   override readonly name = "NoBackendError";
   readonly code = "no-backend";
-  readonly status = 503;
   readonly model: string;
   /** Why not, by backend. */
   readonly reasons: Readonly<Record<BackendId, string>>;
@@ -65,8 +61,7 @@ export class NoBackendError extends SchedulingError {
 /** As many requests wait as may. */
 export class QueueFullError extends SchedulingError {
   override readonly name = "QueueFullError";
-  readonly code = "queue-full";
-  readonly status = 429;
+  readonly code = "model-queue-full";
   readonly limit: number;
 
   constructor(limit: number, retryAfterSeconds: number) {
@@ -84,11 +79,11 @@ export class QueueFullError extends SchedulingError {
 export class QueueTimeoutError extends SchedulingError {
   override readonly name = "QueueTimeoutError";
   readonly code = "queue-timeout";
-  readonly status = 503;
   readonly waitedMilliseconds: number;
 
-  constructor(waitedMilliseconds: number, retryAfterSeconds: number) {
-    super(`no model server became free within ${(waitedMilliseconds / 1_000).toFixed(1)} s`, retryAfterSeconds);
+  constructor(waitedMilliseconds: number, retryAfterSeconds: number, loading = false) {
+    const why = loading ? "; a model is being loaded" : "";
+    super(`no model server became free within ${(waitedMilliseconds / 1_000).toFixed(1)} s${why}`, retryAfterSeconds);
     this.waitedMilliseconds = waitedMilliseconds;
   }
 }

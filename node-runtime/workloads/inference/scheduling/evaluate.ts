@@ -1,19 +1,18 @@
 /** Looks at all backends that have a model. On the hot path: what it finds stays in arrays that are used again. */
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { PlacementRequest } from "../types.ts";
+import { delayOf, type Exclusion, type Question, refusalOf, reservationOf } from "./exclusions.ts";
 import { capacityOf, hashOf, loadCost, type PrefixMemory, rendezvous, scoreOf, withinSlack } from "./score.ts";
 
-/** Why a backend is out of the question. From `busy` on, waiting helps. */
-export const exclusions = ["", "failed already", "unhealthy", "draining", "breaker open", "busy", "full"] as const;
-type Exclusion = 0 | 1 | 2 | 3 | 4 | 5 | 6;
-const firstSoft = 5;
-
-export type Question = Pick<PlacementRequest, "model" | "prefix" | "exclude">;
+/** A load that may push another model out counts as so many requests. */
+const displacementLoad = 0.5;
+/** Reservations pass with time, of which no event tells. */
+const reconsiderMilliseconds = 500;
 
 /** What a decision is explained from, one entry for each backend. */
 export class Findings {
-  exclusion = new Uint8Array(8);
+  readonly exclusion: Exclusion[] = [];
+  readonly reservation: Exclusion[] = [];
   loaded = new Uint8Array(8);
   preferred = new Uint8Array(8);
   load = new Float64Array(8);
@@ -35,7 +34,6 @@ export class Findings {
   ensure(count: number): void {
     if (this.score.length >= count) return;
     const length = 2 * count;
-    this.exclusion = new Uint8Array(length);
     this.loaded = new Uint8Array(length);
     this.preferred = new Uint8Array(length);
     this.load = new Float64Array(length);
@@ -50,6 +48,8 @@ export class Findings {
 interface EvaluationBasis {
   settings: InferenceSettings;
   memory: PrefixMemory;
+  /** Digest of the build that is served; undefined where any will do. */
+  build: string | undefined;
   now: number;
   /** Where round robin stands. */
   turn: number;
@@ -59,30 +59,24 @@ interface EvaluationBasis {
 export function evaluate(
   found: Findings,
   holders: readonly LiveBackend[],
-  { model, prefix, exclude }: Question,
-  { settings, memory, now, turn }: EvaluationBasis,
+  question: Question,
+  basis: EvaluationBasis,
 ): void {
+  const { model, prefix } = question;
+  const { settings, memory, now, turn } = basis;
   const { scheduling, affinity, latency, breaker } = settings;
   found.ensure(holders.length);
   found.chosen = -1;
-  found.worthWaiting = false;
-  found.againAt = Infinity;
+  exclude(found, holders, question, basis);
   let leastLoad = Infinity;
   let leastLoadedLoad = Infinity;
   let slowest = 0;
   for (let index = 0; index < holders.length; index += 1) {
     const backend = holders[index] as LiveBackend;
-    const exclusion = exclusionOf(backend, exclude, now);
-    found.exclusion[index] = exclusion;
-    if (exclusion >= firstSoft) {
-      found.worthWaiting = true;
-      if (exclusion === 5) found.againAt = Math.min(found.againAt, backend.busyUntil);
-    } else if (exclusion === 4 && !backend.askedForProbes && backend.probeAt > now) {
-      found.againAt = Math.min(found.againAt, backend.probeAt);
-    }
-    if (exclusion !== 0) continue;
-    const load = backend.loadAt(now);
-    const loaded = backend.hasLoaded(model, now);
+    if (found.exclusion[index] !== null) continue;
+    const loaded = backend.memory.holds(question, now) || backend.memory.isLoading(question);
+    const displaces = !loaded && scheduling === "model_affinity" && backend.memory.occupied;
+    const load = backend.loadAt(now) + (displaces ? displacementLoad : 0);
     found.load[index] = load;
     found.loaded[index] = loaded ? 1 : 0;
     if (load < leastLoad) leastLoad = load;
@@ -100,11 +94,12 @@ export function evaluate(
   found.hashed = sticky && remembered === undefined;
   let best = -Infinity;
   for (let index = 0; index < holders.length; index += 1) {
-    if (found.exclusion[index] !== 0) continue;
+    if (found.exclusion[index] !== null) continue;
     const backend = holders[index] as LiveBackend;
     const load = found.load[index] ?? 0;
     const loaded = found.loaded[index] === 1;
-    const preferred = remembered === backend.id && withinSlack(load, least, affinity.slack);
+    // A load begins with an empty cache.
+    const preferred = loaded && remembered === backend.id && withinSlack(load, least, affinity.slack);
     const capacity = capacityOf(backend.maxConcurrent, backend.weight, backend.warmthAt(now, breaker.slowStart));
     const second = found.hashed
       ? rendezvous(conversation, backend.hash)
@@ -125,11 +120,32 @@ export function evaluate(
   }
 }
 
-function exclusionOf(backend: LiveBackend, exclude: ReadonlySet<string>, now: number): Exclusion {
-  if (exclude.size > 0 && exclude.has(backend.id)) return 1;
-  if (!backend.healthy) return 2;
-  if (backend.draining) return 3;
-  if (!backend.admits(now)) return 4;
-  if (backend.busyUntil > now) return 5;
-  return backend.full ? 6 : 0;
+/** Finds which backends can't have the request now, and whether waiting helps. */
+function exclude(
+  found: Findings,
+  holders: readonly LiveBackend[],
+  question: Question,
+  { settings, build, now }: EvaluationBasis,
+): void {
+  found.worthWaiting = false;
+  found.againAt = Infinity;
+  let anyWithoutReservation = false;
+  for (let index = 0; index < holders.length; index += 1) {
+    const backend = holders[index] as LiveBackend;
+    const refusal = refusalOf(backend, question, build, now);
+    const delay = refusal === null ? delayOf(backend, question, now) : null;
+    const reservation = refusal === null ? reservationOf(backend, question, settings, now) : null;
+    found.exclusion[index] = refusal ?? delay;
+    found.reservation[index] = reservation;
+    anyWithoutReservation ||= refusal === null && reservation === null && delay !== "being probed";
+    found.worthWaiting ||= delay !== null;
+    if (delay === "busy") found.againAt = Math.min(found.againAt, backend.busyUntil);
+    else if (reservation !== null || refusal === "model fails there") {
+      found.againAt = Math.min(found.againAt, now + reconsiderMilliseconds);
+    } else if (refusal === "breaker open" && !backend.askedForProbes && backend.probeAt > now) {
+      found.againAt = Math.min(found.againAt, backend.probeAt);
+    }
+  }
+  if (!anyWithoutReservation) return;
+  for (let index = 0; index < holders.length; index += 1) found.exclusion[index] ??= found.reservation[index] ?? null;
 }

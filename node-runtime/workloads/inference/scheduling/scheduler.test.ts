@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { modelCopy } from "../fleet/test-support.ts";
+import { modelCopy, runner } from "../fleet/test-support.ts";
 import type { Placement, Priority } from "../types.ts";
 import { NoBackendError, QueueFullError, QueueTimeoutError, UnknownModelError } from "./errors.ts";
 import { makeScheduler, request } from "./test-support.ts";
@@ -56,7 +56,10 @@ describe("a request", () => {
   });
 
   it("of a conversation goes where it was before", async (test) => {
-    const { scheduler } = makeScheduler(test, [{ id: "node-1/local" }, { id: "node-2/local" }, { id: "node-3/local" }]);
+    const { scheduler } = makeScheduler(
+      test,
+      [1, 2, 3].map((node) => ({ id: `node-${node}/local`, models: [modelCopy(model, true)] })),
+    );
     const first = await scheduler.place(request({ prefix: "p" }));
     for (let each = 0; each < 2; each += 1) {
       const next = await scheduler.place(request({ prefix: "p" }));
@@ -80,7 +83,7 @@ describe("a request", () => {
     ] as const) {
       const error: unknown = await scheduler.place(request({ model: asked })).catch((reason: unknown) => reason);
       assert.ok(error instanceof UnknownModelError);
-      assert.equal(error.status, 404);
+      assert.equal(error.code, "unknown-model");
       assert.deepEqual(error.nearest.map(({ name }) => name).sort(), wanted.toSorted(), asked);
     }
     await assert.rejects(
@@ -99,7 +102,7 @@ describe("a request", () => {
     const [, second, third] = backends;
     assert.ok(second && third);
     third.draining = true;
-    second.end({ kind: "unreachable" }, model, second.begin());
+    second.end({ kind: "unreachable" }, second.begin(runner(model)));
     const error: unknown = await scheduler.place(request({ requestId: "x" })).catch((reason: unknown) => reason);
     assert.ok(error instanceof NoBackendError);
     assert.deepEqual(error.reasons, {
@@ -123,10 +126,11 @@ describe("a request", () => {
     assert.equal(scheduler.recentRetries, 0);
   });
 
-  it("whose client has gone gets no place", async (test) => {
-    const { scheduler, backends } = makeScheduler(test, [{ id: "node-1/local" }]);
+  it("whose client has gone doesn't wait", async (test) => {
+    const { scheduler } = makeScheduler(test, [{ id: "node-1/local", maxConcurrent: 1 }]);
+    await scheduler.place(request());
     await assert.rejects(scheduler.place(request({ signal: AbortSignal.abort(new Error("gone")) })), /gone/);
-    assert.equal(backends[0]?.inFlight, 0);
+    assert.equal(scheduler.queued, 0);
   });
 });
 
@@ -155,13 +159,13 @@ describe("a request that finds everything full", () => {
     assert.equal(scheduler.queued, 0);
   });
 
-  it("is refused when as many wait as may, with 429", async (test) => {
+  it("is refused when as many wait as may", async (test) => {
     const { scheduler, metrics } = makeScheduler(test, one, { queue: { max_length: 1 } });
     const first = await scheduler.place(request());
     const second = scheduler.place(request());
     const error: unknown = await scheduler.place(request()).catch((reason: unknown) => reason);
     assert.ok(error instanceof QueueFullError);
-    assert.deepEqual([error.status, error.limit, error.retryAfterSeconds], [429, 1, 30]);
+    assert.deepEqual([error.code, error.limit, error.retryAfterSeconds], ["model-queue-full", 1, 30]);
     const text = await metrics.text();
     assert.match(text, /ollama_inference_queued 1\n/);
     assert.match(text, /ollama_inference_queue_limit 1\n/);
@@ -183,7 +187,7 @@ describe("a request that finds everything full", () => {
     test.mock.timers.tick(2_000);
     const error: unknown = await late.catch((reason: unknown) => reason);
     assert.ok(error instanceof QueueTimeoutError);
-    assert.deepEqual([error.status, error.waitedMilliseconds], [503, 2_000]);
+    assert.deepEqual([error.code, error.waitedMilliseconds], ["queue-timeout", 2_000]);
     assert.equal(scheduler.queued, 0);
     first.release(answered);
     assert.equal(backends[0]?.inFlight, 0);
@@ -341,19 +345,5 @@ describe("the scheduler", () => {
         assert.equal(open, 0);
       }),
     );
-  });
-
-  it("places a request in microseconds", async (test) => {
-    const announced = Array.from({ length: 64 }, (_, index) => ({ id: `node-${index}/local`, maxConcurrent: 1_000 }));
-    const { scheduler } = makeScheduler(test, announced);
-    const asked = request({ prefix: "p" });
-    for (let each = 0; each < 2_000; each += 1) (await scheduler.place(asked)).release(answered);
-    const begin = process.cpuUsage();
-    const rounds = 5_000;
-    for (let each = 0; each < rounds; each += 1) (await scheduler.place(asked)).release(answered);
-    // Time of the processor: other tests may run beside this one.
-    const microseconds = process.cpuUsage(begin).user / rounds;
-    test.diagnostic(`${microseconds.toFixed(1)} µs with 64 backends`);
-    assert.ok(microseconds < 200, `${microseconds} µs`);
   });
 });

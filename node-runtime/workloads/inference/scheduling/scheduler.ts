@@ -20,7 +20,8 @@ import {
   type SchedulingError,
   UnknownModelError,
 } from "./errors.ts";
-import { evaluate, exclusions, Findings, type Question } from "./evaluate.ts";
+import { evaluate, Findings } from "./evaluate.ts";
+import type { Question } from "./exclusions.ts";
 import { WaitingLine, type Attempt } from "./queue.ts";
 
 const rateSeconds = 10;
@@ -29,7 +30,7 @@ const longestRetryAfterSeconds = 60;
 const noneExcluded: ReadonlySet<string> = new Set();
 
 interface SchedulerOptions {
-  fleet: Pick<LiveFleet, "holders" | "models" | "onChange" | "onRoom">;
+  fleet: Pick<LiveFleet, "holders" | "served" | "models" | "onChange" | "onRoom">;
   settings: () => InferenceSettings;
   metrics: Metrics;
   now: () => number;
@@ -110,8 +111,7 @@ export class RequestScheduler implements StoppableScheduler {
   }
 
   place(request: PlacementRequest): Promise<Placement> {
-    const { signal, model } = request;
-    if (signal.aborted) return Promise.reject(reasonOf(signal));
+    const { model } = request;
     if (request.exclude.size === 0 && request.waited === 0) this.#budget.called();
     // Whoever waits already comes first.
     if (this.#line.waitsFor(model)) this.#serve();
@@ -129,7 +129,7 @@ export class RequestScheduler implements StoppableScheduler {
   }
 
   explain({ model, prefix, priority }: Pick<PlacementRequest, "model" | "prefix" | "priority">): Decision {
-    const holders = this.#evaluate({ model, prefix, exclude: noneExcluded });
+    const holders = this.#evaluate({ model, loadOptions: "", oneBuild: false, prefix, exclude: noneExcluded });
     return this.#decision({ requestId: "", model, priority }, holders, 0);
   }
 
@@ -147,11 +147,14 @@ export class RequestScheduler implements StoppableScheduler {
   }
 
   /** Looks at the backends that have the model; what it finds is in `#found` until the next time. */
-  #evaluate(question: Question): readonly LiveBackend[] {
+  #evaluate(question: Question & Pick<PlacementRequest, "oneBuild">): readonly LiveBackend[] {
     const { fleet, settings, now } = this.#options;
     const holders = fleet.holders(question.model);
-    const basis = { settings: settings(), memory: this.#memory, now: now(), turn: this.#turn };
+    const build = fleet.served(question.model)?.digest;
+    const basis = { settings: settings(), memory: this.#memory, build, now: now(), turn: this.#turn };
     evaluate(this.#found, holders, question, basis);
+    const hopeless = this.#found.chosen === -1 && !this.#found.worthWaiting;
+    if (hopeless && !question.oneBuild) evaluate(this.#found, holders, question, { ...basis, build: undefined });
     return holders;
   }
 
@@ -170,17 +173,20 @@ export class RequestScheduler implements StoppableScheduler {
     }
     if (request.exclude.size > 0) this.#retries.add(now());
     this.#queueSeconds[priority].observe(waited / 1_000);
-    const probe = backend.begin();
+    const visit = backend.begin(request);
     let released = false;
     return {
       backend,
       decision,
       queueMilliseconds: waited,
+      heard: () => {
+        backend.hear(visit);
+      },
       release: (outcome) => {
         if (released) return;
         released = true;
         this.#finished.add(now());
-        backend.end(outcome, model, probe);
+        backend.end(outcome, visit);
       },
     };
   }
@@ -201,12 +207,13 @@ export class RequestScheduler implements StoppableScheduler {
     if (this.#found.worthWaiting && !full) return undefined;
     const error = this.#found.worthWaiting
       ? new QueueFullError(maxLength, this.#retryAfter())
-      : new NoBackendError(model, this.#reasons(holders), this.#recoverySeconds(holders));
+      : new NoBackendError(model, this.#reasons(holders), this.#recoverySeconds(request, holders));
     this.#log.add(this.#decision(request, holders, waited));
     return error;
   }
 
   #wait(request: PlacementRequest): Promise<Placement> {
+    if (request.signal.aborted) return Promise.reject(reasonOf(request.signal));
     const { settings, now } = this.#options;
     const { timeout } = settings().queue;
     const againAt = this.#found.againAt;
@@ -221,7 +228,8 @@ export class RequestScheduler implements StoppableScheduler {
           const waited = now() - waiter.since;
           this.#leave(waiter);
           this.#log.add(this.#decision(request, holders, waited));
-          reject(new QueueTimeoutError(waited, this.#retryAfter()));
+          const loading = holders.some((backend) => backend.isLoading(now()));
+          reject(new QueueTimeoutError(waited, this.#retryAfter(), loading));
         },
         Math.max(0, timeout - request.waited),
       );
@@ -301,18 +309,21 @@ export class RequestScheduler implements StoppableScheduler {
   #reasons(holders: readonly LiveBackend[]): Record<string, string> {
     return Object.fromEntries(
       holders.map(({ id, healthy, reason }, index) => {
-        const exclusion = exclusions[this.#found.exclusion[index] ?? 0] ?? "";
+        const exclusion = this.#found.exclusion[index] ?? "";
         return [id, exclusion === "unhealthy" && !healthy && reason !== null ? reason : exclusion];
       }),
     );
   }
 
   /** When the first of them is looked at again. */
-  #recoverySeconds(holders: readonly LiveBackend[]): number {
+  #recoverySeconds(request: PlacementRequest, holders: readonly LiveBackend[]): number {
     const { settings, now } = this.#options;
     const { openFor } = settings().breaker;
-    const waits = holders.map(({ probeAt }) => (probeAt === 0 ? openFor : probeAt - now()));
-    return secondsOf(Math.min(openFor, ...waits));
+    const waits = holders.map((backend) => {
+      const at = Math.max(backend.probeAt, backend.refusedUntil(request));
+      return at === 0 ? openFor : at - now();
+    });
+    return secondsOf(Math.min(...waits));
   }
 
   /** When those that wait now will have had their turn, at the pace of the last seconds. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { liveBackend, modelCopy, testSettings } from "../fleet/test-support.ts";
+import { liveBackend, modelCopy, runner, testSettings } from "../fleet/test-support.ts";
 import { affinityBonus, capacityOf, loadCost, loadedBonus, PrefixMemory, rendezvous, scoreOf } from "./score.ts";
-import { evaluate, exclusions, Findings } from "./evaluate.ts";
+import { evaluate, Findings } from "./evaluate.ts";
 
 const model = "llama3:latest";
 
@@ -38,8 +38,9 @@ function backendOf(
   const models = [modelCopy(model, loaded)];
   const backend = liveBackend(id, { differs: { healthy, maxConcurrent, weight, models } });
   backend.draining = draining;
-  if (latency !== null) backend.end({ kind: "answered", firstTokenMilliseconds: latency }, "other", backend.begin());
-  for (let each = 0; each < inFlight; each += 1) backend.begin();
+  if (latency !== null)
+    backend.end({ kind: "answered", firstTokenMilliseconds: latency }, backend.begin(runner("other")));
+  backend.inFlight = inFlight;
   return backend;
 }
 
@@ -58,7 +59,12 @@ function choose(
   const { prefix, memory = new PrefixMemory(), exclude = none, slack } = options;
   const found = new Findings();
   const settings = settingsOf(scheduling, slack);
-  evaluate(found, backends, { model, prefix, exclude }, { settings, memory, now: 0, turn: 0 });
+  evaluate(
+    found,
+    backends,
+    { ...runner(model), prefix, exclude },
+    { settings, memory, build: modelCopy(model).digest, now: 0, turn: 0 },
+  );
   return { found, id: backends[found.chosen]?.id };
 }
 
@@ -107,7 +113,7 @@ describe("the choice", () => {
         assert.equal(found.worthWaiting, full.length > 0);
         if (found.chosen >= 0) {
           assert.ok(possible.includes(standings[found.chosen] as Standing));
-          assert.equal(found.exclusion[found.chosen], 0);
+          assert.equal(found.exclusion[found.chosen], null);
           assert.equal(id, choose(backends, scheduling, { exclude }).id, "the same the next time");
         }
       }),
@@ -138,7 +144,9 @@ describe("the choice", () => {
     const loads = fc.array(fc.integer({ min: 0, max: 3 }), { minLength: 2, maxLength: 8 });
     fc.assert(
       fc.property(loads, fc.nat(), fc.integer({ min: 0, max: 4 }), (inFlights, pick, slack) => {
-        const backends = inFlights.map((inFlight, index) => backendOf({ ...calm, inFlight }, `node-${index}/local`));
+        const backends = inFlights.map((inFlight, index) =>
+          backendOf({ ...calm, loaded: true, inFlight }, `node-${index}/local`),
+        );
         const remembered = backends[pick % backends.length];
         assert.ok(remembered);
         const memory = new PrefixMemory();
@@ -173,7 +181,7 @@ describe("the choice", () => {
     const slow = backendOf({ ...calm, latency: 900 }, "node-1/local");
     const fast = backendOf({ ...calm, latency: 100 }, "node-2/local");
     assert.equal(choose([slow, fast], "least_loaded").id, "node-2/local");
-    fast.begin();
+    fast.inFlight = 1;
     assert.equal(choose([slow, fast], "least_loaded").id, "node-1/local");
     const fresh = backendOf(calm, "node-3/local");
     assert.equal(choose([slow, fast, fresh], "least_loaded").id, "node-3/local");
@@ -187,10 +195,10 @@ describe("the choice", () => {
       backendOf(calm, "node-4/local"),
       backendOf(calm, "node-5/local"),
     ];
-    backends[4]?.end({ kind: "unreachable" }, model, backends[4].begin());
+    backends[4]?.end({ kind: "unreachable" }, backends[4].begin(runner(model)));
     const { found } = choose(backends, "model_affinity", { exclude: new Set(["node-4/local"]) });
     assert.deepEqual(
-      backends.map((_, index) => exclusions[found.exclusion[index] ?? 0]),
+      backends.map((_, index) => found.exclusion[index]),
       ["unhealthy", "draining", "full", "failed already", "breaker open"],
     );
   });

@@ -8,7 +8,7 @@
  * with `model_affinity` above all whether the model is in memory. `round_robin`: whose turn it is.
  */
 import type { SchedulingPolicy } from "../settings.ts";
-import type { BackendId } from "../types.ts";
+import type { AnnouncedBackend, BackendId } from "../types.ts";
 
 /** More than everything below it can add up to. */
 export const loadedBonus = 1_000;
@@ -102,6 +102,11 @@ export function hashOf(text: string): number {
     hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);
   }
   return hash >>> 0;
+}
+
+/** Of a server, the same on all nodes: one that each calls itself may be announced under several ids. */
+export function serverHash({ via, url, id }: AnnouncedBackend): number {
+  return hashOf(via === "direct" ? url : id);
 }
 
 /**

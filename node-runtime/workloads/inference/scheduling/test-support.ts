@@ -1,6 +1,7 @@
 /** A scheduler over backends that a test makes. */
 import type { TestContext } from "node:test";
 import { Metrics } from "../../../metrics/metrics.ts";
+import { catalogOf } from "../fleet/catalog.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import { liveBackend, testSettings, type TestClock } from "../fleet/test-support.ts";
 import type { AnnouncedBackend, PlacementRequest } from "../types.ts";
@@ -40,6 +41,7 @@ export function makeScheduler(
   const metrics = new Metrics("ollama_");
   const fleet = {
     holders: (model: string) => backends.filter((backend) => backend.copyOf(model) !== undefined),
+    served: (model: string) => catalogOf(backends).get(model)?.served,
     models: () => [...new Set(backends.flatMap(({ models }) => models.map(({ name }) => name)))].sort(),
     onChange: (listener: () => void) => {
       changes.add(listener);
@@ -64,6 +66,8 @@ export function request(differs: Partial<PlacementRequest> = {}): PlacementReque
   return {
     requestId: `request-${requests}`,
     model: "llama3:latest",
+    loadOptions: "",
+    oneBuild: false,
     priority: "normal",
     prefix: undefined,
     exclude: new Set(),

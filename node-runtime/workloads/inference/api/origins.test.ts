@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requireOwnOrigin } from "./access.ts";
+import { requireOrigin } from "./origins.ts";
 
 const ask = (origin: string | undefined, holder: string | null = null) => {
-  requireOwnOrigin({ headers: { host: "models.example.com", ...(origin === undefined ? {} : { origin }) }, holder });
+  requireOrigin({ headers: { host: "models.example.com", ...(origin === undefined ? {} : { origin }) }, holder }, []);
 };
 
 test("programs, pages of this gateway and of this machine may ask, and whoever shows a credential", () => {

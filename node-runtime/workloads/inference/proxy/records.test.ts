@@ -1,15 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { errorRecordIn, ollamaStyle, openAiStyle, Records } from "./style.ts";
+import { errorRecordIn, Records } from "./records.ts";
+import { ollamaStyle, openAiStyle } from "./style.ts";
 
 test("gives out whole records only, nothing is lost, and the order stays", () => {
   fc.assert(
     fc.property(
       fc.constantFrom(ollamaStyle, openAiStyle),
       fc.array(fc.string({ unit: fc.constantFrom("a", "é", "\n", "\n\n", "{") }), { maxLength: 40 }),
-      ({ separator }, chunks) => {
-        const records = new Records(separator);
+      (style, chunks) => {
+        const { separator } = style;
+        const records = new Records(style);
         const given: Buffer[] = [];
         for (const chunk of chunks.filter((each) => each !== "")) {
           const part = records.push(Buffer.from(chunk));
@@ -26,10 +28,11 @@ test("gives out whole records only, nothing is lost, and the order stays", () =>
 });
 
 test("a record that never ends goes out in parts", () => {
-  const records = new Records(ollamaStyle.separator);
+  const records = new Records(ollamaStyle);
   assert.equal(records.push(Buffer.alloc(60_000, "x")), undefined);
   assert.equal(records.push(Buffer.alloc(60_000, "x"))?.length, 120_000);
   assert.equal(records.rest(), undefined);
+  assert.equal(records.cut("x"), '\n{"error":"x"}\n', "an error has a line of its own");
 });
 
 test("knows an error by how its record begins, not by what stands in others", () => {

@@ -1,0 +1,81 @@
+/** Streams the answer of a backend that changes its models; it ends when this node knows of the change. */
+import type { FastifyReply, FastifyRequest } from "fastify";
+import { ApiProblem } from "../../../http/problem.ts";
+import { answerHeaders } from "../proxy/answer.ts";
+import type { BackendRequest } from "../proxy/backend-client.ts";
+import { cutMessage, finalProblem } from "../proxy/failure.ts";
+import { Passage } from "../proxy/passage.ts";
+import { ollamaStyle } from "../proxy/style.ts";
+import type { Backend, Fleet } from "../types.ts";
+import type { ApiParts } from "./index.ts";
+
+interface PassedChange {
+  backend: Backend;
+  outgoing: BackendRequest;
+  request: FastifyRequest;
+  reply: FastifyReply;
+  /** The model that is there afterwards, with its tag. */
+  made?: string | undefined;
+}
+
+/** How long an answer waits for another node to announce what it made; without a quorum it can't. */
+const announcementMilliseconds = 2_000;
+
+export function passChange(parts: ApiParts, { backend, outgoing, request, reply, made }: PassedChange): void {
+  const { client, fleet, log } = parts;
+  // Else it is a blob, which changes no model and is answered without a word.
+  const hasProgress = Buffer.isBuffer(outgoing.body);
+  const passage = new Passage({
+    ...{ client, backend, reply, passErrors: false, throughNode: hasProgress },
+    headers: (contentType) =>
+      answerHeaders(request.id, contentType, { backend, queueMilliseconds: 0, gatewayMilliseconds: 0 }),
+    beforeEnd: async (status, tail) => {
+      if (!hasProgress || status !== 200) return "";
+      if (backend.local) await fleet.refresh(backend.name);
+      const last = tail.trimEnd().split("\n").at(-1) ?? "";
+      if (!last.startsWith('{"status":"success"')) return last.startsWith('{"error":') ? "" : cutAfter(tail);
+      if (made !== undefined) await remember(parts, made, request);
+      return "";
+    },
+    onFailure: (failure) => {
+      const { cause } = failure;
+      log.warn({ backend: backend.id, request: request.id, cause }, "a request to a model server failed");
+      if (reply.sent) return;
+      const unknown = cause.includes("pull model manifest: file does not exist");
+      reply.send(
+        unknown
+          ? new ApiProblem("unknown-model", "the registry has no model of that name")
+          : finalProblem(failure, backend, 1),
+      );
+    },
+    onCut: (raw, tail) => raw.end(cutAfter(tail)),
+  });
+  passage.start(outgoing);
+}
+
+function cutAfter(tail: string): string {
+  return (tail === "" || tail.endsWith("\n") ? "" : "\n") + ollamaStyle.cutRecord(cutMessage);
+}
+
+/** After a model was made. It is there in any case; whether further copies come back at once hangs on this. */
+export async function remember(parts: ApiParts, model: string, request: FastifyRequest): Promise<void> {
+  try {
+    await parts.remember(model);
+  } catch (error) {
+    parts.log.warn({ err: error, model, request: request.id }, "it can't be written down that a model is wanted again");
+  }
+  await untilListed(parts.fleet, model);
+}
+
+/** `ollama run` asks for a model right after it has pulled it. */
+async function untilListed(fleet: Fleet, model: string): Promise<void> {
+  if (fleet.holders(model).length > 0) return;
+  const { promise, resolve } = Promise.withResolvers<undefined>();
+  const timer = setTimeout(resolve, announcementMilliseconds, undefined);
+  const unsubscribe = fleet.onChange(() => {
+    if (fleet.holders(model).length > 0) resolve(undefined);
+  });
+  await promise;
+  clearTimeout(timer);
+  unsubscribe();
+}

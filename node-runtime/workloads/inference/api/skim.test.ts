@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { skim } from "./skim.ts";
+
+test("counts the members of the outermost object, whatever stands in strings and further in", () => {
+  const tricky = fc.string({ unit: fc.constantFrom('"', "\\", ":", "{", "}", "é") });
+  fc.assert(
+    fc.property(fc.array(fc.tuple(tricky, fc.oneof(tricky, fc.jsonValue()))), (members) => {
+      const bytes = Buffer.from(
+        `{${members.map((pair) => pair.map((part) => JSON.stringify(part)).join(" : ")).join()}}`,
+      );
+      assert.deepEqual(skim(bytes), { members: members.length, light: bytes });
+    }),
+  );
+});
+
+test("leaves large pictures out, and no text", () => {
+  const long = 'a"\\'.repeat(30_000);
+  const body = (picture: string) => ({
+    messages: [{ images: [picture, "small", picture], content: long }, { image_url: { url: picture } }, { url: long }],
+    model: long,
+  });
+  const { light } = skim(Buffer.from(JSON.stringify(body(`data:image/png;${long}`))));
+  assert.deepEqual(JSON.parse(light.toString()), body(""));
+});

@@ -1,0 +1,55 @@
+/** One pass over the bytes of a JSON body, from quote to quote, for what `JSON.parse` can't tell or would take long for. */
+
+export interface Skimmed {
+  /** Of the outermost object, those that stand twice included. */
+  members: number;
+  /** The body with its pictures left empty: parsing 20 MB would hold up every other request. */
+  light: Buffer;
+}
+
+const [quote, backslash, colon, openBrace, closeBrace] = [0x22, 0x5c, 0x3a, 0x7b, 0x7d];
+/** Shorter ones aren't worth it. */
+const pictureBytes = 64 * 1024;
+const pictureKeys: ReadonlySet<string> = new Set(["images", "image_url"]);
+
+/** What isn't JSON is for the parser to find. */
+export function skim(bytes: Buffer): Skimmed {
+  const kept: Buffer[] = [];
+  let keptUntil = 0;
+  let members = 0;
+  let depth = 0;
+  // The latest string, and the latest one that a colon followed, without their quotes.
+  let [start, end, keyStart, keyEnd] = [0, 0, 0, 0];
+  for (let at = 0; at < bytes.length; at += 1) {
+    const byte = bytes[at];
+    if (byte === openBrace) depth += 1;
+    else if (byte === closeBrace) depth -= 1;
+    else if (byte === colon) {
+      if (depth === 1) members += 1;
+      keyStart = start;
+      keyEnd = end;
+    } else if (byte === quote) {
+      start = at + 1;
+      at = end = endOfString(bytes, start);
+      if (end - start >= pictureBytes && isPicture(bytes.subarray(keyStart, keyEnd), bytes.subarray(start, end))) {
+        kept.push(bytes.subarray(keptUntil, start));
+        keptUntil = end;
+      }
+    }
+  }
+  return { members, light: kept.length === 0 ? bytes : Buffer.concat([...kept, bytes.subarray(keptUntil)]) };
+}
+
+function endOfString(bytes: Buffer, start: number): number {
+  for (let end = bytes.indexOf(quote, start); end !== -1; end = bytes.indexOf(quote, end + 1)) {
+    let escapes = 0;
+    while (bytes[end - 1 - escapes] === backslash) escapes += 1;
+    if (escapes % 2 === 0) return end;
+  }
+  return bytes.length;
+}
+
+function isPicture(key: Buffer, value: Buffer): boolean {
+  const name = key.toString("latin1", 0, 16);
+  return pictureKeys.has(name) || (name === "url" && value.toString("latin1", 0, 10) === "data:image");
+}

@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { ollamaStyle, openAiStyle } from "./style.ts";
+import { TokenMeter } from "./tokens.ts";
+
+/** The text in pieces, cut at the given places. */
+function pieces(text: string, cuts: readonly number[]): Buffer[] {
+  const bytes = Buffer.from(text);
+  const places = [...new Set([0, ...cuts.map((cut) => cut % bytes.length), bytes.length])].sort((a, b) => a - b);
+  return places.slice(1).map((end, index) => bytes.subarray(places[index], end));
+}
+
+function tokensOf(text: string, linesPerToken: 0 | 1 | 2, cuts: readonly number[] = []) {
+  const style = linesPerToken === 2 ? openAiStyle : ollamaStyle;
+  const request = { style, stream: linesPerToken > 0, quota: undefined, textBytes: () => 40 };
+  const meter = new TokenMeter(request, { spend: () => undefined, hasLeft: () => true });
+  for (const piece of pieces(text, cuts)) meter.push(piece);
+  return meter.close(true);
+}
+
+test("finds the numbers at the end of an answer, however it was cut and whatever a model wrote", () => {
+  fc.assert(
+    fc.property(
+      fc.nat(1_000_000),
+      fc.nat(1_000_000),
+      fc.string({ unit: "binary" }),
+      fc.array(fc.nat(), { maxLength: 40 }),
+      (input, output, said, cuts) => {
+        const content = `${said}","eval_count":99,"prompt_tokens":98,`;
+        const line = JSON.stringify({
+          message: { content },
+          done: false,
+          usage: { prompt_tokens: 0, completion_tokens: 0 },
+        });
+        const last = JSON.stringify({ done: true, context: [1, 2], prompt_eval_count: input, eval_count: output });
+        assert.deepEqual(tokensOf(`${line}\n${last}\n`, 1, cuts), { input, output });
+        const usage = { prompt_tokens: input, completion_tokens: output, total_tokens: input + output };
+        const events = `data: ${line}\n\ndata: ${JSON.stringify({ choices: [], usage })}\n\ndata: [DONE]\n\n`;
+        assert.deepEqual(tokensOf(events, 2, cuts), { input, output });
+      },
+    ),
+  );
+});
+
+test("counts the parts of an answer that doesn't say how many tokens it has, and estimates its prompt", () => {
+  assert.deepEqual(tokensOf('{"a":1}\n{"a":2}\n{"a":3}\n', 1), { input: 10, output: 3 });
+  assert.deepEqual(tokensOf('data: {"a":1}\n\ndata: {"a":2}\n\ndata: [DONE]\n\n', 2), { input: 10, output: 2 });
+  assert.deepEqual(tokensOf('{"embedding":[1,2]}', 0), { input: 10, output: 0 });
+  assert.deepEqual(tokensOf('{"embeddings":[[1]],"prompt_eval_count":5}', 0), { input: 5, output: 0 });
+});
+
+test("books a stream on its way, and at its end only the rest", () => {
+  const spent: number[] = [];
+  const quota = { key: "a", kind: "tokens", limit: 3 } as const;
+  const meter = new TokenMeter(
+    { style: ollamaStyle, stream: true, quota, textBytes: () => 40 },
+    { spend: (_quota, amount) => spent.push(amount), hasLeft: () => spent.length < 2 },
+  );
+  const piece = '{"done":false}\n';
+  meter.push(Buffer.from(piece.repeat(2)));
+  assert.equal(meter.book(), true);
+  meter.push(Buffer.from(piece));
+  assert.equal(meter.book(), false);
+  meter.push(Buffer.from('{"done":true,"prompt_eval_count":7,"eval_count":4}\n'));
+  assert.deepEqual(meter.close(true), { input: 7, output: 4 });
+  assert.deepEqual(spent, [2, 1, 8]);
+});

@@ -1,0 +1,100 @@
+/** The tokens of a request: counted as its answer passes, and booked on the quota of its key on the way. */
+import type { Quotas } from "../../../http/access/quotas.ts";
+import type { ModelRequest } from "./request.ts";
+
+export interface TokenCount {
+  input: number;
+  output: number;
+}
+
+/** Ollama's numbers stand last, after a context that may be long; OpenAI's `usage` is the last object before [DONE]. */
+const keptBytes = 512;
+const newline = 10;
+/** The usual rule of thumb, for prompts that no model server has counted. */
+const bytesPerToken = 4;
+
+type Metered = Pick<ModelRequest, "style" | "stream" | "quota" | "textBytes">;
+
+export class TokenMeter {
+  readonly #request: Metered;
+  readonly #quotas: Pick<Quotas, "spend" | "hasLeft">;
+  readonly #tail: Buffer[] = [];
+  #bytes = 0;
+  #newlines = 0;
+  #booked = 0;
+
+  constructor(request: Metered, quotas: Pick<Quotas, "spend" | "hasLeft">) {
+    this.#request = request;
+    this.#quotas = quotas;
+  }
+
+  push(chunk: Buffer): void {
+    if (this.#request.stream) {
+      for (let at = chunk.indexOf(newline); at !== -1; at = chunk.indexOf(newline, at + 1)) this.#newlines += 1;
+    }
+    const tail = this.#tail;
+    tail.push(chunk);
+    this.#bytes += chunk.length;
+    for (let first = tail[0]; first !== undefined && this.#bytes - first.length >= keptBytes; first = tail[0]) {
+      tail.shift();
+      this.#bytes -= first.length;
+    }
+  }
+
+  /** Books what a stream has used so far. @returns whether it may go on */
+  book(): boolean {
+    const { quota } = this.#request;
+    if (quota === undefined || !this.#spendUpTo(this.#pieces)) return true;
+    const left = this.#quotas.hasLeft(quota);
+    if (typeof left === "boolean") return left;
+    // The store is being asked: the next look knows.
+    left.catch(() => undefined);
+    return true;
+  }
+
+  /**
+   * Books the rest: what the backend counted, or where it didn't come to that, an estimate.
+   * @param whole whether the answer has its end; numbers anywhere else may be a model's
+   */
+  close(whole: boolean): TokenCount {
+    const tokens = (whole ? this.#reported() : undefined) ?? {
+      input: Math.ceil(this.#request.textBytes() / bytesPerToken),
+      output: this.#pieces,
+    };
+    this.#spendUpTo(tokens.input + tokens.output);
+    return tokens;
+  }
+
+  /** A record of a stream is a token; the last one that has come may be none. */
+  get #pieces(): number {
+    const records = Math.floor(this.#newlines / this.#request.style.linesPerToken);
+    const last = this.#tail.at(-1);
+    return last !== undefined && this.#request.style.endsIn(last) === true ? Math.max(0, records - 1) : records;
+  }
+
+  /** @returns whether that was more than before */
+  #spendUpTo(tokens: number): boolean {
+    const { quota } = this.#request;
+    if (quota === undefined || tokens <= this.#booked) return false;
+    this.#quotas.spend(quota, tokens - this.#booked);
+    this.#booked = tokens;
+    return true;
+  }
+
+  #reported(): TokenCount | undefined {
+    const [only] = this.#tail;
+    const kept = this.#tail.length === 1 && only !== undefined ? only : Buffer.concat(this.#tail, this.#bytes);
+    const end = kept.toString("latin1", Math.max(0, kept.length - keptBytes));
+    const { counts } = this.#request.style;
+    const input = lastNumber(end, counts.input);
+    const output = lastNumber(end, counts.output);
+    return input === undefined && output === undefined ? undefined : { input: input ?? 0, output: output ?? 0 };
+  }
+}
+
+/** The last one counts: `/v1/completions` has zeros in every record before. */
+function lastNumber(text: string, name: string): number | undefined {
+  const place = text.lastIndexOf(name);
+  const number = place === -1 ? NaN : Number.parseInt(text.slice(place + name.length, place + name.length + 15), 10);
+  return number >= 0 ? number : undefined;
+}

@@ -1,0 +1,146 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { announcedBackend, modelCopy } from "../fleet/test-support.ts";
+import type { ModelCopy } from "../types.ts";
+import { makeScheduler, request } from "./test-support.ts";
+
+const answered = { kind: "answered", firstTokenMilliseconds: null } as const;
+const models = [modelCopy("x:1", true), modelCopy("y:1"), modelCopy("z:1")];
+
+/** Backends `n/0`, `n/1` and so on, with these models. */
+function fleetOf(t: TestContext, ...copies: ModelCopy[][]) {
+  const bench = makeScheduler(
+    t,
+    copies.map((own, index) => ({ id: `n/${index}`, models: own })),
+  );
+  return {
+    ...bench,
+    place: (model: string, loadOptions = "") => bench.scheduler.place(request({ model, loadOptions })),
+    why: (model: string) => bench.scheduler.explain(request({ model })).candidates.map(({ excluded }) => excluded),
+  };
+}
+
+test("requests with other load options keep to a backend each, and rather wait for it", async (t) => {
+  const { place, scheduler } = fleetOf(t, models, models);
+  const homes = [];
+  for (const options of ["num_ctx=1", "num_ctx=2", "num_ctx=1", "num_ctx=2"]) {
+    const placement = await place("y:1", options);
+    homes.push(placement.backend.id);
+    placement.release(answered);
+  }
+  assert.deepEqual(homes, ["n/0", "n/1", "n/0", "n/1"]);
+  const [first] = await Promise.all([1, 2, 3, 4].map(() => place("y:1", "num_ctx=1")));
+  const fifth = place("y:1", "num_ctx=1");
+  assert.equal(scheduler.queued, 1);
+  first?.release(answered);
+  assert.equal((await fifth).backend.id, "n/0");
+});
+
+test("nothing else goes where a model is being loaded, until it answers, is listed, or is given up", async (t) => {
+  for (const end of ["answers", "is listed", "is given up"]) {
+    const { place, why, backends } = fleetOf(t, models, models);
+    const loading = await place("y:1");
+    assert.deepEqual(
+      [why("x:1"), why("z:1")],
+      [
+        ["loading", null],
+        ["loading another model", null],
+      ],
+    );
+    if (end === "answers") loading.heard();
+    else if (end === "is given up") loading.release({ kind: "neutral" });
+    else backends[0]?.update(announcedBackend("n/0", { models: models.with(1, modelCopy("y:1", true)) }), false);
+    assert.deepEqual(
+      [why("x:1"), why("z:1")],
+      [
+        [null, null],
+        [null, null],
+      ],
+      end,
+    );
+  }
+});
+
+test("the only backend takes what needs no further load, and loads one model at a time", async (t) => {
+  const { place, scheduler } = fleetOf(t, models);
+  const [loading] = [await place("y:1"), await place("y:1"), await place("x:1")];
+  const next = place("z:1");
+  assert.equal(scheduler.queued, 1);
+  loading.heard();
+  assert.equal((await next).backend.id, "n/0");
+});
+
+test("a model that is loaded under another name needs no load", async (t) => {
+  const { place, why } = fleetOf(t, [...models, { ...modelCopy("x:1"), name: "Alias:1" }]);
+  await place("y:1");
+  assert.deepEqual(why("alias:1"), [null]);
+});
+
+test("silence adds up over clients who give up; then a backend gets single trials", async (t) => {
+  const { place, why, clock } = fleetOf(t, models, models);
+  for (let client = 0; client < 4; client += 1) {
+    assert.deepEqual(why("x:1"), [null, null]);
+    const placement = await place("x:1");
+    clock.time += 10_000;
+    placement.release({ kind: "neutral" });
+  }
+  assert.deepEqual(why("x:1"), ["silent", null]);
+  clock.time += 30_000;
+  const trial = await place("x:1");
+  assert.deepEqual([trial.backend.id, ...why("x:1")], ["n/0", "silent", null]);
+  trial.heard();
+  assert.deepEqual(why("x:1"), [null, null]);
+});
+
+test("a backend whose answers take long isn't silent for that", async (t) => {
+  const { place, why, clock } = fleetOf(t, models, models);
+  const first = await place("x:1");
+  clock.time += 60_000;
+  first.release(answered);
+  await place("x:1");
+  clock.time += 90_000;
+  assert.deepEqual(why("x:1"), [null, null]);
+});
+
+test("a model that failed is asked for elsewhere first; errors that may be a client's never close it", async (t) => {
+  const two = fleetOf(t, models, models);
+  (await two.place("x:1")).release({ kind: "model-failed" });
+  assert.deepEqual(two.why("x:1"), ["failed lately", null]);
+  const { place, why } = fleetOf(t, models);
+  for (let each = 0; each < 50; each += 1) (await place("x:1")).release({ kind: "doubtful" });
+  assert.deepEqual(why("x:1"), [null]);
+});
+
+test("failures in a row close a model for those load options alone, each time for longer", async (t) => {
+  const { place, why, clock } = fleetOf(t, models);
+  const fail = async (together = 1) => {
+    const placements = await Promise.all(Array.from({ length: together }, () => place("x:1", "num_ctx=9")));
+    clock.time += 1;
+    for (const placement of placements) placement.release({ kind: "model-failed" });
+  };
+  for (const together of [4, 1, 1]) await fail(together);
+  await assert.rejects(fail(), { code: "no-backend", retryAfterSeconds: 5 });
+  assert.deepEqual(why("x:1"), [null]);
+  clock.time += 5_000;
+  await fail();
+  await assert.rejects(fail(), { retryAfterSeconds: 10 });
+});
+
+test("after a connection that ended, requests wait for the probe", async (t) => {
+  const { place, why, backends } = fleetOf(t, models);
+  (await place("x:1")).release({ kind: "dropped" });
+  assert.deepEqual(why("x:1"), ["being probed"]);
+  const waiting = place("x:1");
+  backends[0]?.endProbe(backends[0].beginProbe());
+  assert.equal((await waiting).backend.id, "n/0");
+});
+
+test("of two builds under one name, one gets all requests; without it the other may chat, but never embed", async (t) => {
+  const { why, place, scheduler } = fleetOf(t, models, [
+    { ...modelCopy("x:1"), digest: "new", modifiedAt: "2026-02-01T00:00:00Z" },
+  ]);
+  assert.deepEqual(why("x:1"), ["another build", null]);
+  (await place("x:1")).release({ kind: "unreachable" });
+  assert.equal((await place("x:1")).backend.id, "n/0");
+  await assert.rejects(scheduler.place(request({ model: "x:1", oneBuild: true })), { code: "no-backend" });
+});
