@@ -33,7 +33,8 @@ test("bytes go through unchanged: streams and whole answers, requests too", asyn
       const direct = await fetch(`${mock.url}${path}`, { method: "POST", body: JSON.stringify(asked) });
       assert.equal(await through.text(), await direct.text());
       assert.equal(through.headers.get("content-type"), direct.headers.get("content-type"));
-      assert.deepEqual(got, asked);
+      const counted = stream && path.startsWith("/v1/") ? { stream_options: { include_usage: true } } : {};
+      assert.deepEqual(got, { ...asked, ...counted });
     }
   }
 });

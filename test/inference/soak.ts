@@ -70,7 +70,8 @@ export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promis
     models: [{ name: "tiny:latest" }],
     ...{ tokens: 12, tokensPerSecond: 200, firstTokenMilliseconds: 5, keep: 0 },
     faults: [
-      { kind: "error", share: 0.01 },
+      { kind: "error", status: 503, share: 0.01 },
+{ kind: "error", share: 0.002 },
       { kind: "drop", afterTokens: 3, share: 0.005 },
     ] as const,
   };
@@ -242,7 +243,7 @@ function reportOf(parts: {
 const rightEnding =
   /^(?:(?:stream|whole|embed): 200|stream: error record|hang-up: hung up|unknown-model: 404|malformed: 400)$/;
 
-/** Where both model servers fail one after the other, or one in the middle of an answer without a stream. */
+/** Where a model fails, or both model servers do one after the other. */
 const unluckyEnding = /^(?:stream|whole|embed|hang-up): (?:50[0234]|broken)$/;
 const allowedUnlucky = 0.01;
 

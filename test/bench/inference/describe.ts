@@ -1,5 +1,5 @@
 /** The comparison as tables for people. */
-import { aimedRate, aims, failureRates, type InferenceReport, type TargetReport } from "./inference.ts";
+import { aimedRate, aims, failureRates, type InferenceReport, type TargetReport, withPictures } from "./inference.ts";
 import type { LoadResult, Quantiles } from "./load.ts";
 
 type Cell = string | number;
@@ -14,18 +14,10 @@ export function describeInference(report: InferenceReport): string {
     ),
     "",
     "chats without a stream, open loop, latency from the time that was meant (ms):",
-    table(
-      ["", "rate/s", "p50", "p99", "added p50", "added p99", "failed"],
-      measured.flatMap(({ name, whole }) =>
-        whole.map(({ rate, result, added }) => [
-          name,
-          rate,
-          ...pair(result.latency),
-          ...pair(added?.latency),
-          failures(result),
-        ]),
-      ),
-    ),
+    latencies(measured, "whole"),
+    "",
+    `the same beside one chat a second with a picture of ${withPictures.megabytes} MB:`,
+    latencies(measured, "besidePictures"),
     "",
     "streams of 20 tokens at 50 tokens/s, open loop (ms; a chunk's delay is from its write to its read):",
     table(
@@ -90,6 +82,21 @@ export function describeInference(report: InferenceReport): string {
     "",
     ...verdict(measured),
   ].join("\n");
+}
+
+function latencies(measured: readonly TargetReport[], run: "whole" | "besidePictures"): string {
+  return table(
+    ["", "rate/s", "p50", "p99", "added p50", "added p99", "failed"],
+    measured.flatMap((target) =>
+      target[run].map(({ rate, result, added }) => [
+        target.name,
+        rate,
+        ...pair(result.latency),
+        ...pair(added?.latency),
+        failures(result),
+      ]),
+    ),
+  );
 }
 
 function pair(quantiles: Quantiles | undefined): Cell[] {

@@ -20,6 +20,13 @@ export const streamRates = [10, 100] as const;
 /** Of the run in which a model server dies. */
 export const failureRates = { whole: 50, streams: 20 } as const;
 
+/** Small chats a second, beside one a second with a picture of so many megabytes. */
+export const withPictures = { rate: 200, megabytes: 20 } as const;
+
+/** Compilers share the core of the proxy, and are busy for about so long. */
+const warmSeconds = 30;
+/** Of the figures that have an aim; the middle one counts, since other programs disturb single rounds. */
+const rounds = 3;
 const clients = 64;
 const tokens = 20;
 const tokensPerSecond = 50;
@@ -39,6 +46,8 @@ export interface TargetReport {
   unavailable: string | null;
   whole: AtRate[];
   streams: AtRate[];
+  /** Empty where it doesn't keep up without pictures. */
+  besidePictures: AtRate[];
   /** A closed loop; null for direct calls. */
   capacity: {
     perSecond: number;
@@ -62,6 +71,7 @@ export interface InferenceReport {
 
 const run = promisify(execFile);
 const generator = fileURLToPath(new URL("generator.ts", import.meta.url));
+const pictures = fileURLToPath(new URL("pictures.ts", import.meta.url));
 
 async function load(pins: Pinning, request: LoadRequest): Promise<LoadResult> {
   const [command, ...args] = [...pins.others, process.execPath, generator, JSON.stringify(request)];
@@ -96,19 +106,34 @@ interface Conditions {
 async function measureTarget(name: TargetName, conditions: Conditions): Promise<TargetReport> {
   const { pins, seconds, direct } = conditions;
   const report: TargetReport = {
-    ...{ name, unavailable: null, whole: [], streams: [], capacity: null, failure: null, rss: null },
+    ...{
+      name,
+      unavailable: null,
+      whole: [],
+      streams: [],
+      besidePictures: [],
+      capacity: null,
+      failure: null,
+      rss: null,
+    },
   };
   const mock = await startMockProcess({ ...mockModel, tokens: 16 }, pins.others);
   try {
     const target = await startTarget(name, [mock.port], { pins });
     try {
       const start = await rssOf(target);
-      await warmUp(pins, target, seconds);
+      await warmUp(pins, target, name === "quorumkit" ? warmSeconds : seconds);
       report.whole = await atRates(rates, direct?.whole, conditions, { target, stream: false });
-      report.capacity = await capacityOf(pins, target, seconds);
+      report.capacity = await middleOf(
+        () => capacityOf(pins, target, seconds),
+        (capacity) => capacity?.perCoreSecond ?? 0,
+      );
       await mock.set({ stamps: true, tokens, tokensPerSecond });
       report.streams = await atRates(streamRates, direct?.streams, conditions, { target, stream: true });
       report.rss = start === null ? null : { start, after: (await rssOf(target)) ?? 0, withP2p: null };
+      await mock.set({ stamps: false, tokens: 16, tokensPerSecond: 0 });
+      if (report.whole.some(({ rate }) => rate === aimedRate))
+        report.besidePictures = await besidePictures(conditions, target);
     } finally {
       await target.stop();
     }
@@ -140,12 +165,29 @@ async function atRates(
 ): Promise<AtRate[]> {
   const measured: AtRate[] = [];
   for (const rate of wanted) {
-    const result = await load(pins, { ports: target.ports, stream, seconds, warm: 1, loop: { kind: "open", rate } });
+    const round = () => load(pins, { ports: target.ports, stream, seconds, warm: 1, loop: { kind: "open", rate } });
+    const result = await (rate === aimedRate || rate === withPictures.rate
+      ? middleOf(round, ({ latency }) => latency.p99)
+      : round());
     const beside = direct?.find((other) => other.rate === rate)?.result;
     measured.push({ rate, result, added: beside === undefined ? null : addedTo(beside, result) });
     if (result.answered < keepsUp * result.sent || result.latency.p50 > 1_000 * seconds) break;
   }
   return measured;
+}
+
+async function middleOf<Result>(round: () => Promise<Result>, figure: (result: Result) => number): Promise<Result> {
+  const results: Result[] = [];
+  while (results.length < rounds) results.push(await round());
+  return results.sort((left, right) => figure(left) - figure(right))[rounds >> 1] as Result;
+}
+
+async function besidePictures(conditions: Conditions, target: Target): Promise<AtRate[]> {
+  const { pins, seconds, direct } = conditions;
+  const words = [target.ports[0], rounds * (seconds + 2), withPictures.megabytes].map(String);
+  const [command = "", ...args] = [...pins.others, process.execPath, pictures, ...words];
+  const small = atRates([withPictures.rate], direct?.besidePictures, conditions, { target, stream: false });
+  return (await Promise.all([small, run(command, args)]))[0];
 }
 
 function addedTo(beside: LoadResult, result: LoadResult): NonNullable<AtRate["added"]> {

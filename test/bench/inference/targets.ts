@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { nodeCommand } from "../../support/running-cluster.ts";
+import { bundleRuntime } from "../../../toolchain/bundle.ts";
 import { freePorts } from "../../support/ports.ts";
 import { ensureDebianPackages } from "../../support/toolchain.ts";
 import { until } from "../../support/until.ts";
@@ -59,7 +59,9 @@ const recipes: Readonly<Record<Exclude<TargetName, "direct">, Recipe>> = {
       const file = join(directory, "node.yaml");
       const [metrics = 0, p2pPort = 0] = await freePorts(2);
       await writeFile(file, stringify(gatewayConfig({ directory, port, upstreams, p2p, metrics, p2pPort })));
-      return [nodeCommand, "start", "--config", file];
+      // As it is shipped.
+      const { entry } = await bundleRuntime(join(directory, "runtime"));
+      return [process.execPath, entry, "start", "--config", file];
     },
     ready: "/api/v1/ready",
   },
@@ -135,6 +137,7 @@ events { worker_connections 8192; }
 http {
 ${temporary}
   access_log off;
+  client_max_body_size 32m;
   keepalive_requests 1000000;
   upstream backend {
 ${upstreams.map((upstream) => `    server 127.0.0.1:${upstream} max_fails=1 fail_timeout=10s;`).join("\n")}

@@ -95,7 +95,10 @@ export class MockOllama {
 
   #receive(request: IncomingMessage, response: ServerResponse): void {
     const chunks: Buffer[] = [];
-    request.on("data", (chunk: Buffer) => chunks.push(chunk));
+    request.on("data", (chunk: Buffer) => {
+      // The middle of a picture is left out: a mock that parses it holds up all that is measured beside it.
+      if (chunk.length < 4_096 || chunk.includes(0x22) || this.#behaviour.keep > 0) chunks.push(chunk);
+    });
     request.on("error", () => undefined);
     request.on("end", () => {
       this.#answer(request, chunks, response);
