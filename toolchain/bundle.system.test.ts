@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -98,4 +98,15 @@ test("the bundled node runs as a member of a cluster, with etcd and libp2p", asy
     node.kill("SIGTERM");
   }
   assert.deepEqual(await ended, [0, null]);
+});
+
+test("errors of the store keep the names of their classes", () => {
+  const programs = readdirSync(bundle.directory, { recursive: true, encoding: "utf8" }).filter((name) =>
+    /\.m?js$/.test(name),
+  );
+  const classes = programs.flatMap(
+    (name) => readFileSync(join(bundle.directory, name), "utf8").match(/\w+ = class .*extends StoreError/g) ?? [],
+  );
+  assert.ok(classes.length > 0);
+  for (const text of classes) assert.match(text, /^[A-Za-z]+Error = class extends/);
 });

@@ -77,8 +77,7 @@ async function bundleFolder(
     platform: "node",
     target: "node24",
     format: "esm",
-    // Error messages and metrics name classes and functions, and a stack trace has to stay readable.
-    keepNames: true,
+    // Nothing is minified, so names stay readable. `keepNames` would set one on each closure of each request.
     logLevel: "warning",
     legalComments: "eof",
     plugins: [keepPlaces(source)],

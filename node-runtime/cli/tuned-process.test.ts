@@ -4,7 +4,13 @@ import { flagsFor } from "./tuned-process.ts";
 
 const all = ["--no-allocation-site-pretenuring", "--disable-warning=DEP0123"];
 const memory = ["--max-semi-space-size=4", "--heap-growing-percent=30", ...all];
-const gateway = ["--max-semi-space-size=8", "--min-semi-space-size=8", "--heap-growing-percent=100", ...all];
+const gateway = [
+  "--max-semi-space-size=8",
+  "--min-semi-space-size=8",
+  "--heap-growing-percent=100",
+  "--external-memory-accounted-in-global-limit",
+  ...all,
+];
 
 test("a gateway has a larger young generation than other nodes, in whichever form its config is", () => {
   assert.deepEqual(flagsFor([]), memory);

@@ -40,6 +40,12 @@ const memoryFlags = ["--max-semi-space-size=4", "--heap-growing-percent=30"];
 const gatewayFlags = ["--max-semi-space-size=8", "--min-semi-space-size=8", "--heap-growing-percent=100"];
 
 /**
+ * Else V8 collects everything after each large picture that has passed (measured with 20 MB a second: 5 times instead of 23).
+ * A V8 that doesn't know a flag doesn't start, so this is for the one that it was tried with.
+ */
+const pictureFlags = process.versions.v8.startsWith("13.6.") ? ["--external-memory-accounted-in-global-limit"] : [];
+
+/**
  * V8 makes objects of a kind that has lived long in the old generation at once. Here that is what waited for a commit: from
  * then on all that such requests refer to grew old with them, until all was marked (measured: 13,000 writes/s instead of
  * 9,200, 18,000 reads instead of 13,000, and 100 bytes of a request that grow old instead of 4,300).
@@ -52,7 +58,7 @@ const quietFlags = ["--disable-warning=DEP0123"];
 /** The settings for a node whose config files begin as these texts do. */
 export function flagsFor(configs: readonly string[]): readonly string[] {
   const isGateway = configs.some((text) => /^[\s{]*["']?system["']?\s*:\s*["']?ollamamax\b/m.test(text));
-  return [...(isGateway ? gatewayFlags : memoryFlags), ...agingFlags, ...quietFlags];
+  return [...(isGateway ? [...gatewayFlags, ...pictureFlags] : memoryFlags), ...agingFlags, ...quietFlags];
 }
 
 /** What the config files hold; whoever loads them says what is wrong with them. */
