@@ -1,6 +1,5 @@
 /** A cluster of system ollamamax, a mock model server beside each node, reached through its node. */
 import assert from "node:assert/strict";
-import { readFile, writeFile } from "node:fs/promises";
 import type { TestContext } from "node:test";
 import type { Behaviour } from "../support/mock-ollama/behaviour.ts";
 import { MockOllama } from "../support/mock-ollama/server.ts";
@@ -12,10 +11,7 @@ type Section = Readonly<Record<string, unknown>>;
 
 /** Writes the config of a member of system ollamamax. */
 export async function writeMember(nodes: RunningCluster, id: string, sections: Section): Promise<void> {
-  const place = nodes.place(id);
-  await place.write(sections);
-  const text = await readFile(place.file, "utf8");
-  await writeFile(place.file, text.replace(/^system: coordinator$/m, "system: ollamamax"));
+  await nodes.place(id).write({ system: "ollamamax", ...sections });
 }
 
 export interface ClusterOptions {

@@ -19,11 +19,13 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
     "MemoryFillingUp",
     "PredictionsUnreliable",
     "DrillOverTarget",
+    "InferenceModelThrashing",
   ],
   "needs a machine of its own that runs out of something": [
     ...["HighCpuUsage", "MachineDiskSpace", "MachineMemory", "MemoryUsage", "OpenFiles", "SlowCommit"],
     ...["SlowFsync", "TroublePredicted", "HighLatency", "LatencyBudgetBurn", "BalancerLatencyBudgetBurn"],
     "LoadBalancerConnectionsDropped",
+    "InferenceOverheadHigh",
   ],
   "needs a network that breaks": ["BreakerOpen", "LoadBalancerRetries", "MultipleLeaders", "NodeSuspected"],
   "no situation is made for it yet": [
@@ -37,7 +39,7 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Pages of a workload of its own, by their beginnings. */
+/** Pages of a workload of its own, which inference.test.ts has. */
 const ofInference = /^Inference/;
 
 /** Commands for what this cluster hasn't got, and those that other files run. */
@@ -63,7 +65,7 @@ test("every page is followed in its situation, or named with the reason", async 
   const texts = await Promise.all(files.map((file) => readFile(join(import.meta.dirname, file), "utf8")));
   const left = Object.values(elsewhere).flat();
   const followed = pages.filter((page) => texts.some((text) => text.includes(`"${page}"`)) && !left.includes(page));
-  const rest = pages.filter((page) => !followed.includes(page) && !ofInference.test(page));
+  const rest = pages.filter((page) => !followed.includes(page));
   assert.deepEqual(rest.sort(), left.sort());
 });
 

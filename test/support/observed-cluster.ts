@@ -28,7 +28,6 @@ import {
 import { until } from "./until.ts";
 import { folderFor } from "./temporary.ts";
 
-const system = "coordinator" satisfies SystemName;
 const clusterName = "observed";
 
 /** How long the nodes may take, in ms: this is also run beside other work. */
@@ -39,12 +38,16 @@ type Ending = Pick<TestContext, "after">;
 
 /** What a test wants of an observed cluster. */
 export interface ObservedOptions {
+  /** Default: coordinator. */
+  system?: SystemName;
   /** Laid over the spec, as in files; the load balancer's part stays as it is. */
   spec?: Readonly<Record<string, unknown>>;
   /** The text of a rule file, made of the spec. Default: the kit's own rules as they are. */
   rules?: (spec: ClusterSpec) => string;
   /** Laid over the config of each node, section by section. */
   nodes?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+  /** The same for one node alone. */
+  node?: (position: number) => Readonly<Record<string, unknown>>;
   /** Default true. */
   load?: boolean;
 }
@@ -57,7 +60,7 @@ export interface ObservedCluster {
   alertmanager: Awaited<ReturnType<typeof startAlertmanager>>;
   /** Signs the certificates between the nodes. */
   authority: Authority;
-  system: typeof system;
+  system: SystemName;
   clusterName: string;
   spec: ClusterSpec;
   load?: SteadyLoad;
@@ -72,13 +75,15 @@ export interface ObservedCluster {
 /** Starts all of it, and waits until every target has been collected from. */
 export async function startObservedCluster(test: Ending, options: ObservedOptions = {}): Promise<ObservedCluster> {
   const { own, stop } = endingOf(test);
+  const { system = "coordinator" } = options;
   const directory = folderFor(own);
   const authority = await testAuthority();
-  const { cluster, processes } = await startNodes(own, authority, options.nodes);
+  const { cluster, processes } = await startNodes(own, authority, { ...options, system });
   const { members } = cluster.cluster;
   const [http = 0, https = 0, status = 0, metrics = 0, requests = 0] = await freePorts(5);
   const shown = await writeCertificate(authority, directory, "load-balancer", "127.0.0.1");
   const spec = specOf({
+    system,
     ...options.spec,
     load_balancer: {
       http_port: http,
@@ -137,7 +142,7 @@ function endingOf(test: Ending): { own: Ending; stop: () => Promise<void> } {
 
 function specOf(more: Readonly<Record<string, unknown>>): ClusterSpec {
   const wire = {
-    ...{ name: clusterName, system, members: 3, monitoring: { scrape_interval: "1s" } },
+    ...{ name: clusterName, members: 3, monitoring: { scrape_interval: "1s" } },
     // The certificates of tests live for a day.
     observability: { alerts: { thresholds: { certificate_expiry: "1h" } } },
     ...more,
@@ -151,16 +156,20 @@ function specOf(more: Readonly<Record<string, unknown>>): ClusterSpec {
 async function startNodes(
   test: Ending,
   authority: Authority,
-  more: ObservedOptions["nodes"] = {},
+  { system, nodes: more = {}, node }: ObservedOptions,
 ): Promise<{ cluster: RunningCluster; processes: ReadonlyMap<string, ChildProcess> }> {
   const cluster = await RunningCluster.make(test, 3, {
     ...more,
     cluster: { name: clusterName },
-    tasks: { heartbeat_timeout: "1s", ...more["tasks"] },
+    ...(system === "coordinator" ? { tasks: { heartbeat_timeout: "1s", ...more["tasks"] } } : {}),
   });
   const processes = new Map<string, ChildProcess>();
-  for (const place of cluster.cluster.members) {
-    await place.write({ p2p: { enabled: true, tls: await certificateOf(place, authority) } });
+  for (const [position, place] of cluster.cluster.members.entries()) {
+    await place.write({
+      system,
+      ...node?.(position),
+      p2p: { enabled: true, tls: await certificateOf(place, authority) },
+    });
     processes.set(place.id, cluster.launch(place.id).process);
   }
   await until("every node is ready", readyLimit, async () => {

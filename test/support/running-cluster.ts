@@ -212,9 +212,9 @@ export async function makeCluster(
           storage: { data_dir: home },
         };
         for (const [section, values] of [...Object.entries(more), ...Object.entries(changes)]) {
-          config[section] = { ...config[section], ...(values as object) };
+          if (section !== "system") config[section] = { ...config[section], ...(values as object) };
         }
-        await writeFile(file, stringify({ system: "coordinator", ...config }));
+        await writeFile(file, stringify({ system: changes["system"] ?? "coordinator", ...config }));
       },
       remove: () => rm(home, { recursive: true, force: true }),
     };

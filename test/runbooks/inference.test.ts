@@ -1,0 +1,94 @@
+/** The pages about requests to models and model servers: three nodes with a mock beside each, and clients who keep asking. */
+import { test } from "node:test";
+import { GatewayClient } from "../inference/gateway.ts";
+import type { Behaviour } from "../support/mock-ollama/behaviour.ts";
+import { MockOllama } from "../support/mock-ollama/server.ts";
+import { readPage } from "./page.ts";
+import { Place } from "./place.ts";
+
+const tiny = { name: "tiny:latest" };
+const rare = { name: "rare:latest" };
+const well = { models: [tiny], faults: [], firstTokenMilliseconds: 0 };
+
+test("inference", async (t) => {
+  const mocks = await Promise.all([MockOllama.start(), MockOllama.start(), MockOllama.start()]);
+  t.after(() => Promise.all(mocks.map((mock) => mock.refuse())));
+  const [first, second] = mocks;
+  const all = (behaviour: Partial<Behaviour>) => () => {
+    for (const mock of mocks) mock.set({ ...well, ...behaviour });
+  };
+  const place = await Place.start(t, {
+    system: "ollamamax",
+    spec: { observability: { alerts: { thresholds: { certificate_expiry: "1h", request_latency: "1s" } } } },
+    nodes: {
+      fault_tolerance: { health_check_interval: "5s", redundancy: { enabled: true, default_factor: 2 } },
+      inference: {
+        ...{ scheduling: "round_robin", queue: { max_length: 20 }, pulls: { enabled: false } },
+        ...{ retries: { budget_minimum: 0 }, breaker: { open_for: "200ms", slow_start: "0s" } },
+      },
+    },
+    node: (position) => ({ inference: { backends: [{ name: "local", url: mocks[position]?.url }] } }),
+  });
+  const client = new GatewayClient(place.observed.cluster.place("node-1").url);
+  const asking = setInterval(() => {
+    client
+      .send("/api/generate", { model: "tiny" })
+      .then((answer) => answer.text())
+      .catch(() => undefined);
+  }, 100);
+  t.after(() => {
+    clearInterval(asking);
+  });
+  /** Types a command that a page has in a sentence. */
+  const type =
+    (command: string, ...names: string[]) =>
+    () => {
+      const text = names.map((name) => `quorumkit-node ${command} ${name} --config node.yaml`).join("\n");
+      return place.take({ section: "Mitigation", at: 0, language: "sh", text }, { alert: command });
+    };
+  const same = (): void => undefined;
+  const nodes = ["node-1", "node-2", "node-3"];
+
+  await place.follow({
+    alert: "InferenceModelCopiesMissing",
+    cause: () => {
+      first.set({ models: [tiny, rare] });
+    },
+    stays: true,
+  });
+  await place.follow({ alert: "InferenceModelWithoutCopy", cause: () => first.refuse(), stays: true });
+  await place.follow({
+    alert: "InferenceBackendDown",
+    cause: same,
+    deeds: {
+      "Start it again": async () => {
+        await first.accept();
+        second.set({ models: [tiny, rare] });
+      },
+    },
+  });
+
+  await place.follow({ alert: "InferenceDrainForgotten", cause: type("drain", ...nodes), stays: true });
+  await place.follow({ alert: "InferenceRequestsRefused", cause: same, stays: true });
+  await place.follow({
+    alert: "InferenceAllBackendsDown",
+    cause: same,
+    deeds: { "quorumkit-node undrain NAME": type("undrain", ...nodes) },
+  });
+
+  await place.follow({ alert: "InferenceFirstTokenSlow", cause: all({ firstTokenMilliseconds: 2_000 }), stays: true });
+  await place.follow({ alert: "InferenceQueueFilling", cause: same, deeds: { "a smaller model": all({}) } });
+
+  const dropping = (afterTokens: number) => all({ faults: [{ kind: "drop", afterTokens, share: 0.5 }] });
+  await place.follow({ alert: "InferenceStreamsCut", cause: dropping(2), stays: true });
+  await place.follow({ alert: "InferenceRetryBudgetSpent", cause: dropping(0), stays: true });
+  await place.follow({ alert: "InferenceBreakerFlapping", cause: same, stays: true });
+  await place.follow({ alert: "InferenceBreakerOpen", cause: all({ faults: [{ kind: "error" }] }), stays: true });
+  await place.follow({ alert: "InferenceErrors", cause: same, deeds: { "go back to the version before": all({}) } });
+
+  await t.test("the queries of the pages whose situation isn't made", async () => {
+    for (const alert of ["InferenceModelThrashing", "InferenceOverheadHigh"]) {
+      for (const block of (await readPage(alert)).blocks) await place.take(block, { alert });
+    }
+  });
+});
