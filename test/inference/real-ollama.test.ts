@@ -15,6 +15,7 @@ import { copyModels, startOllama } from "../support/ollama/ollama.ts";
 import { provideTinyModel, tinyModelFile } from "../support/ollama/tiny-model.ts";
 import { folderFor } from "../support/temporary.ts";
 import { provideOllama } from "../support/toolchain.ts";
+import { until } from "../support/until.ts";
 import { errorText, Gateway, GatewayClient, type GatewayOptions } from "./gateway.ts";
 
 async function start(t: TestContext, options: Partial<GatewayOptions> = {}) {
@@ -178,6 +179,8 @@ test("the command ollama makes, lists, runs and removes models; an upload takes 
   }
   await command("create", "mine-again", "-f", "Modelfile");
   await command("run", "mine-0", "the node");
+  await command("stop", "mine-0");
+  await until("it is unloaded", 30_000, async () => !(await command("ps")).includes("mine-0") || undefined);
   await command("rm", "MINE-0");
   assert.equal((await command("list")).match(/^mine-/gm)?.length, 6);
 

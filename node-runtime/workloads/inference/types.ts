@@ -119,7 +119,7 @@ export type Outcome =
   | { kind: "unreachable" }
   /** The connection ended after the request was sent. */
   | { kind: "dropped" }
-  /** It said that the model can't be run, or that it doesn't have it. */
+  /** It said that the model can't be run. */
   | { kind: "model-failed" }
   /** It answered with an error that may as well be the request's. */
   | { kind: "doubtful" }

@@ -357,3 +357,26 @@ test("a page of an allowed site gets its preflight, and can read answers and ref
   }
   assert.equal(server.seen[0]?.headers.origin, undefined);
 });
+
+test("a request to unload a model goes to every backend that has it in memory", async (t) => {
+  const answer = { model: "tiny", done: true, done_reason: "unload" };
+  const server = await startStandIn(t, json(answer));
+  const models = [copyOf(tiny, { loaded: { sizeBytes: 1, sizeVramBytes: 1, expiresAt: "" } })];
+  const backends = [
+    backend({ url: server.url }),
+    ...["a", "b"].map((name) => backend({ url: server.url, name, models })),
+  ];
+  const gateway = await startGateway(t, { backends });
+  assert.deepEqual(
+    JSON.parse((await post(gateway, "/api/generate", { model: "TINY", prompt: "", keep_alive: "0s" })).text),
+    answer,
+  );
+  assert.equal(server.seen.length, 2);
+  await post(gateway, "/api/chat", { ...chat, keep_alive: 0 });
+  assert.equal(server.seen.length, 3, "one with a question is answered once");
+  server.answer = json({ error: "secret" }, 500);
+  assert.match(
+    errorIn(await post(gateway, "/api/chat", { model: "tiny", keep_alive: 0 })),
+    /still loaded on node-1\/a, node-1\/b/,
+  );
+});

@@ -18,6 +18,7 @@ import type { InferenceSettings } from "../settings.ts";
 import { type Fields, readFields } from "./body.ts";
 import { checkFields, type FieldTable, fieldTables, invalid, loadOptionsOf } from "./fields.ts";
 import type { ApiParts } from "./index.ts";
+import { asksToUnload, loadedOn, unload } from "./unload.ts";
 
 // How a conversation begins: its further requests begin the same way.
 
@@ -114,6 +115,14 @@ export const openAiModelRoutes: readonly ModelRoute[] = [
 export function modelHandler(parts: ApiParts, route: ModelRoute) {
   return (request: FastifyRequest, reply: FastifyReply): void => {
     const asked = readRequest(parts, route, request);
+    const loaded = asked.unloads ? loadedOn(parts.fleet, asked.model) : [];
+    if (loaded.length > 0) {
+      unload(parts, loaded, asked, request.id).then(
+        ({ contentType, body }) => void reply.type(contentType).send(body),
+        (error: unknown) => void reply.send(error),
+      );
+      return;
+    }
     const { quota } = asked;
     const begin = (): void => {
       new Relay(parts.relay, asked, request, reply).start();
@@ -161,6 +170,7 @@ function readRequest(parts: ApiParts, route: ModelRoute, request: FastifyRequest
     body: counted ?? received.bytes,
     hidesUsage:
       counted !== undefined && (fields["stream_options"] as Fields | null | undefined)?.["include_usage"] !== true,
+    unloads: !ofOpenAi && route.operation !== "embed" && asksToUnload(fields),
     base64: ofOpenAi && route.operation === "embed" && fields["encoding_format"] === "base64",
     textBytes: () =>
       textBytes([

@@ -59,7 +59,7 @@ export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
       controller?.abort(cancelled);
       return;
     }
-    // Where the connection ends while Ollama can't write, its generation keeps its place for good.
+    // Where the connection ends while Ollama can't write, its generation can keep its place for good.
     controller.resume();
     setTimeout(() => {
       controller.abort(cancelled);

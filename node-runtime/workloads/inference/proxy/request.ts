@@ -32,6 +32,8 @@ export interface ModelRequest extends Runner {
   body: Buffer | readonly Buffer[];
   /** Whether the gateway asks for `usage` in a stream, and the client didn't. */
   hidesUsage: boolean;
+  /** Whether it only asks to take the model out of memory. */
+  unloads: boolean;
   /** Whether vectors are wanted in base64. */
   base64: boolean;
   /** Of its text, without pictures. */

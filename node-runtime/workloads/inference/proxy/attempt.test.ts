@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Dispatcher } from "undici";
+import { PlainAttempt } from "./attempt.ts";
+
+test("a backend that waits for its reader is read on before its connection ends; any other is left at once", (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const unheard = () => assert.fail("the listener heard of it");
+  for (const paused of [false, true]) {
+    const calls: string[] = [];
+    const controller = {
+      paused,
+      resume: () => calls.push("resume"),
+      abort: () => calls.push("abort"),
+    } as unknown as Dispatcher.DispatchController;
+    const attempt = new PlainAttempt({ onHead: unheard, onData: unheard, onEnd: unheard, onFailed: unheard });
+    attempt.onRequestStart(controller);
+    attempt.cancel();
+    attempt.onResponseData(controller, Buffer.from("more"));
+    assert.deepEqual(calls, [paused ? "resume" : "abort"]);
+    t.mock.timers.tick(500);
+    assert.equal(calls.at(-1), "abort");
+  }
+});
