@@ -30,7 +30,7 @@ describe("the backends of nodes", () => {
             name: "local",
             url: `http://models-${number}-ollama:11434`,
             weight: 1,
-            maxConcurrent: 4,
+            maxConcurrent: 2,
             modelsDirectory: "/models",
           },
         ]),

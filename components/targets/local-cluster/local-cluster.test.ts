@@ -207,7 +207,7 @@ test("a model server beside each node is a process of the node's, on a port of i
     }),
     [11_434, 11_444, 11_454].map((port) => [
       { managed: true, port, start_timeout: "60s", environment: {} },
-      [{ name: "local", url: `http://127.0.0.1:${port}`, weight: 1, max_concurrent: 4 }],
+      [{ name: "local", url: `http://127.0.0.1:${port}`, weight: 1, max_concurrent: 2 }],
     ]),
   );
 });
