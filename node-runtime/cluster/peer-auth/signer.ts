@@ -1,5 +1,6 @@
 /** Signs what nodes say to each other, and checks it: JWTs (HS256) that are made from the join token. */
 import { createHash, createSecretKey, type KeyObject, randomUUID } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { z } from "zod";
 import { ApiProblem } from "../../http/problem.ts";
 
@@ -99,6 +100,20 @@ interface SignerOptions {
 /** SHA-256 in base64url. */
 export function digestOf(body: string | Uint8Array): string {
   return createHash("sha256").update(body).digest("base64url");
+}
+
+const turnBytes = 256 * 1024;
+
+/** {@link digestOf} a body in parts; while a large one is read, other requests have their turn. */
+export async function digestInTurns(parts: readonly Buffer[]): Promise<string> {
+  const hash = createHash("sha256");
+  for (const part of parts) {
+    for (let start = 0; start < part.length; start += turnBytes) {
+      if (start > 0) await nextTurn();
+      hash.update(part.subarray(start, start + turnBytes));
+    }
+  }
+  return hash.digest("base64url");
 }
 
 export class PeerSigner {

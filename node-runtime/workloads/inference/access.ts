@@ -4,7 +4,7 @@ import { ApiProblem } from "../../http/problem.ts";
 import type { HolderLimits } from "../../http/access/holder-limits.ts";
 import { withTag } from "./model-name.ts";
 import type { InferenceSettings } from "./settings.ts";
-import type { Priority } from "./types.ts";
+import type { Fleet, ModelCopy, Priority } from "./types.ts";
 
 export type MayUse = (model: string) => boolean;
 
@@ -31,6 +31,14 @@ function patternOf(glob: string): RegExp {
     .map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"))
     .join(".*");
   return new RegExp(`^${source}$`, "is");
+}
+
+/** The models that a key may see, each as the build that is served. */
+export function visibleModels(fleet: Pick<Fleet, "models" | "served">, mayUse: MayUse): ModelCopy[] {
+  return fleet
+    .models()
+    .filter(mayUse)
+    .flatMap((name) => fleet.served(name) ?? []);
 }
 
 /** @throws ApiProblem model-not-allowed */

@@ -9,7 +9,7 @@ import { z } from "zod";
 import { invalidFields } from "../../http/error-handlers.ts";
 import { ApiProblem, problemAnswers } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
-import { type MayUse, mayUseOf, requireAllowed } from "./access.ts";
+import { type MayUse, mayUseOf, requireAllowed, visibleModels } from "./access.ts";
 import type { Figures, RecentFigures } from "./figures.ts";
 import type { LiveFleet } from "./fleet/fleet.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
@@ -151,10 +151,7 @@ export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRoutePa
     `${base}/models`,
     { schema: { tags, summary: "List models", response: { 200: modelsAnswer, ...problemAnswers(401, 403) } } },
     ({ holderLimits }, reply) => {
-      const served = fleet
-        .models()
-        .filter(mayUseOf(holderLimits))
-        .flatMap((name) => fleet.served(name) ?? []);
+      const served = visibleModels(fleet, mayUseOf(holderLimits));
       const models = served.map((copy) => modelBody(copy, fleet.holders(copy.name), wantedCopies(copy.name)));
       void sendJson(reply, { models });
     },

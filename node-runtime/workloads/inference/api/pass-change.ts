@@ -1,6 +1,5 @@
 /** Streams the answer of a backend that changes its models; it ends when this node knows of the change. */
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { ApiProblem } from "../../../http/problem.ts";
 import { answerHeaders } from "../proxy/answer.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
 import { cutMessage, finalProblem } from "../proxy/failure.ts";
@@ -40,13 +39,7 @@ export function passChange(parts: ApiParts, { backend, outgoing, request, reply,
     onFailure: (failure) => {
       const { cause } = failure;
       log.warn({ backend: backend.id, request: request.id, cause }, "a request to a model server failed");
-      if (reply.sent) return;
-      const unknown = cause.includes("pull model manifest: file does not exist");
-      reply.send(
-        unknown
-          ? new ApiProblem("unknown-model", "the registry has no model of that name")
-          : finalProblem(failure, backend, 1),
-      );
+      if (!reply.sent) reply.send(finalProblem(failure, backend, 1));
     },
     onCut: (raw, tail) => raw.end(cutAfter(tail)),
   });

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { sendJson } from "../../../http/send-json.ts";
-import { type MayUse, mayUseOf } from "../access.ts";
+import { type MayUse, mayUseOf, visibleModels } from "../access.ts";
 import { modelKey } from "../model-name.ts";
 import { answerHeaders } from "../proxy/answer.ts";
 import { ollamaStyle, openAiStyle } from "../proxy/style.ts";
@@ -20,10 +20,7 @@ type Catalog = Pick<Fleet, "models" | "served">;
 
 /** One entry for each model: the build that is served. Latest change first, as Ollama sorts. */
 function listTags(fleet: Catalog, mayUse: MayUse): Record<string, unknown>[] {
-  return fleet
-    .models()
-    .filter(mayUse)
-    .flatMap((name) => fleet.served(name) ?? [])
+  return visibleModels(fleet, mayUse)
     .sort(
       (left, right) => Date.parse(right.modifiedAt) - Date.parse(left.modifiedAt) || (left.name < right.name ? -1 : 1),
     )

@@ -22,8 +22,10 @@ const retryAfter = { "retry-after": "5" };
 export function backendForPull(fleet: Pick<Fleet, "list">, model: string): Backend {
   const usable = usableBackends(fleet, modelKey(model));
   const held = copiesByModel(usable).get(modelKey(model)) ?? [];
-  const outdated = held.find(({ copy }) => copy.digest !== newestOf(held).digest);
-  return requireOne((outdated ?? held[0])?.backend ?? usable[0]);
+  if (held.length === 0) return requireOne(usable[0]);
+  const { digest } = newestOf(held);
+  const outdated = held.find(({ copy }) => copy.digest !== digest);
+  return requireOne((outdated ?? held[0])?.backend);
 }
 
 /**

@@ -4,7 +4,6 @@ import type { Dispatcher } from "undici";
 import type { Backend, Outcome, Placement } from "../types.ts";
 import { type BackendClient, type BackendRequest, question } from "./backend-client.ts";
 import type { Delivery } from "./delivery.ts";
-import { loadHeader } from "./failure.ts";
 
 /** Whoever waits for an answer. After `onEnd`, `onFailed` or a cancellation nothing comes any more. */
 export interface AnswerListener<Of> {
@@ -212,7 +211,7 @@ export function ask(
         if (!collector.push(chunk)) refuse("its answer is too large");
       },
       onEnd: () => {
-        if (client.isForwarded(backend, throughNode) && headers[loadHeader] === undefined) {
+        if (client.isOfNode(backend, headers, throughNode)) {
           refuse(`its node answered ${status}: ${collector.bytes().toString().slice(0, 500)}`);
           return;
         }

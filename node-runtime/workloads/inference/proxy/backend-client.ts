@@ -1,12 +1,13 @@
 /** Sends requests to backends: straight to those that every node reaches, the others by way of their node. */
-import { createHash } from "node:crypto";
+import type { IncomingHttpHeaders } from "node:http";
 import { Readable } from "node:stream";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Dispatcher, Pool } from "undici";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
+import { digestInTurns } from "../../../cluster/peer-auth/signer.ts";
 import type { PeerWays } from "../../workload.ts";
 import type { Backend } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
+import { loadHeader } from "./failure.ts";
 
 // Connections to model servers and to the nodes that pass requests on to theirs.
 
@@ -162,8 +163,13 @@ export class BackendClient {
   }
 
   /** Whether requests for a backend go through its node, where it is wished or there is no other way. */
-  isForwarded({ local, via }: Backend, throughNode = false): boolean {
+  #isForwarded({ local, via }: Backend, throughNode = false): boolean {
     return !local && (via === "node" || (throughNode && this.#peers !== undefined));
+  }
+
+  /** Whether an answer is the word of the backend's node, and not of the backend. */
+  isOfNode(backend: Backend, headers: IncomingHttpHeaders, throughNode = false): boolean {
+    return this.#isForwarded(backend, throughNode) && headers[loadHeader] === undefined;
   }
 
   /**
@@ -171,7 +177,7 @@ export class BackendClient {
    * @param throughNode by way of the backend's node in any case, so that it learns of a change at once
    */
   send(backend: Backend, request: BackendRequest, attempt: SentAttempt, throughNode = false): void {
-    if (this.isForwarded(backend, throughNode)) {
+    if (this.#isForwarded(backend, throughNode)) {
       this.#forward(backend, request, attempt).catch((error: unknown) => {
         attempt.fail(error instanceof Error ? error : new Error(String(error)));
       });
@@ -199,20 +205,6 @@ export class BackendClient {
     if (request.loadOptions !== undefined) headers.push(forwardedOptionsHeader, request.loadOptions);
     dispatch(destination, destination.basePath + path, headers, request, attempt);
   }
-}
-
-const turnBytes = 256 * 1024;
-
-/** The digest that signatures have of a body; between the parts of a large one other requests have their turn. */
-async function digestInTurns(parts: readonly Buffer[]): Promise<string> {
-  const hash = createHash("sha256");
-  for (const part of parts) {
-    for (let start = 0; start < part.length; start += turnBytes) {
-      if (start > 0) await nextTurn();
-      hash.update(part.subarray(start, start + turnBytes));
-    }
-  }
-  return hash.digest("base64url");
 }
 
 /** Nothing else of the client's headers goes further: neither credentials nor cookies. */

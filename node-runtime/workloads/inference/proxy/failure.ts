@@ -2,7 +2,7 @@
  * What a failed attempt means for the backend, whether another one may be made, and what the client is told. Nothing that
  * a backend said is in that.
  */
-import { ApiProblem } from "../../../http/problem.ts";
+import { ApiProblem, type ProblemCode } from "../../../http/problem.ts";
 import type { RetryReason } from "../metrics.ts";
 import type { Backend, Outcome } from "../types.ts";
 
@@ -57,7 +57,8 @@ export function answerFailure(status: number, body: string): Failure | undefined
 }
 
 /** Mistakes of a request for which Ollama says 500 (api/types.go, llm/server.go, server/routes.go), in our words. */
-const mistakes: readonly (readonly [RegExp, string])[] = [
+const mistakes: readonly (readonly [pattern: RegExp, message: string, code?: ProblemCode])[] = [
+  [/pull model manifest: file does not exist/, "the registry has no model of that name", "unknown-model"],
   [/"option .* must be of/, "body options: one of them has the wrong type"],
   [/"invalid format: |"invalid JSON schema in format/, 'body format: must be "json" or a valid JSON Schema'],
   [/"template: /, "the template, of the request or of the model, can't be applied to this request"],
@@ -71,9 +72,10 @@ const stoppedRunner =
 
 /** Reads an error that Ollama wrote, as an answer or into a stream. Only what is surely its own counts against it. */
 export function saidFailure(cause: string): Failure {
-  const mistake = mistakes.find(([pattern]) => pattern.test(cause))?.[1];
+  const mistake = mistakes.find(([pattern]) => pattern.test(cause));
   if (mistake !== undefined) {
-    return { outcome: { kind: "neutral" }, problem: new ApiProblem("invalid-request", mistake), cause };
+    const [, message, code = "invalid-request"] = mistake;
+    return { outcome: { kind: "neutral" }, problem: new ApiProblem(code, message), cause };
   }
   return { outcome: { kind: stoppedRunner.test(cause) ? "model-failed" : "doubtful" }, cause };
 }

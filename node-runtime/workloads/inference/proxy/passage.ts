@@ -5,7 +5,7 @@ import type { Backend, Outcome } from "../types.ts";
 import { beginAnswer, passOn } from "./answer.ts";
 import { type AnswerListener, Collector, PlainAttempt } from "./attempt.ts";
 import type { BackendClient, BackendRequest } from "./backend-client.ts";
-import { answerFailure, connectionFailure, type Failure, loadHeader, nodeFailure } from "./failure.ts";
+import { answerFailure, connectionFailure, type Failure, nodeFailure } from "./failure.ts";
 
 interface PassageOptions {
   client: BackendClient;
@@ -109,10 +109,9 @@ export class Passage implements AnswerListener<PlainAttempt> {
     else this.#options.onCut(this.#raw, this.#tail);
   }
 
-  /** Whether the answer is the word of the backend's node, and not of the backend. */
   get #ofNode(): boolean {
     const { client, backend, throughNode = false } = this.#options;
-    return client.isForwarded(backend, throughNode) && this.#headers[loadHeader] === undefined;
+    return client.isOfNode(backend, this.#headers, throughNode);
   }
 
   #failure(): Failure | undefined {

@@ -121,12 +121,7 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     const begin = (length?: number) => this.#begin(attempt, headers["content-type"], length);
     const parts = { asked: this.#asked, attempt, meter: this.#meter, begin };
     if (status === 200) attempt.delivery = this.#asked.stream ? new StreamDelivery(parts) : new WholeDelivery(parts);
-    else
-      attempt.delivery = new ErrorDelivery(
-        parts,
-        status,
-        load === undefined && this.#parts.client.isForwarded(backend),
-      );
+    else attempt.delivery = new ErrorDelivery(parts, status, this.#parts.client.isOfNode(backend, headers));
   }
 
   onData(attempt: PlacedAttempt, chunk: Buffer): void {
