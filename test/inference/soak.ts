@@ -71,7 +71,7 @@ export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promis
     ...{ tokens: 12, tokensPerSecond: 200, firstTokenMilliseconds: 5, keep: 0 },
     faults: [
       { kind: "error", status: 503, share: 0.01 },
-{ kind: "error", share: 0.002 },
+      { kind: "error", share: 0.002 },
       { kind: "drop", afterTokens: 3, share: 0.005 },
     ] as const,
   };

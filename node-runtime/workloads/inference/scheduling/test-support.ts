@@ -39,9 +39,10 @@ export function makeScheduler(
     liveBackend(id, { differs, settings: () => settings, now, events }),
   );
   const metrics = new Metrics("ollama_");
+  const catalog = catalogOf(backends);
   const fleet = {
     holders: (model: string) => backends.filter((backend) => backend.copyOf(model) !== undefined),
-    served: (model: string) => catalogOf(backends).get(model)?.served,
+    served: (model: string) => catalog.get(model)?.served,
     models: () => [...new Set(backends.flatMap(({ models }) => models.map(({ name }) => name)))].sort(),
     onChange: (listener: () => void) => {
       changes.add(listener);
