@@ -40,6 +40,7 @@ function usable(schedule: string): Cron | undefined {
   }
 }
 
+/** By offset: the name of a zone would have its data loaded, and formatters made for each look at the time. */
 function cronOf(schedule: string): Cron {
-  return new Cron(schedule, { timezone: "UTC", paused: true });
+  return new Cron(schedule, { utcOffset: 0, paused: true });
 }
