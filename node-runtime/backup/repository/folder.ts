@@ -38,6 +38,8 @@ function codeOf(error: unknown): string | undefined {
 
 /** Files that a writer left behind when it was killed are removed after this time. */
 const leftoverMilliseconds = 24 * 3_600_000;
+/** They are looked for no more often: that lists the folder, and a week of changes is 20,000 files or more. */
+const tidyMilliseconds = 3_600_000;
 const readBytes = 256 * 1024;
 const folderMode = 0o700;
 const fileMode = 0o600;
@@ -46,6 +48,8 @@ export class FolderPlace implements Place {
   readonly description: string;
   readonly #path: string;
   readonly #dataDirectory: string | undefined;
+  /** When each folder was last looked through for leftovers. */
+  readonly #tidiedAt = new Map<string, number>();
 
   /** @param dataDirectory of a node that needs room, too, where that is on the same disk */
   constructor(path: string, dataDirectory?: string) {
@@ -125,6 +129,7 @@ export class FolderPlace implements Place {
         if (age > leftoverMilliseconds) await rm(part, { force: true });
       }
     });
+    this.#tidiedAt.set(folder, Date.now());
   }
 
   close(): Promise<void> {
@@ -140,7 +145,8 @@ export class FolderPlace implements Place {
     const path = join(this.#path, name);
     const folder = dirname(path);
     await makeFolder(folder);
-    await this.endUnfinished(dirname(name));
+    const sinceTidied = Math.abs(Date.now() - (this.#tidiedAt.get(dirname(name)) ?? 0));
+    if (sinceTidied >= tidyMilliseconds) await this.endUnfinished(dirname(name));
     const temporary = join(folder, `.${basename(name)}.${randomBytes(6).toString("hex")}.part`);
     try {
       const file = await open(temporary, "wx", fileMode);

@@ -248,7 +248,7 @@ test("changes out of order aren't stored", async () => {
   await assert.rejects(repository.writeDelta({ ...content, toRevision: 10 }, testMaker), RangeError);
 });
 
-test("half a backup is told, and can be removed", async () => {
+test("half a backup is told, and can be removed", async (t) => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));
   const { id } = await repository.writeFull(imageOf(new Map([["a", "1"]]), 10, noon), testMaker);
@@ -266,6 +266,10 @@ test("half a backup is told, and can be removed", async () => {
     [id, "notes.txt"],
   );
   await repository.remove([id]);
+  const soon = await repository.writeFull(imageOf(new Map(), 10, noon), testMaker);
+  await repository.remove([soon.id]);
+  assert.ok(readdirSync(join(base, "full")).includes(".old.part"), "the folder isn't listed for each backup");
+  t.mock.timers.enable({ apis: ["Date"], now: Date.now() + 3_600_000 });
   const again = await repository.writeFull(imageOf(new Map([["a", "1"]]), 10, noon), testMaker);
   assert.deepEqual(readdirSync(join(base, "full")).sort(), [
     ".new.part",
