@@ -168,7 +168,7 @@ export interface DeltaContent {
   readonly toRevision: number;
   readonly fromTime: Date;
   readonly toTime: Date;
-  /** In the order of their revisions; one after the other. */
+  /** In the order of their revisions; one after the other. Their memory is written over once they are stored. */
   readonly changes: readonly EncodedChanges[];
 }
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test, type TestContext } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { RevisionCompactedError } from "../../store/errors.ts";
 import { decodeChange } from "../repository/lines.ts";
 import { BackupError } from "../errors.ts";
@@ -17,6 +18,10 @@ class Bench {
   readonly #history: StateChange[] = [];
   #more = new EventTarget();
   readonly written: DeltaContent[] = [];
+  /** What each of them held while it was written. */
+  readonly changes: StateChange[][] = [];
+  /** The storage reads when this has resolved. */
+  ready: Promise<void> = Promise.resolve();
   /** The stored revision, the one up to which nothing has changed since, and the time after the start. */
   readonly marked: number[][] = [];
   readonly covered: (Coverage & { withBackup: boolean })[] = [];
@@ -76,10 +81,13 @@ class Bench {
     }
   }
 
-  #writeDelta(content: DeltaContent): Promise<BackupRecord> {
-    if (this.broken !== undefined) return Promise.reject(this.broken);
+  async #writeDelta(content: DeltaContent): Promise<BackupRecord> {
+    await this.ready;
+    if (this.broken !== undefined) throw this.broken;
+    const text = Buffer.concat(content.changes.flatMap(({ blocks }) => blocks)).toString();
     this.written.push(content);
-    return Promise.resolve(deltaRecord([content.fromTime, content.toTime], [content.fromRevision, content.toRevision]));
+    this.changes.push(text.trimEnd().split("\n").map(decodeChange));
+    return deltaRecord([content.fromTime, content.toTime], [content.fromRevision, content.toRevision]);
   }
 
   #markCovered(coverage: StoredCoverage): Promise<void> {
@@ -95,12 +103,7 @@ class Bench {
   }
 
   get revisions(): number[][] {
-    return this.written.map(({ changes }) =>
-      changes.flatMap(({ blocks }) => {
-        const lines = Buffer.concat(blocks).toString().trimEnd().split("\n");
-        return lines.map((line) => decodeChange(line).revision);
-      }),
-    );
+    return this.changes.map((changes) => changes.map(({ revision }) => revision));
   }
 }
 
@@ -134,6 +137,39 @@ test("writes what has come, and where nothing of the state has changed only move
     [15, 10_000, true],
   ]);
   assert.deepEqual(bench.marked.at(-1), [13, 14, 9_000], "in the storage, too");
+});
+
+test("memory is written over only when what it held is stored", async (t) => {
+  const bench = new Bench(t, { flushBytes: 10_000_000 });
+  const values: string[] = [];
+  const changeMuch = async (): Promise<void> => {
+    for (let count = 0; count < 20; count += 1) {
+      values.push(`${values.length},`.repeat(5_000));
+      bench.change(10 + values.length, ["kv/a", values.at(-1) ?? ""]);
+    }
+    while (bench.taken < 10 + values.length) await nextTurn();
+    await nextTurn();
+  };
+  await changeMuch();
+  await bench.recorder.flush();
+  await changeMuch();
+  bench.broken = new BackupError("backup-storage-unavailable", "it is away");
+  await assert.rejects(bench.recorder.flush(), bench.broken);
+  bench.broken = undefined;
+  await changeMuch();
+  const slow = Promise.withResolvers<undefined>();
+  bench.ready = slow.promise;
+  const writing = bench.recorder.flush();
+  await nextTurn();
+  await changeMuch();
+  slow.resolve(undefined);
+  await writing;
+  await changeMuch();
+  await bench.recorder.flush();
+  assert.deepEqual(
+    bench.changes.flat().map(({ changes }) => changes[0]?.value),
+    values,
+  );
 });
 
 test("what could not be stored is kept, and stored with what came since", async (t) => {

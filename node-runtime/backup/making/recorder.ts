@@ -13,7 +13,9 @@ class ChangeBuffer {
   #seen: { revision: number; at: number };
   /** What the storage was given, or shall be given next. */
   #sealed: EncodedChanges[] = [];
-  #open = new EncodedChanges();
+  /** Memory of the changes that were stored last, for the next ones. */
+  readonly #spare: Buffer[] = [];
+  #open = new EncodedChanges(this.#spare);
   /** Of the last change in here. */
   #lastAt: number | undefined;
 
@@ -50,8 +52,10 @@ class ChangeBuffer {
     if (this.#open.count > 0) {
       this.#open.trim();
       this.#sealed.push(this.#open);
-      this.#open = new EncodedChanges();
+      this.#open = new EncodedChanges(this.#spare);
     }
+    // What a whole round didn't need is let go.
+    this.#spare.length = 0;
     const { revision, at } = this.#seen;
     const last = this.#lastAt ?? at;
     return {
@@ -63,10 +67,10 @@ class ChangeBuffer {
     };
   }
 
-  /** This {@link content} is in the storage now. */
+  /** The latest {@link content} is in the storage now; nobody may read it any more. */
   stored({ toRevision, toTime }: Pick<DeltaContent, "toRevision" | "toTime">): void {
     this.#stored = { revision: toRevision, at: toTime.getTime() };
-    this.#sealed = this.#sealed.filter(({ lastRevision }) => lastRevision > toRevision);
+    this.#spare.push(...this.#sealed.splice(0).flatMap((changes) => changes.release()));
     if (this.bytes === 0) this.#lastAt = undefined;
   }
 }

@@ -249,3 +249,17 @@ test("trimmed, it holds no more memory than its lines take, and goes on", () => 
   for (const change of changes.slice(2)) encoded.add(change);
   assert.deepEqual(linesOf(encoded).map(decodeChange), changes);
 });
+
+test("released, it can't be read any more, and the next one takes its blocks", () => {
+  const changesOf = (letter: string) => [1, 2, 3].map((revision) => changeOf(revision, letter.repeat(40_000)));
+  const first = EncodedChanges.of([...changesOf("a"), changeOf(4, "a".repeat(100_000)), changeOf(5, "a")]);
+  const memory = first.blocks.slice(0, 3).map(({ buffer }) => buffer);
+  const spare = first.release();
+  assert.equal(spare.length, 3, "not the one of a long line, which is of another size");
+  assert.throws(() => first.blocks, new Error("the changes up to revision 5 were released"));
+  const next = new EncodedChanges(spare);
+  for (const change of changesOf("b")) next.add(change);
+  assert.deepEqual(linesOf(next).map(decodeChange), changesOf("b"));
+  assert.ok(next.blocks.every(({ buffer }) => memory.includes(buffer)));
+  assert.deepEqual(spare, []);
+});

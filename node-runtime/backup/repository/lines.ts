@@ -99,13 +99,20 @@ const mostBytesPerUnit = 3;
 
 /** Changes as a backup of them holds them: encoded as they come, so that the garbage collector has nothing to carry. */
 export class EncodedChanges {
-  readonly #full: Uint8Array[] = [];
+  readonly #spare: Buffer[];
+  readonly #full: Buffer[] = [];
   #block: Buffer = Buffer.alloc(0);
   #used = 0;
   #bytes = 0;
   #count = 0;
   #first = 0;
   #last = 0;
+  #released = false;
+
+  /** @param spare blocks that {@link release} gave, which it takes out of this list before it makes new ones */
+  constructor(spare: Buffer[] = []) {
+    this.#spare = spare;
+  }
 
   static of(changes: Iterable<StateChange>): EncodedChanges {
     const encoded = new EncodedChanges();
@@ -151,8 +158,9 @@ export class EncodedChanges {
     return this.#bytes;
   }
 
-  /** All lines, UTF-8. */
+  /** All lines, UTF-8. @throws Error after {@link release} */
   get blocks(): readonly Uint8Array[] {
+    if (this.#released) throw new Error(`the changes up to revision ${this.#last} were released`);
     return this.#used === 0 ? [...this.#full] : [...this.#full, this.#block.subarray(0, this.#used)];
   }
 
@@ -163,10 +171,21 @@ export class EncodedChanges {
     this.#block = trimmed;
   }
 
+  /**
+   * Ends it, and gives its blocks to be written over. Memory that is made anew all the time and lives for seconds counts
+   * as growth of the heap (measured: all of the heap is collected twice as often).
+   */
+  release(): Buffer[] {
+    this.#released = true;
+    const blocks = this.#full.splice(0).map(({ buffer }) => Buffer.from(buffer));
+    return blocks.filter(({ length }) => length === blockBytes);
+  }
+
   #makeRoom(bytes: number): void {
     if (bytes <= this.#block.length - this.#used) return;
     if (this.#used > 0) this.#full.push(this.#block.subarray(0, this.#used));
-    this.#block = Buffer.allocUnsafeSlow(Math.max(blockBytes, bytes));
+    const spare = bytes <= blockBytes ? this.#spare.pop() : undefined;
+    this.#block = spare ?? Buffer.allocUnsafeSlow(Math.max(blockBytes, bytes));
     this.#used = 0;
   }
 }
