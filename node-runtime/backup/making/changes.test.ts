@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Entry, WatchBatch, WatchEvent } from "../../store/store.ts";
-import { changesOf, isExcluded, stateChanges } from "./changes.ts";
+import { isExcluded, stateChanges } from "./changes.ts";
 
 function entry(key: string, value: string, more: Partial<Entry> = {}): Entry {
   return { key, value, createRevision: 1, modRevision: 1, version: 1, lease: null, ...more };
@@ -11,10 +11,25 @@ function put(key: string, value: string, more: Partial<Entry> = {}, previous: En
   return { type: "put", entry: entry(key, value, more), previous };
 }
 
-test("leased keys are left out, and go where they were in the state before", () => {
-  const gone = (key: string, previous: Entry | null): WatchEvent => ({ type: "delete", key, modRevision: 2, previous });
+/** What the events of revision 1 change. */
+async function changesOf(events: WatchEvent[]) {
+  const store = {
+    async *watch() {
+      yield await Promise.resolve({ revision: 1, events });
+    },
+  };
+  const found = [];
+  const { signal } = new AbortController();
+  for await (const page of stateChanges({ store, fromRevision: 1, signal, now: () => 0 })) found.push(...page);
+  assert.equal(found.length, 1);
+  return found[0]?.changes;
+}
+
+test("leased keys are left out, and go where they were in the state before", async () => {
+  const gone = (key: string, previous: Entry | null): WatchEvent => ({ type: "delete", key, modRevision: 1, previous });
   assert.deepEqual(
-    changesOf([
+    await changesOf([
+      put("node/first", "1"),
       put("kv/new", "1"),
       put("kv/leased", "1", { lease: "7" }),
       put("kv/leased-again", "2", { lease: "7", version: 2 }, entry("kv/leased-again", "1", { lease: "7" })),

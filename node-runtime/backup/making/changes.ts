@@ -15,11 +15,11 @@ const prefixes = [
   "backups/",
   "fault-tolerance/",
 ];
-const keys: ReadonlySet<string> = new Set([rosterKey, identityKey]);
+const keys = [rosterKey, identityKey];
 
 /** Whether a key is left out of backups. Keys with a lease are left out as well. */
 export function isExcluded(key: string): boolean {
-  return keys.has(key) || prefixes.some((prefix) => key.startsWith(prefix));
+  return keys.includes(key) || prefixes.some((prefix) => key.startsWith(prefix));
 }
 
 interface ChangesOptions {
@@ -50,35 +50,20 @@ export async function* stateChanges({
 
 /** The revisions of a batch, the last one also where it has no events. */
 function pageOf({ revision: last, events }: WatchBatch, at: number): StateChange[] {
-  const revisions: { revision: number; own: WatchEvent[] }[] = [];
-  let latest: (typeof revisions)[number] | undefined;
+  const page: { revision: number; at: number; changes: Change[] }[] = [];
+  let latest: (typeof page)[number] | undefined;
   for (const event of events) {
     const revision = revisionOf(event);
-    if (latest?.revision === revision) {
-      latest.own.push(event);
-      continue;
-    }
-    latest = { revision, own: [event] };
-    revisions.push(latest);
-  }
-  if (latest?.revision !== last) revisions.push({ revision: last, own: [] });
-  return revisions.map(({ revision, own }) => ({ revision, at, changes: changesOf(own) }));
-}
-
-/** What the events of a revision change of the state. Exported for tests. */
-export function changesOf(events: readonly WatchEvent[]): StateChange["changes"] {
-  const [only] = events;
-  // Nearly all revisions change one key.
-  if (only !== undefined && events.length === 1) {
-    const change = changeOf(only);
-    return change === undefined ? [] : [change];
-  }
-  const changes = new Map<string, Change>();
-  for (const event of events) {
     const change = changeOf(event);
-    if (change !== undefined) changes.set(change.key, change);
+    if (latest?.revision !== revision) {
+      latest = { revision, at, changes: change === undefined ? [] : [change] };
+      page.push(latest);
+    } else if (change !== undefined) {
+      latest.changes.push(change);
+    }
   }
-  return [...changes.values()];
+  if (latest?.revision !== last) page.push({ revision: last, at, changes: [] });
+  return page;
 }
 
 type Change = StateChange["changes"][number];
