@@ -1,19 +1,21 @@
 /**
  * What fault tolerance and backups cost while nothing fails: nodes with everything on and nodes with
  * everything off are loaded at the same time, so that what the machine does falls on both alike (one after the other, two
- * processes of the same config differ by 9 %). Only the config differs.
+ * processes of the same config differ by 9 %). Only the config differs: they are the program as it is shipped, and until
+ * all is measured neither side is asked anything that the other isn't. The first request to another route has V8 compile
+ * much of the way of all requests anew, which takes a tenth of the next seconds.
  */
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { bundleRuntime } from "../../toolchain/bundle.ts";
 import {
   makeCluster,
   makePlace,
   nodeCommand,
   type NodePlace,
   type SpawnedNode,
-  spawnNode,
   startMembers,
 } from "../support/running-cluster.ts";
 import { run } from "../support/command.ts";
@@ -31,6 +33,17 @@ const kinds = ["write", "read"] as const;
 const starts = 6;
 /** Between backups of changes, the shortest that the config allows. */
 const backupSeconds = 5;
+/**
+ * Loads that are not counted, in seconds. V8 compiles for half a minute, and again after the first clients have hung up.
+ * Writes come last, so that each second of their measurement has a second's work for backups in it.
+ */
+const warmUp = [
+  ["read", 5],
+  ["write", 10],
+  ["write", 10],
+  ["read", 5],
+  ["write", 10],
+] as const;
 
 /** Nodes that answer in one of two ways. */
 type Mode = "on" | "off";
@@ -39,7 +52,6 @@ const modes = ["on", "off"] as const;
 /** One node or the members of a cluster, stopped. */
 interface Site {
   places: readonly NodePlace[];
-  start: () => Promise<SpawnedNode[]>;
   remove: () => Promise<void>;
 }
 
@@ -48,9 +60,17 @@ type Pair = Record<Mode, Load>;
 
 interface Load {
   perSecond: number;
+  refused: number;
   /** Processor time for an answered request: of all nodes with their etcd, and of the clients. */
   nodeMicroseconds: number;
   clientMicroseconds: number;
+}
+
+/** Percent, below 0 where there is none. `low` and `high` are the quartiles of pairs. */
+interface Cost {
+  median: number;
+  low: number;
+  high: number;
 }
 
 interface Comparison {
@@ -58,15 +78,14 @@ interface Comparison {
   /** Medians, of nodes that share the machine. */
   perSecond: Record<Mode, Record<Kind, number>>;
   nodeMicroseconds: Record<Mode, Record<Kind, number>>;
-  /**
-   * Percent of the throughput of a machine that nodes and clients use up: so much more processor time goes into a request.
-   * Below 0 where there is none. `low` and `high` are the quartiles of pairs.
-   */
-  cost: Record<Kind, { median: number; low: number; high: number }>;
-  /** Megabytes of a node after the load, the median. */
+  /** Of the throughput of a machine that nodes and clients use up, by the processor time that goes into a request. */
+  cost: Record<Kind, Cost>;
+  /** The same without the time of the clients: for nodes that use up a machine of their own. */
+  nodeCost: Record<Kind, Cost>;
+  /** Megabytes of a node after the load, the median; of a cluster the largest, since one member makes the backups. */
   rssMegabytes: Record<Mode, number>;
   rssCost: number;
-  /** Percent of a core that all nodes of a mode take with their etcd while nobody asks them anything. */
+  /** Percent of a core that all nodes of a mode take with their etcd while nobody asks them anything, the median. */
   restPercent: Record<Mode, number>;
 }
 
@@ -78,7 +97,7 @@ export interface FaultToleranceReport {
   within: boolean;
 }
 
-/** Measures a lone node, then three members. @param seconds of each measurement */
+/** Measures a lone node, then three members. @param seconds a quarter of each measurement */
 export async function measureFaultTolerance(seconds: number): Promise<FaultToleranceReport> {
   const folder = await mkdtemp(join(tmpdir(), "quorumkit-backups-"));
   try {
@@ -86,21 +105,30 @@ export async function measureFaultTolerance(seconds: number): Promise<FaultToler
     await writeFile(passwordFile, "the password of the backups of a bench", { mode: 0o600 });
     const [loneBackups, clusterBackups] = [join(folder, "lone"), join(folder, "cluster")];
     for (const backups of [loneBackups, clusterBackups]) await mkdir(backups);
-    const lone = await compare(seconds, configs(loneBackups, passwordFile), makeLone);
-    const cluster = await compare(seconds, configs(clusterBackups, passwordFile), makeMembers);
+    const { entry } = await bundleRuntime(join(folder, "runtime"));
+    const lone = await compare(seconds, configs(loneBackups, passwordFile), (config) => makeLone(config, entry));
+    const cluster = await compare(seconds, configs(clusterBackups, passwordFile), (config) =>
+      makeMembers(config, entry),
+    );
     return { lone_node: lone, cluster, aims, within: [lone, cluster].every(isWithin) };
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
-function isWithin({ cost, rssCost }: Comparison): boolean {
-  return kinds.every((kind) => cost[kind].median <= aims.costPercent) && rssCost <= aims.rssMegabytes;
+function isWithin({ pairs, cost, rssCost }: Comparison): boolean {
+  const isCheap = kinds.every((kind) => cost[kind].median <= aims.costPercent);
+  return isCheap && rssCost <= aims.rssMegabytes && refusedIn(pairs) === 0;
+}
+
+/** With refusals something has failed, and the figures are those of another case. */
+function refusedIn({ write, read }: Comparison["pairs"]): number {
+  return [...write, ...read].reduce((sum, { on, off }) => sum + on.refused + off.refused, 0);
 }
 
 type Config = Readonly<Record<string, unknown>>;
 
-/** Every switch of fault tolerance, and backups, against none of them. */
+/** Every switch of fault tolerance, checkpoints, backups and drills, against none of them. */
 function configs(backups: string, passwordFile: string): Record<Mode, Config> {
   const parts = ["predictive_detection", "self_healing", "redundancy", "performance_tracking", "config_adaptation"];
   const faultTolerance = (enabled: boolean): Config => ({
@@ -111,26 +139,27 @@ function configs(backups: string, passwordFile: string): Record<Mode, Config> {
   return {
     on: {
       fault_tolerance: faultTolerance(true),
+      recovery: { enabled: true },
       backup: {
         enabled: true,
+        drill: { enabled: true },
         delta: { enabled: true, interval: `${backupSeconds}s` },
         storage: { type: "filesystem", path: backups, encryption: true, password_file: passwordFile },
       },
     },
-    off: { fault_tolerance: faultTolerance(false), backup: { enabled: false } },
+    off: { fault_tolerance: faultTolerance(false), recovery: { enabled: false }, backup: { enabled: false } },
   };
 }
 
-async function makeLone(config: Config): Promise<Site> {
-  const place = await makePlace();
-  await place.write(config);
-  return { places: [place], start: async () => [await spawnNode(place)], remove: () => place.remove() };
+async function makeLone(config: Config, command: string): Promise<Site> {
+  const place = await makePlace(config);
+  return { places: [{ ...place, command }], remove: place.remove };
 }
 
-async function makeMembers(config: Config): Promise<Site> {
+async function makeMembers(config: Config, command: string): Promise<Site> {
   const { members, remove } = await makeCluster(3);
   for (const member of members) await member.write(config);
-  return { places: members, start: () => startMembers(members), remove };
+  return { places: members.map((member) => ({ ...member, command })), remove };
 }
 
 async function compare(
@@ -154,7 +183,7 @@ async function compare(
 /** From a start of all nodes to their end. */
 interface Round {
   pairs: Record<Kind, Pair>;
-  rss: Record<Mode, number[]>;
+  rss: Record<Mode, number>;
   rest: Record<Mode, number>;
 }
 
@@ -165,29 +194,26 @@ async function round(
   order: readonly Mode[],
 ): Promise<Round> {
   const nodes: Record<Mode, SpawnedNode[]> = { on: [], off: [] };
-  for (const mode of order) nodes[mode] = await sites[mode].start();
-  const loadBoth = async (kind: Kind, length: number): Promise<Pair> => {
-    const loads = order.map(async (mode) => [mode, await load(sites[mode], nodes[mode], kind, length)] as const);
-    return Object.fromEntries(await Promise.all(loads)) as Pair;
+  for (const mode of order) nodes[mode] = await startMembers(sites[mode].places);
+  const ofBoth = async <Figure>(take: (mode: Mode) => Promise<Figure>): Promise<Record<Mode, Figure>> => {
+    const figures = await Promise.all(order.map(async (mode) => [mode, await take(mode)] as const));
+    return Object.fromEntries(figures) as Record<Mode, Figure>;
   };
+  const loadBoth = (kind: Kind, length: number) => ofBoth((mode) => load(sites[mode], nodes[mode], kind, length));
   try {
-    const [writer] = sites.on.places;
     if (isFirst) for (const mode of modes) await fillThroughApi(sites[mode].places[0]?.url ?? "");
+    for (const [kind, length] of warmUp) await loadBoth(kind, length);
+    const length = backupSeconds * Math.ceil((4 * seconds) / backupSeconds);
+    const write = await loadBoth("write", length);
+    // Meanwhile the last of the writes go into a backup.
+    await loadBoth("read", 2 * backupSeconds);
+    const read = await loadBoth("read", length);
+    const rss = await ofBoth((mode) => largestRss(nodes[mode]));
+    const rest = await ofBoth((mode) => restOf(nodes[mode]));
+    const [writer] = sites.on.places;
+    // Nodes whose backups fail would have cost little.
     if (writer !== undefined) await untilBackedUp(writer);
-    // The first load warms the compilers up and is not counted. That of writes goes on for as long as what goes into one
-    // backup takes: then each second of the measurement has a second's work for backups in it, and what follows has none.
-    await loadBoth("read", 2);
-    await loadBoth("write", backupSeconds);
-    const write = await loadBoth("write", Math.max(seconds, 2 * backupSeconds));
-    if (writer !== undefined) await untilBackedUp(writer);
-    const read = await loadBoth("read", seconds);
-    const rest = { on: 0, off: 0 };
-    const each = modes.map(async (mode) => {
-      rest[mode] = await restOf(nodes[mode]);
-    });
-    await Promise.all(each);
-    const rssOfMode = (mode: Mode) => Promise.all(nodes[mode].map(({ process }) => rssOf(process.pid)));
-    return { pairs: { write, read }, rss: { on: await rssOfMode("on"), off: await rssOfMode("off") }, rest };
+    return { pairs: { write, read }, rss, rest };
   } finally {
     const all = [...nodes.on, ...nodes.off];
     for (const { process } of all) process.kill("SIGTERM");
@@ -198,9 +224,17 @@ async function round(
 async function load({ places }: Site, nodes: readonly SpawnedNode[], kind: Kind, seconds: number): Promise<Load> {
   const urls = places.map(({ url }) => url);
   const before = await processorTimeOf(nodes);
-  const { perSecond, clientMicroseconds } = await measure("load.ts", urls, kind, clients, seconds);
+  const { perSecond, clientMicroseconds, refused } = await measure("load.ts", urls, kind, clients, seconds);
   const used = (await processorTimeOf(nodes)) - before;
-  return { perSecond, nodeMicroseconds: Math.round((1e6 * used) / (perSecond * seconds)), clientMicroseconds };
+  return { perSecond, refused, nodeMicroseconds: tenths((1e6 * used) / (perSecond * seconds)), clientMicroseconds };
+}
+
+function tenths(value: number): number {
+  return Number(value.toFixed(1));
+}
+
+async function largestRss(nodes: readonly SpawnedNode[]): Promise<number> {
+  return Math.max(...(await Promise.all(nodes.map(({ process }) => rssOf(process.pid)))));
 }
 
 /** Of all of them with their etcd, in seconds. */
@@ -213,43 +247,40 @@ async function processorTimeOf(nodes: readonly SpawnedNode[]): Promise<number> {
 async function restOf(nodes: readonly SpawnedNode[]): Promise<number> {
   const before = await processorTimeOf(nodes);
   await delay(2 * backupSeconds * 1_000);
-  return Number(((100 * ((await processorTimeOf(nodes)) - before)) / (2 * backupSeconds)).toFixed(1));
+  return tenths((100 * ((await processorTimeOf(nodes)) - before)) / (2 * backupSeconds));
 }
 
 function summarize(rounds: readonly Round[]): Comparison {
-  const pairs = (kind: Kind): Pair[] => rounds.map((one) => one.pairs[kind]);
-  const median = (mode: Mode, figure: keyof Load): Record<Kind, number> => {
-    const of = (kind: Kind): number =>
-      percentile(
-        pairs(kind).map((pair) => pair[mode][figure]),
-        0.5,
-      );
-    return { write: of("write"), read: of("read") };
-  };
-  const rest = (mode: Mode): number => Math.max(...rounds.map((one) => one.rest[mode]));
-  const cost = (kind: Kind): Comparison["cost"][Kind] => {
-    const costs = pairs(kind).map(({ on, off }) => 100 * (1 - timeOf(off) / timeOf(on)));
-    const at = (share: number): number => Number(percentile(costs, share).toFixed(1));
-    return { median: at(0.5), low: at(0.25), high: at(0.75) };
-  };
-  const rss = (mode: Mode): number =>
-    percentile(
-      rounds.flatMap((one) => one.rss[mode]),
-      0.5,
-    );
+  const byKind = <Figure>(of: (pairs: Pair[]) => Figure): Record<Kind, Figure> => ({
+    write: of(rounds.map(({ pairs }) => pairs.write)),
+    read: of(rounds.map(({ pairs }) => pairs.read)),
+  });
+  const byMode = <Figure>(of: (mode: Mode) => Figure): Record<Mode, Figure> => ({ on: of("on"), off: of("off") });
+  const medians = (figure: keyof Load) =>
+    byMode((mode) => byKind((pairs) => median(pairs.map((pair) => pair[mode][figure]))));
+  const rssMegabytes = byMode((mode) => median(rounds.map(({ rss }) => rss[mode])));
   return {
-    pairs: { write: pairs("write"), read: pairs("read") },
-    perSecond: { on: median("on", "perSecond"), off: median("off", "perSecond") },
-    nodeMicroseconds: { on: median("on", "nodeMicroseconds"), off: median("off", "nodeMicroseconds") },
-    cost: { write: cost("write"), read: cost("read") },
-    rssMegabytes: { on: rss("on"), off: rss("off") },
-    rssCost: rss("on") - rss("off"),
-    restPercent: { on: rest("on"), off: rest("off") },
+    pairs: byKind((pairs) => pairs),
+    perSecond: medians("perSecond"),
+    nodeMicroseconds: medians("nodeMicroseconds"),
+    cost: byKind((pairs) => costOf(pairs, (load) => load.nodeMicroseconds + load.clientMicroseconds)),
+    nodeCost: byKind((pairs) => costOf(pairs, (load) => load.nodeMicroseconds)),
+    rssMegabytes,
+    rssCost: rssMegabytes.on - rssMegabytes.off,
+    restPercent: byMode((mode) => median(rounds.map(({ rest }) => rest[mode]))),
   };
 }
 
-function timeOf({ nodeMicroseconds, clientMicroseconds }: Load): number {
-  return nodeMicroseconds + clientMicroseconds;
+function costOf(pairs: readonly Pair[], timeOf: (load: Load) => number): Cost {
+  const costs = pairs.map(({ on, off }) => 100 * (1 - timeOf(off) / timeOf(on)));
+  return { median: median(costs), low: tenths(percentile(costs, 0.25)), high: tenths(percentile(costs, 0.75)) };
+}
+
+/** Of an even number the mean of the two in the middle: the lower one would flatter. */
+function median(values: readonly number[]): number {
+  const sorted = values.toSorted((left, right) => left - right);
+  const middle = (sorted.length - 1) / 2;
+  return tenths(((sorted[Math.floor(middle)] ?? 0) + (sorted[Math.ceil(middle)] ?? 0)) / 2);
 }
 
 /** Writes once more, and waits until that is in a backup. */
@@ -267,19 +298,19 @@ async function untilBackedUp({ url, file }: NodePlace): Promise<void> {
 
 /** For people. */
 export function describeFaultTolerance({ lone_node: lone, cluster, within }: FaultToleranceReport): string {
+  const spread = ({ median, low, high }: Cost): string => `${median} % (half of the starts: ${low} to ${high})`;
   const lines = (name: string, { perSecond, nodeMicroseconds, cost, pairs, ...rest }: Comparison): string[] => [
-    `${name}, ${clients} clients, the median of ${pairs.write.length} starts:`,
-    ...kinds.map(
-      (kind) =>
-        `  ${kind}s: ${perSecond.off[kind]}/s off and ${perSecond.on[kind]}/s on at the same time, ` +
-        `${nodeMicroseconds.off[kind]} and ${nodeMicroseconds.on[kind]} µs of a core each: ${cost[kind].median} % ` +
-        `slower (half of the starts: ${cost[kind].low} to ${cost[kind].high} %)`,
-    ),
+    `${name}, ${clients} clients, the median of ${pairs.write.length} starts, ${refusedIn(pairs)} requests refused:`,
+    ...kinds.flatMap((kind) => [
+      `  ${kind}s: ${Math.round(perSecond.off[kind])}/s off and ${Math.round(perSecond.on[kind])}/s on at the same time, ` +
+        `${nodeMicroseconds.off[kind]} and ${nodeMicroseconds.on[kind]} µs of a core each`,
+      `    throughput lost on this machine: ${spread(cost[kind])}; without the clients' time: ${spread(rest.nodeCost[kind])}`,
+    ]),
     `  resident memory of a node: ${rest.rssMegabytes.off} MB off, ${rest.rssMegabytes.on} MB on: ${rest.rssCost} MB more`,
     `  at rest: ${rest.restPercent.off} % of a core off, ${rest.restPercent.on} % on`,
   ];
   return [
-    `fault tolerance with every switch on, backups with changes every ${backupSeconds} s, against all of it off:`,
+    `fault tolerance with every switch on, checkpoints, backups with changes every ${backupSeconds} s, against all of it off:`,
     ...lines("a lone node", lone),
     ...lines("three members", cluster),
     `the cost is ${within ? "" : "not "}within ${aims.costPercent} % of throughput and ${aims.rssMegabytes} MB`,

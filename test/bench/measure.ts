@@ -51,7 +51,7 @@ export async function measure(
     kind,
     clients,
     perSecond: Math.round(answered / (result["seconds"] ?? 1)),
-    clientMicroseconds: Math.round((1e6 * (result["processorSeconds"] ?? 0)) / Math.max(1, answered)),
+    clientMicroseconds: Number(((1e6 * (result["processorSeconds"] ?? 0)) / Math.max(1, answered)).toFixed(1)),
     p50Milliseconds: result["p50Milliseconds"] ?? 0,
     p99Milliseconds: result["p99Milliseconds"] ?? 0,
     refused: result["refused"] ?? 0,

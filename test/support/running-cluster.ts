@@ -26,6 +26,8 @@ export interface NodePlace {
   file: string;
   url: string;
   metricsUrl: string;
+  /** What starts its node; by default {@link nodeCommand}. */
+  command?: string;
   /** Writes the config file: the place's own options and these. */
   write: (more?: Readonly<Record<string, unknown>>) => Promise<void>;
   remove: () => Promise<void>;
@@ -95,7 +97,7 @@ export function launch(
   place: NodePlace,
   environment: Readonly<Record<string, string>> = {},
 ): Omit<SpawnedNode, "readyAfter"> {
-  const child = spawn(nodeCommand, ["start", "--config", place.file], {
+  const child = spawn(place.command ?? nodeCommand, ["start", "--config", place.file], {
     cwd: place.directory,
     env: { ...nodeEnvironment(), ...environment },
     stdio: ["ignore", "pipe", "pipe"],
@@ -241,7 +243,7 @@ export async function makeCluster(
 }
 
 /** Starts every member at once, since they found the cluster together, and waits until all are ready. */
-export function startMembers(members: readonly MemberPlace[]): Promise<SpawnedNode[]> {
+export function startMembers(members: readonly NodePlace[]): Promise<SpawnedNode[]> {
   return Promise.all(members.map((member) => spawnNode(member)));
 }
 
