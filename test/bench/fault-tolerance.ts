@@ -22,13 +22,17 @@ import { run } from "../support/command.ts";
 import { until } from "../support/until.ts";
 import { fillThroughApi } from "./fill.ts";
 import { cpuSeconds } from "./inference/processes.ts";
-import { measure, percentile, rssOf, type Kind } from "./measure.ts";
+import { measure, percentile, rssOf } from "./measure.ts";
 
 /** What they may cost. */
 const aims = { costPercent: 5, rssMegabytes: 20 } as const;
 
 const clients = 64;
-const kinds = ["write", "read"] as const;
+/** The aims are for the loads of all benches; unique values show what compressing and encrypting add. */
+const judged = ["write", "read"] as const;
+const kinds = ["write", "unique", "read"] as const;
+type Kind = (typeof kinds)[number];
+const kindNames = { write: "writes", unique: "writes of unique values (not judged)", read: "reads" } as const;
 /** Nodes are started so often: two processes of the same program differ, too. Each start gives one pair of each kind. */
 const starts = 6;
 /** Between backups of changes, the shortest that the config allows. */
@@ -40,7 +44,7 @@ const backupSeconds = 5;
 const warmUp = [
   ["read", 5],
   ["write", 10],
-  ["write", 10],
+  ["unique", 10],
   ["read", 5],
   ["write", 10],
 ] as const;
@@ -117,13 +121,13 @@ export async function measureFaultTolerance(seconds: number): Promise<FaultToler
 }
 
 function isWithin({ pairs, cost, rssCost }: Comparison): boolean {
-  const isCheap = kinds.every((kind) => cost[kind].median <= aims.costPercent);
+  const isCheap = judged.every((kind) => cost[kind].median <= aims.costPercent);
   return isCheap && rssCost <= aims.rssMegabytes && refusedIn(pairs) === 0;
 }
 
 /** With refusals something has failed, and the figures are those of another case. */
-function refusedIn({ write, read }: Comparison["pairs"]): number {
-  return [...write, ...read].reduce((sum, { on, off }) => sum + on.refused + off.refused, 0);
+function refusedIn(pairs: Comparison["pairs"]): number {
+  return kinds.flatMap((kind) => pairs[kind]).reduce((sum, { on, off }) => sum + on.refused + off.refused, 0);
 }
 
 type Config = Readonly<Record<string, unknown>>;
@@ -205,6 +209,8 @@ async function round(
     for (const [kind, length] of warmUp) await loadBoth(kind, length);
     const length = backupSeconds * Math.ceil((4 * seconds) / backupSeconds);
     const write = await loadBoth("write", length);
+    await loadBoth("unique", backupSeconds);
+    const unique = await loadBoth("unique", length);
     // Meanwhile the last of the writes go into a backup.
     await loadBoth("read", 2 * backupSeconds);
     const read = await loadBoth("read", length);
@@ -213,7 +219,7 @@ async function round(
     const [writer] = sites.on.places;
     // Nodes whose backups fail would have cost little.
     if (writer !== undefined) await untilBackedUp(writer);
-    return { pairs: { write, read }, rss, rest };
+    return { pairs: { write, unique, read }, rss, rest };
   } finally {
     const all = [...nodes.on, ...nodes.off];
     for (const { process } of all) process.kill("SIGTERM");
@@ -253,6 +259,7 @@ async function restOf(nodes: readonly SpawnedNode[]): Promise<number> {
 function summarize(rounds: readonly Round[]): Comparison {
   const byKind = <Figure>(of: (pairs: Pair[]) => Figure): Record<Kind, Figure> => ({
     write: of(rounds.map(({ pairs }) => pairs.write)),
+    unique: of(rounds.map(({ pairs }) => pairs.unique)),
     read: of(rounds.map(({ pairs }) => pairs.read)),
   });
   const byMode = <Figure>(of: (mode: Mode) => Figure): Record<Mode, Figure> => ({ on: of("on"), off: of("off") });
@@ -302,7 +309,7 @@ export function describeFaultTolerance({ lone_node: lone, cluster, within }: Fau
   const lines = (name: string, { perSecond, nodeMicroseconds, cost, pairs, ...rest }: Comparison): string[] => [
     `${name}, ${clients} clients, the median of ${pairs.write.length} starts, ${refusedIn(pairs)} requests refused:`,
     ...kinds.flatMap((kind) => [
-      `  ${kind}s: ${Math.round(perSecond.off[kind])}/s off and ${Math.round(perSecond.on[kind])}/s on at the same time, ` +
+      `  ${kindNames[kind]}: ${Math.round(perSecond.off[kind])}/s off and ${Math.round(perSecond.on[kind])}/s on at the same time, ` +
         `${nodeMicroseconds.off[kind]} and ${nodeMicroseconds.on[kind]} µs of a core each`,
       `    throughput lost on this machine: ${spread(cost[kind])}; without the clients' time: ${spread(rest.nodeCost[kind])}`,
     ]),

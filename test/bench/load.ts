@@ -1,4 +1,5 @@
-/** The load generator, in a process of its own: `node load.ts <urls> <write|read> <connections> <seconds> <keys>`. */
+/** The load generator, in a process of its own: `node load.ts <urls> <write|unique|read> <connections> <seconds> <keys>`. */
+import { randomUUID } from "node:crypto";
 import autocannon from "autocannon";
 import { sampleValue } from "./fill.ts";
 
@@ -12,6 +13,11 @@ function path(): string {
   return `/api/v1/kv/bench/${next}`;
 }
 
+/** As long as the sample, and like no other: it compresses as records do. */
+function uniqueValue(): string {
+  return JSON.stringify({ id: randomUUID(), name: "benchmark", at: new Date().toISOString(), numbers: [next, 2, 3] });
+}
+
 const addresses = urls.split(",");
 const before = process.cpuUsage();
 const results = await Promise.all(
@@ -21,12 +27,15 @@ const results = await Promise.all(
       connections: share(index),
       duration: Number(seconds),
       requests: [
-        kind === "write"
+        kind !== "read"
           ? {
               method: "PUT",
               headers: { "content-type": "application/json" },
-              body: sampleValue,
-              setupRequest: (request) => ({ ...request, path: path() }),
+              setupRequest: (request) => ({
+                ...request,
+                path: path(),
+                body: kind === "unique" ? uniqueValue() : sampleValue,
+              }),
             }
           : { method: "GET", setupRequest: (request) => ({ ...request, path: path() }) },
       ],

@@ -14,8 +14,8 @@ export const keyCount = 10_000;
 
 export type Kind = "write" | "read";
 
-export interface Measurement {
-  kind: Kind;
+export interface Measurement<Of = Kind> {
+  kind: Of;
   clients: number;
   perSecond: number;
   p50Milliseconds: number;
@@ -28,14 +28,17 @@ export interface Measurement {
 /** What makes the load: `load.ts` speaks to the API, `raw-load.ts` to etcd itself. */
 export type Generator = "load.ts" | "raw-load.ts";
 
-/** Loads one or several addresses (separated by commas), the clients spread over them. */
-export async function measure(
+/**
+ * Loads one or several addresses (separated by commas), the clients spread over them.
+ * @param kind `unique` are writes with a new value each, which only `load.ts` makes
+ */
+export async function measure<Of extends Kind | "unique">(
   generator: Generator,
   addresses: readonly string[],
-  kind: Kind,
+  kind: Of,
   clients: number,
   seconds: number,
-): Promise<Measurement> {
+): Promise<Measurement<Of>> {
   const file = fileURLToPath(new URL(generator, import.meta.url));
   const { stdout } = await run(process.execPath, [
     file,

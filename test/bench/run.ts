@@ -4,7 +4,7 @@
  * number of leaders that are killed (default 20), `--only lone-node|cluster|inference|fault-tolerance|kubernetes|
  * inference-soak` leaves the others out. The stack on Kubernetes needs root; it, and the soak of the gateway (`--minutes
  * N`, default 15), are measured only where they are asked for. `--targets direct,nginx,litellm,quorumkit` are what
- * inference compares.
+ * inference compares. Fault tolerance takes half an hour.
  */
 import { availableParallelism, cpus } from "node:os";
 import { parseArgs } from "node:util";
