@@ -87,8 +87,13 @@ export async function spawnNode(
   await Promise.race([node.logged("ready"), early]);
   early.catch(() => undefined);
   const answer = await fetch(`${place.url}/api/v1/ready`);
-  if (answer.status !== 200) throw new Error(`the node said that it is ready, and answers ${answer.status}`);
-  await answer.arrayBuffer();
+  const said = await answer.text();
+  if (answer.status !== 200) {
+    // Nobody else has it: left running, it would keep the test's process from ending.
+    node.process.kill("SIGTERM");
+    await node.ended;
+    throw new Error(`the node said that it is ready, and answers ${answer.status}: ${said}`);
+  }
   return { ...node, readyAfter: performance.now() - begin };
 }
 
