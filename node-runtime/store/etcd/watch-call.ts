@@ -116,8 +116,11 @@ export class CompactionProbe {
 
   /** The oldest revision that watches can start from; 0 before the first compaction. @throws EtcdCallError */
   async compactRevision(): Promise<number> {
-    if (!(await this.isCompacted(Math.max(1, this.#known)))) return this.#known;
-    this.#known = Math.max(this.#known, await this.#learn());
+    // Taken once: another caller may learn more meanwhile, and a watch from there would never be refused.
+    const revision = Math.max(1, this.#known);
+    if (!(await this.isCompacted(revision))) return this.#known;
+    const learned = await this.#learn(revision);
+    this.#known = Math.max(this.#known, learned);
     return this.#known;
   }
 
@@ -137,7 +140,7 @@ export class CompactionProbe {
   }
 
   /** A watch that can't begin is told why, with the revision. */
-  #learn(): Promise<number> {
+  #learn(compacted: number): Promise<number> {
     return new Promise((resolve, reject) => {
       const events = {
         revisions: () => undefined,
@@ -150,7 +153,7 @@ export class CompactionProbe {
           reject(error instanceof Error ? error : new Error("etcd ended the watch", { cause: error }));
         },
       };
-      const call = new WatchCall(this.#client, { key: absentKey, start_revision: Math.max(1, this.#known) }, events);
+      const call = new WatchCall(this.#client, { key: absentKey, start_revision: compacted }, events);
       const timer = setTimeout(() => {
         call.close();
         events.lost(new Error("etcd didn't tell its compacted revision in time"));

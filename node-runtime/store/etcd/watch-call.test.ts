@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { EventEmitter } from "node:events";
+import { test } from "node:test";
+import type { ServiceError } from "@grpc/grpc-js";
+import { EtcdCallError, type EtcdClient } from "./client.ts";
+import { CompactionProbe } from "./watch-call.ts";
+
+test("who asks for the compacted revision while another learns it is answered too", async () => {
+  const compacted = 500;
+  const refusal = new EtcdCallError("Range", { details: "required revision has been compacted" } as ServiceError);
+  const reads: (() => void)[] = [];
+  const client = {
+    range: () =>
+      new Promise((_resolve, reject) => {
+        reads.push(() => {
+          reject(refusal);
+        });
+      }),
+    watch: () => {
+      const stream = new EventEmitter();
+      const write = ({ create_request: request }: { create_request: { start_revision: number } }): void => {
+        // A watch that can begin is told nothing of compactions.
+        if (request.start_revision >= compacted) return;
+        queueMicrotask(() => stream.emit("data", { canceled: true, compact_revision: String(compacted) }));
+      };
+      return Object.assign(stream, { write, cancel: () => undefined });
+    },
+  };
+  const probe = new CompactionProbe(client as unknown as EtcdClient, 1_000);
+  const [first, second] = [probe.compactRevision(), probe.compactRevision()];
+  reads[0]?.();
+  assert.equal(await first, compacted);
+  reads[1]?.();
+  assert.equal(await second, compacted);
+});
