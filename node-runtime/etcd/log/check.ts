@@ -140,6 +140,8 @@ async function checkFile(file: LogFile, before: number | undefined, last: boolea
       const what = record === undefined ? "a record that can't be read" : "a checksum is wrong";
       return torn ? { crc } : { crc, problem: { at, what } };
     }
+    // No checksum covers it. What follows would be read off the grid, where it looks like a write that was cut off.
+    if (end % frameBytes !== 0) return { crc, problem: { at, what: "a record has a wrong padding" } };
     if (found === undefined && crc !== undefined && crc !== 0 && crc !== record.crc) {
       return { crc, problem: { at, what: "it doesn't go on where the file before it ends" } };
     }

@@ -133,6 +133,16 @@ test("the end of a log", async (context) => {
     return checkEndOfLog(directory);
   }
 
+  await context.test("a frame with another padding is found", async () => {
+    for (const at of small.frames.slice(100, 120)) {
+      const own = frameOf(small.bytes.subarray(at))?.padding;
+      for (const padding of [0, 1, 2, 3, 4, 5, 6, 7].filter((each) => each !== own)) {
+        const copy = damagedCopy(small.bytes, (each) => each.writeUInt8(0x80 | padding, at + frameBytes - 1));
+        assert.match((await checkBytes(copy)) ?? "", / is damaged at byte \d+: /, `padding ${padding} at ${at}`);
+      }
+    }
+  });
+
   await context.test("damage anywhere but in the last writes is found", async (t) => {
     t.diagnostic(`LOG_SEED=${seed}`);
     const random = new Random(seed);
