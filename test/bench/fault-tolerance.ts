@@ -9,6 +9,7 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { median } from "../../node-runtime/fault-tolerance/detection/statistics.ts";
 import { bundleRuntime } from "../../toolchain/bundle.ts";
 import {
   makeCluster,
@@ -264,8 +265,8 @@ function summarize(rounds: readonly Round[]): Comparison {
   });
   const byMode = <Figure>(of: (mode: Mode) => Figure): Record<Mode, Figure> => ({ on: of("on"), off: of("off") });
   const medians = (figure: keyof Load) =>
-    byMode((mode) => byKind((pairs) => median(pairs.map((pair) => pair[mode][figure]))));
-  const rssMegabytes = byMode((mode) => median(rounds.map(({ rss }) => rss[mode])));
+    byMode((mode) => byKind((pairs) => medianOf(pairs.map((pair) => pair[mode][figure]))));
+  const rssMegabytes = byMode((mode) => medianOf(rounds.map(({ rss }) => rss[mode])));
   return {
     pairs: byKind((pairs) => pairs),
     perSecond: medians("perSecond"),
@@ -274,20 +275,18 @@ function summarize(rounds: readonly Round[]): Comparison {
     nodeCost: byKind((pairs) => costOf(pairs, (load) => load.nodeMicroseconds)),
     rssMegabytes,
     rssCost: rssMegabytes.on - rssMegabytes.off,
-    restPercent: byMode((mode) => median(rounds.map(({ rest }) => rest[mode]))),
+    restPercent: byMode((mode) => medianOf(rounds.map(({ rest }) => rest[mode]))),
   };
 }
 
 function costOf(pairs: readonly Pair[], timeOf: (load: Load) => number): Cost {
   const costs = pairs.map(({ on, off }) => 100 * (1 - timeOf(off) / timeOf(on)));
-  return { median: median(costs), low: tenths(percentile(costs, 0.25)), high: tenths(percentile(costs, 0.75)) };
+  return { median: medianOf(costs), low: tenths(percentile(costs, 0.25)), high: tenths(percentile(costs, 0.75)) };
 }
 
-/** Of an even number the mean of the two in the middle: the lower one would flatter. */
-function median(values: readonly number[]): number {
-  const sorted = values.toSorted((left, right) => left - right);
-  const middle = (sorted.length - 1) / 2;
-  return tenths(((sorted[Math.floor(middle)] ?? 0) + (sorted[Math.ceil(middle)] ?? 0)) / 2);
+/** Not `percentile`, which takes the lower of the two in the middle: that would flatter. */
+function medianOf(values: readonly number[]): number {
+  return tenths(median(values));
 }
 
 /** Writes once more, and waits until that is in a backup. */
@@ -305,7 +304,7 @@ async function untilBackedUp({ url, file }: NodePlace): Promise<void> {
 
 /** For people. */
 export function describeFaultTolerance({ lone_node: lone, cluster, within }: FaultToleranceReport): string {
-  const spread = ({ median, low, high }: Cost): string => `${median} % (half of the starts: ${low} to ${high})`;
+  const spread = (cost: Cost): string => `${cost.median} % (half of the starts: ${cost.low} to ${cost.high})`;
   const lines = (name: string, { perSecond, nodeMicroseconds, cost, pairs, ...rest }: Comparison): string[] => [
     `${name}, ${clients} clients, the median of ${pairs.write.length} starts, ${refusedIn(pairs)} requests refused:`,
     ...kinds.flatMap((kind) => [
