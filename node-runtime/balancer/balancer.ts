@@ -5,6 +5,7 @@ import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
 import { readText, reasonOf } from "../config/file.ts";
 import { ConfigError, fileProblem } from "../config/problems.ts";
+import type { Steady } from "../config/watch.ts";
 import { Metrics } from "../metrics/metrics.ts";
 import { startMetricsServer } from "../metrics/server.ts";
 import { makeLogger } from "../node/logger.ts";
@@ -99,8 +100,12 @@ export class Balancer {
   }
 
   /** Reads the files again. What can't be used is refused as a whole, and said in the log; never rejects. */
-  reload(): Promise<void> {
-    this.#reloading = this.#reloading.then(() => this.#reloadNow());
+  reload(steady: Steady = () => Promise.resolve(true)): Promise<void> {
+    this.#reloading = this.#reloading.then(async () => {
+      const reading = readSettings(this.#file);
+      await Promise.allSettled([reading]);
+      if (await steady()) await this.#takeOver(reading);
+    });
     return this.#reloading;
   }
 
@@ -171,10 +176,10 @@ export class Balancer {
     this.#log.info({ ready: this.#watch.decision.ready.length, leader: this.#watch.decision.leader }, "nginx reloads");
   }
 
-  async #reloadNow(): Promise<void> {
+  async #takeOver(reading: Promise<Settings>): Promise<void> {
     let watch: NodeWatch | undefined;
     try {
-      const settings = await readSettings(this.#file);
+      const settings = await reading;
       refuseFixed(this.#file, this.#settings.config, settings.config);
       const next = this.#makeWatch(settings, this.#watch);
       watch = next;

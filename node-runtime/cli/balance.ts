@@ -27,7 +27,7 @@ function watchFiles(balancer: Balancer): ConfigWatch {
   return new ConfigWatch({
     files: () => balancer.files,
     content: "",
-    reload: () => balancer.reload(),
+    reload: (steady) => balancer.reload(steady),
     onError: (error) => {
       balancer.log.error({ err: error }, "the config files can't be watched now");
     },

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../test/support/ports.ts";
 import { until } from "../cluster/testing/etcd-members.ts";
+import { replaceFile } from "../common/files.ts";
 import { call, temporaryDirectory } from "../node/test-support.ts";
 import { startNodeProcess } from "../node/test-process.ts";
 import { main } from "./main.ts";
@@ -22,7 +23,9 @@ test("a process on several files takes a changed one over, and a refused one is 
     `system: coordinator\nnode: { id: node-1 }\napi: { port: ${port} }\nmonitoring: { metrics_port: ${metrics} }\np2p: { enabled: false }\n` +
       `storage: { data_dir: ${join(directory, "data")} }\n`,
   );
-  await writeFile(hot, "{}\n");
+  // In one step: a busy machine may pause between emptying a file and filling it for longer than a node waits.
+  const change = (text: string) => replaceFile(hot, text, 0o600);
+  await change("{}\n");
   const node = await startNodeProcess(t, cold, {}, ["--config", hot, "--watch"]);
   const url = `http://127.0.0.1:${port}`;
   const config = async () => (await call(url, "/api/v1/ready")).body["config"] as ConfigPart;
@@ -35,21 +38,22 @@ test("a process on several files takes a changed one over, and a refused one is 
   assert.deepEqual(shown.body["file"], [cold, hot], JSON.stringify(shown));
   assert.equal((await config()).generation, 1);
 
-  await writeFile(hot, "monitoring: { log_level: warn }\n");
+  await change("monitoring: { log_level: warn }\n");
   await until(async () => (await config()).generation === 2);
-  await writeFile(hot, "monitoring: { log_level: warn }\napi: { host: 127.0.0.2 }\n");
-  await until(async () => (await config()).last_reload?.ok === false);
+  await change("monitoring: { log_level: warn }\napi: { host: 127.0.0.2 }\n");
+  await node.logged("config reload refused");
+  assert.equal((await config()).last_reload?.ok, false);
   await until(async () => {
     const { body } = await call(url, "/api/v1/config");
     return String((body["last_reload"] as { error?: string } | undefined)?.error).includes("needs a restart: api.host");
   });
-  assert.equal(node.said().match(/config reload refused/g)?.length, 1);
 
-  await writeFile(hot, "fault_tolerance: { retry_attempts: 7 }\n");
+  await change("fault_tolerance: { retry_attempts: 7 }\n");
   await until(async () => (await config()).generation === 3);
+  assert.equal(node.said().match(/config reload refused/g)?.length, 1, node.said());
   const output = { json: true, out: (text: string) => said.push(text), err: () => undefined, style: String };
   const said: string[] = [];
-  await writeFile(hot, "fault_tolerance: { retry_attempts: 8 }\n");
+  await change("fault_tolerance: { retry_attempts: 8 }\n");
   assert.equal(await main(["reload-config", "--config", cold, "--config", hot, "--json"], output), 0);
   const answer = JSON.parse(said[0] ?? "") as { file: string[] };
   assert.deepEqual(answer.file, [cold, hot]);

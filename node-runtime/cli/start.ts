@@ -78,7 +78,7 @@ function watchFiles(live: LiveConfig, files: readonly string[], content: string,
     files: () => [...files, ...filesNamedIn(live.current)],
     content,
     // The outcome is in the log and in /api/v1/ready.
-    reload: () => live.reload(),
+    reload: (steady) => live.reloadIf(steady),
     onError: (error) => {
       log.error({ err: error }, "the config files can't be watched now");
     },

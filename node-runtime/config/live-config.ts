@@ -4,6 +4,7 @@ import type { Credentials } from "./credentials.ts";
 import type { LoadedConfig } from "./load.ts";
 import { ConfigError, describeLocated, fileProblem } from "./problems.ts";
 import { reasonOf } from "./file.ts";
+import type { Steady } from "./watch.ts";
 
 /** How the latest reload went. */
 interface LastReload {
@@ -42,7 +43,7 @@ export class LiveConfig {
   #loaded: LoadedConfig;
   #generation = 1;
   #lastReload: LastReload | null = null;
-  #reloading: Promise<ReloadResult> | null = null;
+  #reloading: Promise<unknown> = Promise.resolve();
   #overlay: ConfigOverlay | undefined;
   readonly #load: () => Promise<LoadedConfig>;
   readonly #log: ReloadLog;
@@ -118,32 +119,42 @@ export class LiveConfig {
    * Reads the source again and takes it over if only hot options differ. Calls that come during a reload wait for it
    * and then read again, since the file may have changed in between. Never throws for a bad config.
    */
-  async reload(): Promise<ReloadResult> {
-    const before = this.#reloading;
-    const mine = (before ?? Promise.resolve()).then(() => this.#reloadNow());
-    this.#reloading = mine;
+  reload(): Promise<ReloadResult> {
+    return this.#inTurn(async () => this.#take(await this.#read()));
+  }
+
+  /** As {@link reload}, but what was read while it was written is neither taken over nor refused. */
+  reloadIf(steady: Steady): Promise<void> {
+    return this.#inTurn(async () => {
+      const read = await this.#read();
+      if (await steady()) this.#take(read);
+    });
+  }
+
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const mine = this.#reloading.then(work);
+    this.#reloading = mine.catch(() => undefined);
+    return mine;
+  }
+
+  async #read(): Promise<LoadedConfig | ConfigError> {
+    for (const listener of this.#reloadListeners) listener();
     try {
-      return await mine;
-    } finally {
-      if (this.#reloading === mine) this.#reloading = null;
+      return await this.#load();
+    } catch (error) {
+      if (error instanceof ConfigError) return error;
+      return new ConfigError([fileProblem("reload", reasonOf(error), "a config that can be loaded")]);
     }
   }
 
-  async #reloadNow(): Promise<ReloadResult> {
-    for (const listener of this.#reloadListeners) listener();
-    let loaded: LoadedConfig;
-    try {
-      loaded = await this.#load();
-    } catch (error) {
-      const known =
-        error instanceof ConfigError
-          ? error
-          : new ConfigError([fileProblem("reload", reasonOf(error), "a config that can be loaded")]);
-      const message = `the config is not valid: ${known.problems.map(describeLocated).join("; ")}`;
+  #take(loaded: LoadedConfig | ConfigError): ReloadResult {
+    if (loaded instanceof ConfigError) {
+      const problems = loaded.problems.map(describeLocated);
+      const message = `the config is not valid: ${problems.join("; ")}`;
       // People search logs for these words.
-      this.#log.error({ problems: known.problems.map(describeLocated) }, "configuration validation failed");
+      this.#log.error({ problems }, "configuration validation failed");
       this.#refused(message, {});
-      return { outcome: "invalid", error: known, message };
+      return { outcome: "invalid", error: loaded, message };
     }
     const changes = listChanges(nodeConfigSchema, this.#loaded.config, loaded.config);
     const fixed = changes.filter(({ apply }) => apply !== "hot");

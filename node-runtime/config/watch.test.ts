@@ -51,10 +51,12 @@ async function watched(t: TestContext) {
   const watch = new ConfigWatch({
     files,
     content: await contentOf(files()),
-    reload: () => {
-      reloads += 1;
-      return live.reload();
-    },
+    reload: (steady) =>
+      live.reloadIf(async () => {
+        const counts = await steady();
+        if (counts) reloads += 1;
+        return counts;
+      }),
     onError: (error) => {
       log.error({ err: error }, "watch failed");
     },
@@ -103,31 +105,40 @@ test("files that the config names are read again, too", async (t) => {
   assert.equal(live.generation, 1);
 });
 
-test("a change while the files are being read is read, too", async (t) => {
-  const volume = new MountedVolume(await temporaryDirectory(t));
-  const path = join(volume.directory, "node.yaml");
-  await volume.swap({ "node.yaml": base });
-  const { log } = recordingLog();
-  let after: (() => Promise<void>) | undefined = () =>
-    volume.swap({ "node.yaml": `${base}monitoring: { log_level: error }\n` });
-  const load = async () => {
-    const loaded = await loadConfig({ file: path });
-    const change = after;
-    after = undefined;
-    await change?.();
-    return loaded;
-  };
-  const live = new LiveConfig(await loadConfig({ file: path }), { log, load });
-  const watch = new ConfigWatch({
-    files: () => [path],
-    content: await contentOf([path]),
-    reload: () => live.reload(),
-    onError: () => undefined,
-    intervalMilliseconds: 20,
-    settleMilliseconds: 10,
+/** What a reload finds in a file that is written in place just then. */
+const halfWritten = { "can't be run": "", "could be run": base };
+
+for (const [kind, half] of Object.entries(halfWritten)) {
+  test(`a file that is written while it is read, and ${kind} then, counts when it is whole`, async (t) => {
+    const path = join(await temporaryDirectory(t), "node.yaml");
+    const withLevel = (level: string) => `${base}monitoring: { log_level: ${level} }\n`;
+    await writeFile(path, withLevel("warn"));
+    const { log, records } = recordingLog();
+    let disturbed = false;
+    const load = async () => {
+      if (disturbed) return loadConfig({ file: path });
+      disturbed = true;
+      await writeFile(path, half);
+      return loadConfig({ file: path }).finally(() => writeFile(path, withLevel("debug")));
+    };
+    const live = new LiveConfig(await loadConfig({ file: path }), { log, load });
+    const content = await contentOf([path]);
+    // The same as is written in the end: content that was never taken over is still a change.
+    await writeFile(path, withLevel("debug"));
+    const watch = new ConfigWatch({
+      files: () => [path],
+      content,
+      reload: (steady) => live.reloadIf(steady),
+      onError: () => undefined,
+      intervalMilliseconds: 20,
+      settleMilliseconds: 10,
+    });
+    t.after(() => watch.close());
+    await until(() => live.lastReload !== null);
+    assert.equal(live.current.monitoring.logLevel, "debug");
+    assert.deepEqual(
+      records.map(({ msg }) => msg),
+      ["config reloaded"],
+    );
   });
-  t.after(() => watch.close());
-  await volume.swap({ "node.yaml": `${base}monitoring: { log_level: debug }\n` });
-  await until(() => live.generation === 3);
-  assert.equal(live.current.monitoring.logLevel, "error");
-});
+}

@@ -46,13 +46,16 @@ function codeOf(error: NodeJS.ErrnoException): string {
   return error.code ?? error.message;
 }
 
+/** Whether the files were left alone since they had settled. Where not, what was read of them may be half of a write. */
+export type Steady = () => Promise<boolean>;
+
 interface ConfigWatchOptions {
   /** The files of now; a reload may name others. */
   files: () => readonly string[];
   /** {@link contentOf} the files when they were read last; what they hold after that is a change. */
   content: string;
-  /** Reads them again. It says itself what came of it. */
-  reload: () => Promise<unknown>;
+  /** Reads them again, and says itself what came of it; nothing comes of it where they aren't steady after the reading. */
+  reload: (steady: Steady) => Promise<unknown>;
   /** Told once in a row of looks that fail. */
   onError: (error: unknown) => void;
   /** Between looks. Default 1 s. */
@@ -92,17 +95,21 @@ export class ConfigWatch {
 
   /** @returns milliseconds until the next look */
   async #look(): Promise<number> {
-    const { files, reload, intervalMilliseconds = 1_000, settleMilliseconds = 250 } = this.#options;
-    const stamps = await stampsOf(files());
+    const { reload, intervalMilliseconds = 1_000, settleMilliseconds = 250 } = this.#options;
+    const files = this.#options.files();
+    const stamps = await stampsOf(files);
     if (stamps === this.#done) return intervalMilliseconds;
     if (stamps !== this.#stamps) {
       this.#stamps = stamps;
       return settleMilliseconds;
     }
-    const content = await contentOf(files());
+    const content = await contentOf(files);
     if (content !== this.#content) {
-      this.#content = content;
-      await reload();
+      await reload(async () => {
+        const steady = (await stampsOf(files)) === stamps;
+        if (steady) this.#content = content;
+        return steady;
+      });
     }
     // What changes from the look on is seen by the next one: then the stamps differ from these.
     this.#done = stamps;
