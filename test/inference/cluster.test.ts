@@ -87,6 +87,21 @@ test("the node beside a model server keeps to its number of requests, whoever se
   assert.ok(statuses.includes(200));
 });
 
+test("a model is unloaded through another node, also where its model server is full", async (t) => {
+  const loaded = { ...only("two:1b"), loaded: ["two:1b"] };
+  const cluster = await GatewayCluster.start(t, [{}, loaded, {}], { maxConcurrent: 1 });
+  const [client, mock] = [cluster.client("node-1"), cluster.mock("node-2")];
+  mock.set({ faults: [{ kind: "hang", afterTokens: 1 }] });
+  const gone = new AbortController();
+  const chat = { ...bothShapes[0].body, model: "two:1b" };
+  await firstPartOf(await client.send("/api/chat", chat, { signal: gone.signal }));
+  mock.set({ faults: [] });
+  const answer = await client.send("/api/generate", { model: "two:1b", keep_alive: 0 });
+  assert.equal(answer.status, 200, await answer.text());
+  assert.equal(mock.recorder.counts.generating, 2);
+  gone.abort();
+});
+
 test("a drain that one node is told of holds on all; a node that dies costs each other node one failed request at most", async (t) => {
   const cluster = await GatewayCluster.start(t, [{}, {}, {}], { inference: { scheduling: "round_robin" } });
   const servedBy = async (id: string, count: number): Promise<Set<string | null>> => {

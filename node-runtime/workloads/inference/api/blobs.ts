@@ -3,10 +3,10 @@ import { Transform, type Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import { ask, AskError } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
 import { ollamaStyle } from "../proxy/style.ts";
 import type { Backend } from "../types.ts";
+import { hasBlob } from "./answers.ts";
 import { takeStreams } from "./body.ts";
 import { passChange } from "./pass-change.ts";
 import type { ApiParts } from "./index.ts";
@@ -40,21 +40,13 @@ export function blobRoutes(app: FastifyInstance, parts: ApiParts): void {
 
 async function head(parts: ApiParts, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
   requirePulls(parts.settings().pulls);
-  const status = await statusOf(parts, backendForUpload(parts.fleet), request);
-  return reply.code(status < 500 ? status : 502).send();
+  return reply.code((await isThere(parts, backendForUpload(parts.fleet), request)) ? 200 : 404).send();
 }
 
-/** 200 where the backend has the blob. */
-async function statusOf({ client }: ApiParts, backend: Backend, request: FastifyRequest): Promise<number> {
-  try {
-    return (await ask(client, backend, outgoingOf(request, "HEAD", null))).status;
-  } catch (error) {
-    if (!(error instanceof AskError)) throw error;
-    throw new ApiProblem("no-backend", "the model server doesn't answer; try again", {
-      headers: { "retry-after": "5" },
-      cause: error,
-    });
-  }
+async function isThere(parts: ApiParts, backend: Backend, request: FastifyRequest): Promise<boolean> {
+  const found = await hasBlob(parts, backend, digestOf(request), request.id);
+  if (found !== undefined) return found;
+  throw new ApiProblem("no-backend", "the model server doesn't answer; try again", { headers: { "retry-after": "5" } });
 }
 
 async function post(parts: ApiParts, request: FastifyRequest, reply: FastifyReply): Promise<void> {
@@ -71,7 +63,7 @@ async function post(parts: ApiParts, request: FastifyRequest, reply: FastifyRepl
   if (Number(request.headers["content-length"] ?? 0) > most) throw tooLarge;
   allowSlowBody(request.raw);
   // Ollama answers for one that it has without reading it, and ends the connection: that would look like a failure.
-  if ((await statusOf(parts, backend, request)) === 200) {
+  if (await isThere(parts, backend, request)) {
     void reply.code(200).send();
     return;
   }
@@ -79,23 +71,24 @@ async function post(parts: ApiParts, request: FastifyRequest, reply: FastifyRepl
   const body = limitedTo(most, request.raw, () => {
     if (!reply.sent) reply.send(tooLarge);
   });
-  passChange(parts, { backend, outgoing: outgoingOf(request, "POST", body), request, reply });
+  const outgoing: BackendRequest = {
+    method: "POST",
+    path: `/api/blobs/${digestOf(request)}`,
+    contentType: "application/octet-stream",
+    accept: request.headers.accept,
+    body,
+    requestId: request.id,
+    model: "",
+  };
+  passChange(parts, { backend, outgoing, request, reply });
 }
 
-function outgoingOf(
-  { id, params, headers }: FastifyRequest,
-  method: "HEAD" | "POST",
-  body: Readable | null,
-): BackendRequest {
+function digestOf({ params }: FastifyRequest): string {
   const { digest } = params as { digest: string };
-  if (!/^sha256[:-][0-9a-f]{64}$/.test(digest)) {
-    throw new ApiProblem("invalid-request", "path digest: must be sha256:<64 hex digits>", {
-      members: { field: "digest" },
-    });
-  }
-  const contentType = method === "HEAD" ? undefined : "application/octet-stream";
-  const { accept } = headers;
-  return { method, path: `/api/blobs/${digest}`, contentType, accept, body, requestId: id, model: "" };
+  if (/^sha256[:-][0-9a-f]{64}$/.test(digest)) return digest;
+  throw new ApiProblem("invalid-request", "path digest: must be sha256:<64 hex digits>", {
+    members: { field: "digest" },
+  });
 }
 
 function limitedTo(most: number, payload: Readable, onTooLarge: () => void): Readable {

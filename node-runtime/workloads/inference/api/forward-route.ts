@@ -78,10 +78,13 @@ function forward(parts: ApiParts, request: FastifyRequest, reply: FastifyReply):
   if (backend?.local !== true) {
     throw new ApiProblem("not-found", `${parts.nodeId} has no model server ${name}`);
   }
-  const { [forwardedModelHeader]: model = "", [forwardedOptionsHeader]: options = "" } = request.headers;
-  const runner = { model: modelKey(String(model)), loadOptions: String(options) };
-  const place = known?.works === true ? parts.enter(name, runner) : undefined;
-  if (known?.works === true && place === undefined) {
+  const { [forwardedModelHeader]: model, [forwardedOptionsHeader]: options = "" } = request.headers;
+  // On the paths of models, only a request to unload one is said to be for none.
+  const unloads = known?.works === true && model === "";
+  const works = known?.works === true && !unloads;
+  const runner = { model: modelKey(String(model ?? "")), loadOptions: String(options) };
+  const place = works ? parts.enter(name, runner) : undefined;
+  if (works && place === undefined) {
     throw new ApiProblem("backend-busy", `${backend.id} works on as many requests as it can`, {
       headers: { "retry-after": "1" },
     });
@@ -95,7 +98,7 @@ function forward(parts: ApiParts, request: FastifyRequest, reply: FastifyReply):
       ...["content-type", type, "x-content-type-options", "nosniff", requestIdHeader, request.id],
       ...[loadHeader, String(place?.load ?? backend.load)],
     ],
-    ...(known?.changes === true ? { beforeEnd: () => parts.fleet.refresh(name).then(() => "") } : {}),
+    ...(unloads || known?.changes === true ? { beforeEnd: () => parts.fleet.refresh(name).then(() => "") } : {}),
     onPart: place?.heard,
     onFailure: ({ cause, outcome }) => {
       parts.log.warn({ backend: backend.id, request: id, cause }, "a request to a model server failed");

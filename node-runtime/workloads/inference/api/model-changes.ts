@@ -3,9 +3,10 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { mayUseOf, requireAllowed } from "../access.ts";
 import { withTag } from "../model-name.ts";
-import { ask, AskError, type WholeAnswer } from "../proxy/attempt.ts";
+import type { WholeAnswer } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
 import type { Backend } from "../types.ts";
+import { answerOf, changeAll } from "./answers.ts";
 import { readFields, type Fields } from "./body.ts";
 import {
   backendForCreate,
@@ -80,14 +81,8 @@ export class ModelChanges {
     if (holders.length === 0) throw unknownModel({ model: withTag(model), mayUse }, this.#parts.fleet);
     const outgoing = outgoingOf(request, "POST", "/api/show", received.bytes, withTag(model));
     for (const backend of holders) {
-      try {
-        const answer = await ask(this.#parts.client, backend, outgoing);
-        if (answer.status < 500) return { backend, answer };
-        this.#log(backend, request, `answered ${answer.status}: ${answer.body.toString().slice(0, 500)}`);
-      } catch (error) {
-        if (!(error instanceof AskError)) throw error;
-        this.#log(backend, request, error.message);
-      }
+      const answer = await answerOf(this.#parts, backend, outgoing);
+      if (answer !== undefined) return { backend, answer };
     }
     throw noneAnswered(model);
   }
@@ -136,39 +131,22 @@ export class ModelChanges {
   }
 
   async #everywhere(outgoing: BackendRequest, request: FastifyRequest, before?: () => Promise<void>): Promise<void> {
-    const { fleet, client } = this.#parts;
+    const { fleet } = this.#parts;
     const holders = holdersOf(fleet, outgoing.model);
     if (holders.length === 0) {
       throw unknownModel({ model: outgoing.model, mayUse: mayUseOf(request.holderLimits) }, fleet);
     }
     await before?.();
-    const outcomes = await Promise.all(
-      holders.map(async (backend) => {
-        try {
-          const answer = await ask(client, backend, outgoing, { throughNode: true });
-          if (backend.local) await fleet.refresh(backend.name);
-          if (answer.status < 500) return answer;
-          this.#log(backend, request, `answered ${answer.status}: ${answer.body.toString().slice(0, 500)}`);
-        } catch (error) {
-          if (!(error instanceof AskError)) throw error;
-          this.#log(backend, request, error.message);
-        }
-        return backend.id;
-      }),
-    );
-    const failed = outcomes.filter((outcome) => typeof outcome === "string");
+    const outcomes = await changeAll(this.#parts, holders, outgoing);
+    const failed = outcomes.filter(({ answer }) => answer === undefined).map(({ id }) => id);
     if (failed.length > 0) {
       const detail = `it was not done on ${failed.join(", ")}; ask again when ${failed.length === 1 ? "it answers" : "they answer"}`;
       throw new ApiProblem("backend-failed", detail);
     }
     // One that doesn't have it any more is as it should be; a refusal by all of them is about the request.
-    const answers = outcomes.filter((outcome) => typeof outcome !== "string");
+    const answers = outcomes.flatMap(({ answer }) => answer ?? []);
     const refusal = answers.find(({ status }) => status >= 400);
     if (refusal !== undefined && answers.every(({ status }) => status >= 400)) throw refusedBy(refusal);
-  }
-
-  #log(backend: Backend, request: FastifyRequest, cause: string): void {
-    this.#parts.log.warn({ backend: backend.id, request: request.id, cause }, "a request to a model server failed");
   }
 }
 

@@ -3,14 +3,12 @@ import type { FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { copiesByModel, newestOf } from "../fleet/catalog.ts";
 import { modelKey, parseModelName, withTag } from "../model-name.ts";
-import { ask, AskError } from "../proxy/attempt.ts";
-import { question } from "../proxy/backend-client.ts";
 import { hashOf, rendezvous, serverHash } from "../scheduling/score.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Backend, Fleet } from "../types.ts";
+import { type AskingParts, hasBlob } from "./answers.ts";
 import type { Fields } from "./body.ts";
 import { invalid } from "./fields.ts";
-import type { ApiParts } from "./index.ts";
 
 const retryAfter = { "retry-after": "5" };
 
@@ -73,10 +71,11 @@ function requireOne(backend: Backend | undefined): Backend {
  * @throws ApiProblem where none is healthy
  */
 export async function backendForCreate(
-  { fleet, client }: Pick<ApiParts, "fleet" | "client">,
+  parts: AskingParts,
   { from, files, adapters }: Fields,
   { id: requestId }: FastifyRequest,
 ): Promise<Backend> {
+  const { fleet } = parts;
   const byDefault = backendForUpload(fleet);
   const source = typeof from === "string" && from !== "" ? withTag(from) : undefined;
   const digests = [files, adapters].flatMap((part) => Object.values((part ?? {}) as Readonly<Record<string, string>>));
@@ -85,16 +84,8 @@ export async function backendForCreate(
   // Of a model that nobody has, the first one pulls it.
   const candidates = holders.length === 0 ? usable : holders.filter((backend) => usable.includes(backend));
   if (digests.length === 0) return candidates[0] ?? byDefault;
-  const hasBlob = async (backend: Backend, digest: string): Promise<boolean> => {
-    try {
-      return (await ask(client, backend, question("HEAD", `/api/blobs/${digest}`, requestId))).status === 200;
-    } catch (error) {
-      if (error instanceof AskError) return false;
-      throw error;
-    }
-  };
   for (const backend of candidates) {
-    const found = await Promise.all(digests.map((digest) => hasBlob(backend, digest)));
+    const found = await Promise.all(digests.map((digest) => hasBlob(parts, backend, digest, requestId)));
     if (found.every(Boolean)) return backend;
   }
   return byDefault;

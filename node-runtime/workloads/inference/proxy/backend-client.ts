@@ -128,7 +128,7 @@ export interface BackendRequest {
   body: Buffer | readonly Buffer[] | Readable | null;
   /** Of the client's request. */
   requestId: string;
-  /** Which model it is for, where it is for one; its node counts by it. */
+  /** Which model it is for, empty where it is for none; its node counts by it. */
   model: string;
   loadOptions?: string;
 }
