@@ -15,12 +15,17 @@ const record = z.object({ at: z.number() });
 /** After this long a tombstone goes, too: 90 days. */
 const keptMilliseconds = 90 * 24 * 3_600_000;
 
+/** Its name is spelled as the client did who deleted the model. */
+type Tombstone = [name: string, { readonly value: number }];
+
 export class Tombstones {
   readonly #store: Store;
   readonly #log: Logger;
   readonly #now: () => number;
   readonly #onChange: () => void;
   #mirror: PrefixMirror<number> | undefined;
+  /** By the key of their model; made when it is asked for, after each change. */
+  #index: Map<string, Tombstone[]> | undefined;
 
   /** @param options.onChange told when there is another one, or one less */
   constructor(options: { store: Store; log: Logger; now: () => number; onChange: () => void }) {
@@ -35,7 +40,10 @@ export class Tombstones {
       store: this.#store,
       prefix,
       parse: parseRecord,
-      onChange: this.#onChange,
+      onChange: () => {
+        this.#index = undefined;
+        this.#onChange();
+      },
       onError: (error) => {
         this.#log.debug({ reason: (error as Error).message }, "deleted models can't be followed; tried again");
       },
@@ -74,10 +82,11 @@ export class Tombstones {
     return this.#of(model).some(([, { value }]) => value >= time);
   }
 
-  /** Each is spelled as the client did who deleted the model. */
-  #of(model: string): [name: string, { value: number }][] {
-    const key = modelKey(model);
-    return [...(this.#mirror?.values ?? [])].filter(([name]) => modelKey(name) === key);
+  #of(model: string): readonly Tombstone[] {
+    // The first list comes without a word, so nothing is kept of the time before it.
+    if (this.#mirror === undefined || this.#mirror.values.size === 0) return [];
+    this.#index ??= Map.groupBy(this.#mirror.values, ([name]) => modelKey(name));
+    return this.#index.get(modelKey(model)) ?? [];
   }
 
   /** Removes those that are so old that no node can have been away for as long. */
