@@ -1,6 +1,7 @@
 /** The comparison as tables for people. */
 import { aimedRate, aims, failureRates, type InferenceReport, type TargetReport, withPictures } from "./inference.ts";
 import type { LoadResult, Quantiles } from "./load.ts";
+import { placementBackends } from "./placement.ts";
 
 type Cell = string | number;
 
@@ -81,6 +82,7 @@ export function describeInference(report: InferenceReport): string {
     ),
     "",
     ...verdict(measured),
+    `a request is placed among ${placementBackends} model servers in ${report.placementMicroseconds} µs`,
   ].join("\n");
 }
 

@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { startMockProcess, type MockProcess } from "../../support/mock-ollama/process.ts";
 import type { LoadRequest, LoadResult, Quantiles } from "./load.ts";
+import { measurePlacement } from "./placement.ts";
 import { cpuSeconds, familyRss, pinning, type Pinning } from "./processes.ts";
 import { startTarget, targetNames, type Target, type TargetName } from "./targets.ts";
 
@@ -67,6 +68,8 @@ export interface InferenceReport {
   seconds: number;
   aims: typeof aims;
   targets: TargetReport[];
+  /** Of the scheduler alone, in a large fleet. */
+  placementMicroseconds: number;
 }
 
 const run = promisify(execFile);
@@ -94,7 +97,7 @@ export async function measureInference(
     if (name === "direct") direct = report;
     targets.push(report);
   }
-  return { pinning: pins.description, seconds, aims, targets };
+  return { pinning: pins.description, seconds, aims, targets, placementMicroseconds: await measurePlacement() };
 }
 
 interface Conditions {

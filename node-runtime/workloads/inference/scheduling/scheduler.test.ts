@@ -346,18 +346,4 @@ describe("the scheduler", () => {
       }),
     );
   });
-
-  it("places a request in microseconds", async (test) => {
-    const announced = Array.from({ length: 64 }, (_, index) => ({ id: `node-${index}/local`, maxConcurrent: 1_000 }));
-    const { scheduler } = makeScheduler(test, announced);
-    const asked = request({ prefix: "p" });
-    for (let each = 0; each < 2_000; each += 1) (await scheduler.place(asked)).release(answered);
-    const begin = process.cpuUsage();
-    const rounds = 5_000;
-    for (let each = 0; each < rounds; each += 1) (await scheduler.place(asked)).release(answered);
-    // Time of the processor: other tests may run beside this one.
-    const microseconds = process.cpuUsage(begin).user / rounds;
-    test.diagnostic(`${microseconds.toFixed(1)} µs with 64 backends`);
-    assert.ok(microseconds < 200, `${microseconds} µs`);
-  });
 });

@@ -1,0 +1,26 @@
+/** What the scheduler takes to place a request in a large fleet. */
+import { makeScheduler, request } from "../../../node-runtime/workloads/inference/scheduling/test-support.ts";
+
+export const placementBackends = 64;
+const [warmRounds, rounds] = [20_000, 50_000];
+
+/** @returns microseconds of processor time */
+export async function measurePlacement(): Promise<number> {
+  const ids = Array.from({ length: placementBackends }, (_, index) => `node-${index}/local`);
+  const { scheduler } = makeScheduler(
+    undefined,
+    ids.map((id) => ({ id, maxConcurrent: 1_000 })),
+  );
+  const asked = request({ prefix: "p" });
+  const place = async (times: number): Promise<void> => {
+    for (let each = 0; each < times; each += 1) {
+      (await scheduler.place(asked)).release({ kind: "answered", firstTokenMilliseconds: 10 });
+    }
+  };
+  await place(warmRounds);
+  const begin = process.cpuUsage();
+  await place(rounds);
+  const { user, system } = process.cpuUsage(begin);
+  scheduler.stop();
+  return Number(((user + system) / rounds).toFixed(1));
+}
