@@ -179,10 +179,7 @@ export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRoutePa
         void sendJson(reply, { decision: decisionBody(decision) });
         return;
       }
-      const decisions = scheduler
-        .decisions(request)
-        .filter((made) => mayUse(made.model))
-        .slice(0, latestDecisions);
+      const decisions = scheduler.decisions({ requestId: request, mayUse, limit: latestDecisions });
       void sendJson(reply, { decisions: decisions.map(decisionBody) });
     },
   );

@@ -173,7 +173,6 @@ export function testScheduler(fleet: Fleet): TestScheduler {
       let released = false;
       const placement: Placement = {
         backend: chosen,
-        decision: decisionOf(request, chosen.id),
         queueMilliseconds: 0,
         heard: () => undefined,
         release: (outcome) => {

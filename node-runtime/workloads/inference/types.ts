@@ -112,6 +112,13 @@ export interface Decision {
   candidates: readonly Candidate[];
 }
 
+/** Which decisions are asked for; what is left out narrows nothing. */
+export interface WantedDecisions {
+  requestId?: string | undefined;
+  mayUse?: (model: string) => boolean;
+  limit?: number;
+}
+
 /** How a request on a backend ended, as far as it says something about the backend. */
 export type Outcome =
   | { kind: "answered"; firstTokenMilliseconds: number | null }
@@ -133,7 +140,6 @@ export type Outcome =
 /** A place on a backend. It has to be given back exactly once. */
 export interface Placement {
   backend: Backend;
-  decision: Decision;
   queueMilliseconds: number;
   /** Told of each part of a good answer. */
   heard: () => void;
@@ -151,8 +157,8 @@ export interface Scheduler {
   mayRetry(): boolean;
   /** What would be decided now; nothing is counted. */
   explain(request: Pick<PlacementRequest, "model" | "prefix" | "priority">): Decision;
-  /** The latest decisions, newest first; those of one request where its id is given. */
-  decisions(requestId?: string): readonly Decision[];
+  /** The latest decisions, newest first. */
+  decisions(wanted?: WantedDecisions): readonly Decision[];
   readonly queued: number;
 }
 

@@ -1,73 +1,84 @@
-/** The latest decisions, to be explained. What isn't needed before somebody asks is worked out then. */
-import { Ring } from "../../../common/series.ts";
+/**
+ * The latest decisions, to be explained. Their records are written over, and worked out when somebody asks: what a request
+ * leaves behind for a thousand further ones would grow old, and only a full collection, which stalls all, frees that.
+ */
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { SchedulingPolicy } from "../settings.ts";
-import type { BackendId, Candidate, Decision, Priority } from "../types.ts";
+import type { BackendId, Candidate, Decision, PlacementRequest, Priority, WantedDecisions } from "../types.ts";
 import type { Findings } from "./evaluate.ts";
 import type { Exclusion } from "./exclusions.ts";
 import { affinityBonus, loadCost, loadedBonus } from "./score.ts";
 
 const kept = 1_000;
+const figuresPerBackend = 6;
 
-interface DecisionFacts {
-  requestId: string;
+/** What a decision was made of. */
+export interface Deciding {
+  request: Pick<PlacementRequest, "requestId" | "model" | "priority">;
   at: number;
-  model: string;
   policy: SchedulingPolicy;
-  priority: Priority;
   queueMilliseconds: number;
+  holders: readonly LiveBackend[];
+  found: Findings;
 }
 
-/** A decision with the figures that it was made by. */
-export class RecordedDecision implements Decision {
-  readonly requestId: string;
-  readonly at: number;
-  readonly model: string;
-  readonly policy: SchedulingPolicy;
-  readonly priority: Priority;
-  readonly queueMilliseconds: number;
-  readonly chosen: BackendId | null;
-  readonly #holders: readonly LiveBackend[];
-  readonly #hashed: boolean;
-  readonly #exclusions: readonly Exclusion[];
-  /** Six numbers for each backend. */
-  readonly #figures: number[];
+class DecisionRecord {
+  requestId = "";
+  model = "";
+  #at = 0;
+  #policy: SchedulingPolicy = "model_affinity";
+  #priority: Priority = "normal";
+  #queueMilliseconds = 0;
+  #holders: readonly LiveBackend[] = [];
+  #chosen = -1;
+  #hashed = false;
+  readonly #exclusions: Exclusion[] = [];
+  readonly #figures: number[] = [];
 
-  constructor(facts: DecisionFacts, holders: readonly LiveBackend[], found: Findings) {
-    this.requestId = facts.requestId;
-    this.at = facts.at;
-    this.model = facts.model;
-    this.policy = facts.policy;
-    this.priority = facts.priority;
-    this.queueMilliseconds = facts.queueMilliseconds;
-    this.chosen = holders[found.chosen]?.id ?? null;
+  write({ request, at, policy, queueMilliseconds, holders, found }: Deciding): this {
+    this.requestId = request.requestId;
+    this.#at = at;
+    // Each request has a text of its own for the same name.
+    if (this.model !== request.model) this.model = request.model;
+    this.#policy = policy;
+    this.#priority = request.priority;
+    this.#queueMilliseconds = queueMilliseconds;
     this.#holders = holders;
+    this.#chosen = found.chosen;
     this.#hashed = found.hashed;
-    this.#exclusions = found.exclusion.slice(0, holders.length);
-    const figures: number[] = [];
+    const figures = this.#figures;
     for (let index = 0; index < holders.length; index += 1) {
-      const flags = (found.loaded[index] ?? 0) + 2 * (found.preferred[index] ?? 0);
-      figures.push(
-        flags,
-        found.load[index] ?? 0,
-        found.capacity[index] ?? 0,
-        found.second[index] ?? 0,
-        found.turn[index] ?? 0,
-        found.score[index] ?? 0,
-      );
+      const first = figuresPerBackend * index;
+      this.#exclusions[index] = found.exclusion[index] ?? null;
+      figures[first] = (found.loaded[index] ?? 0) + 2 * (found.preferred[index] ?? 0);
+      figures[first + 1] = found.load[index] ?? 0;
+      figures[first + 2] = found.capacity[index] ?? 0;
+      figures[first + 3] = found.second[index] ?? 0;
+      figures[first + 4] = found.turn[index] ?? 0;
+      figures[first + 5] = found.score[index] ?? 0;
     }
-    this.#figures = figures;
+    return this;
   }
 
-  get candidates(): readonly Candidate[] {
-    return this.#holders.map(({ id }, index) => this.#candidate(id, index));
+  read(): Decision {
+    return {
+      requestId: this.requestId,
+      at: this.#at,
+      model: this.model,
+      policy: this.#policy,
+      priority: this.#priority,
+      chosen: this.#holders[this.#chosen]?.id ?? null,
+      queueMilliseconds: this.#queueMilliseconds,
+      candidates: this.#holders.map(({ id }, index) => this.#candidate(id, index)),
+    };
   }
 
   #candidate(backend: BackendId, index: number): Candidate {
-    const [flags = 0, load = 0, capacity = 1, second = 0, turn = 0, score = 0] = this.#figures.slice(6 * index);
+    const figures = this.#figures.slice(figuresPerBackend * index, figuresPerBackend * (index + 1));
+    const [flags = 0, load = 0, capacity = 1, second = 0, turn = 0, score = 0] = figures;
     const excluded = this.#exclusions[index] ?? null;
     if (excluded !== null) return { backend, score: null, parts: {}, excluded };
-    const parts = this.policy === "round_robin" ? { turn: -turn } : this.#parts(flags, load, capacity, second);
+    const parts = this.#policy === "round_robin" ? { turn: -turn } : this.#parts(flags, load, capacity, second);
     return { backend, score, parts, excluded: null };
   }
 
@@ -75,7 +86,7 @@ export class RecordedDecision implements Decision {
     const whole = loadCost(load, capacity, second);
     const alone = loadCost(load, capacity, 0);
     return {
-      ...(this.policy === "model_affinity" ? { loaded: (flags & 1) === 1 ? loadedBonus : 0 } : {}),
+      ...(this.#policy === "model_affinity" ? { loaded: (flags & 1) === 1 ? loadedBonus : 0 } : {}),
       affinity: (flags & 2) === 2 ? affinityBonus : 0,
       load: -alone,
       [this.#hashed ? "conversation" : "latency"]: alone - whole,
@@ -83,17 +94,27 @@ export class RecordedDecision implements Decision {
   }
 }
 
+/** A decision that isn't written down. */
+export function explained(deciding: Deciding): Decision {
+  return new DecisionRecord().write(deciding).read();
+}
+
 /** The latest 1,000 decisions. */
 export class DecisionLog {
-  readonly #ring = new Ring<Decision>(kept);
+  readonly #records: DecisionRecord[] = [];
+  #next = 0;
 
-  add(decision: Decision): void {
-    this.#ring.push(decision);
+  add(deciding: Deciding): void {
+    (this.#records[this.#next] ??= new DecisionRecord()).write(deciding);
+    this.#next = (this.#next + 1) % kept;
   }
 
-  /** Newest first; those of one request where its id is given. */
-  latest(requestId?: string): Decision[] {
-    const all = this.#ring.items().reverse();
-    return requestId === undefined ? all : all.filter((decision) => decision.requestId === requestId);
+  /** Newest first. */
+  latest({ requestId, mayUse = () => true, limit = kept }: WantedDecisions): Decision[] {
+    return [...this.#records.slice(this.#next), ...this.#records.slice(0, this.#next)]
+      .reverse()
+      .filter((record) => (requestId === undefined || record.requestId === requestId) && mayUse(record.model))
+      .slice(0, limit)
+      .map((record) => record.read());
   }
 }

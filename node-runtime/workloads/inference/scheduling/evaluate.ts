@@ -2,7 +2,8 @@
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
 import { delayOf, type Exclusion, type Question, refusalOf, reservationOf } from "./exclusions.ts";
-import { capacityOf, hashOf, loadCost, type PrefixMemory, rendezvous, scoreOf, withinSlack } from "./score.ts";
+import type { PrefixMemory } from "./prefix-memory.ts";
+import { capacityOf, hashOf, loadCost, rendezvous, scoreOf, withinSlack } from "./score.ts";
 
 /** A load that may push another model out counts as so many requests. */
 const displacementLoad = 0.5;

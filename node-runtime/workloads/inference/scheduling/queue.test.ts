@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { Priority } from "../types.ts";
-import { PrefixMemory } from "./score.ts";
 import { WaitingLine, type Waiting } from "./queue.ts";
 import { SlidingCount } from "../../../common/sliding-count.ts";
 
@@ -124,21 +123,5 @@ describe("counts of the last seconds", () => {
         }
       }),
     );
-  });
-});
-
-describe("the memory of conversations", () => {
-  it("forgets what is old and what was quiet for longest, and knows models apart", () => {
-    const memory = new PrefixMemory(2);
-    memory.remember("m", "one", "a/x", 100);
-    memory.remember("m", "two", "b/x", 100);
-    assert.equal(memory.recall("m", "one", 99), "a/x");
-    assert.equal(memory.recall("m", "one", 100), undefined);
-    assert.equal(memory.recall("other", "one", 0), undefined);
-    memory.remember("m", "one", "c/x", 200);
-    memory.remember("m", "three", "d/x", 200);
-    assert.equal(memory.size, 2);
-    assert.equal(memory.recall("m", "two", 0), undefined);
-    assert.equal(memory.recall("m", "one", 0), "c/x");
   });
 });

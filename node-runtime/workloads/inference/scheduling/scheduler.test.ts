@@ -27,20 +27,48 @@ describe("a request", () => {
     placement.release(answered);
     placement.release(answered);
     assert.equal(backends[0].inFlight, 0);
-    const [decision] = scheduler.decisions("one");
-    assert.equal(decision, placement.decision);
+    const [decision] = scheduler.decisions({ requestId: "one" });
+    assert.equal(decision?.chosen, "node-1/local");
     assert.deepEqual(
-      placement.decision.candidates.map(({ backend, excluded, parts }) => [backend, excluded, Object.keys(parts)]),
+      decision.candidates.map(({ backend, excluded, parts }) => [backend, excluded, Object.keys(parts)]),
       [
         ["node-1/local", null, ["loaded", "affinity", "load", "latency"]],
         ["node-2/local", null, ["loaded", "affinity", "load", "latency"]],
       ],
     );
-    for (const { score, parts } of placement.decision.candidates) {
+    for (const { score, parts } of decision.candidates) {
       const sum = Object.values(parts).reduce((total, part) => total + part, 0);
       assert.ok(Math.abs((score ?? NaN) - sum) < 1e-9, "the parts add up");
     }
     assert.match(await metrics.text(), /ollama_inference_queue_seconds_count\{priority="normal"\} 1/);
+  });
+
+  it("is explained as it was decided, until a thousand others have come", async (test) => {
+    const { scheduler } = makeScheduler(test, [
+      { id: "node-1/local", models: [modelCopy(model), modelCopy("rare:latest")] },
+      { id: "node-2/local" },
+    ]);
+    const place = async (differs: Parameters<typeof request>[0]) => {
+      (await scheduler.place(request(differs))).release(answered);
+    };
+    await place({ requestId: "first", exclude: new Set(["node-1/local"]) });
+    const [first] = scheduler.decisions({ requestId: "first" });
+    const before = structuredClone(first);
+    for (let each = 1; each < 1_000; each += 1) await place({ requestId: String(each) });
+    assert.deepEqual(scheduler.decisions({ requestId: "first" }), [before]);
+    await place({ requestId: "last", model: "rare:latest" });
+    assert.deepEqual(scheduler.decisions({ requestId: "first" }), []);
+    assert.deepEqual(first, before);
+    assert.equal(scheduler.decisions().length, 1_000);
+    const [last, ...older] = scheduler.decisions({ limit: 3 });
+    assert.deepEqual(
+      older.map(({ requestId }) => requestId),
+      ["999", "998"],
+    );
+    assert.deepEqual(
+      [last?.model, last?.candidates.map(({ backend, excluded }) => [backend, excluded])],
+      ["rare:latest", [["node-1/local", null]]],
+    );
   });
 
   it("that comes in rounds goes to each by its weight", async (test) => {
@@ -65,7 +93,7 @@ describe("a request", () => {
       const next = await scheduler.place(request({ prefix: "p" }));
       assert.equal(next.backend.id, first.backend.id);
       assert.equal(
-        next.decision.candidates.find(({ backend }) => backend === first.backend.id)?.parts["affinity"],
+        scheduler.decisions()[0]?.candidates.find(({ backend }) => backend === first.backend.id)?.parts["affinity"],
         100,
       );
     }
@@ -111,7 +139,7 @@ describe("a request", () => {
       "node-3/local": "draining",
     });
     assert.equal(error.retryAfterSeconds, 5);
-    assert.equal(scheduler.decisions("x")[0]?.chosen, null);
+    assert.equal(scheduler.decisions({ requestId: "x" })[0]?.chosen, null);
     await assert.rejects(scheduler.place(request({ exclude: new Set(["node-2/local"]) })), /failed already/);
   });
 

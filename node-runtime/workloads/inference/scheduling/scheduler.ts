@@ -9,9 +9,8 @@ import type { CounterOf, HistogramSeries, Metrics } from "../../../metrics/metri
 import type { LiveFleet } from "../fleet/fleet.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { Decision, Placement, PlacementRequest, Priority, Scheduler } from "../types.ts";
-import { PrefixMemory } from "./score.ts";
-import { DecisionLog, RecordedDecision } from "./decisions.ts";
+import type { Decision, Placement, PlacementRequest, Priority, Scheduler, WantedDecisions } from "../types.ts";
+import { type Deciding, DecisionLog, explained } from "./decisions.ts";
 import {
   nearestModels,
   NoBackendError,
@@ -22,6 +21,7 @@ import {
 } from "./errors.ts";
 import { evaluate, Findings } from "./evaluate.ts";
 import type { Question } from "./exclusions.ts";
+import { PrefixMemory } from "./prefix-memory.ts";
 import { WaitingLine, type Attempt } from "./queue.ts";
 
 const rateSeconds = 10;
@@ -130,11 +130,11 @@ export class RequestScheduler implements StoppableScheduler {
 
   explain({ model, prefix, priority }: Pick<PlacementRequest, "model" | "prefix" | "priority">): Decision {
     const holders = this.#evaluate({ model, loadOptions: "", oneBuild: false, prefix, exclude: noneExcluded });
-    return this.#decision({ requestId: "", model, priority }, holders, 0);
+    return explained(this.#deciding({ requestId: "", model, priority }, holders, 0));
   }
 
-  decisions(requestId?: string): readonly Decision[] {
-    return this.#log.latest(requestId);
+  decisions(wanted: WantedDecisions = {}): readonly Decision[] {
+    return this.#log.latest(wanted);
   }
 
   stop(): void {
@@ -165,8 +165,7 @@ export class RequestScheduler implements StoppableScheduler {
     const { settings, now } = this.#options;
     const { scheduling, affinity } = settings();
     const { model, prefix, priority } = request;
-    const decision = this.#decision(request, holders, waited);
-    this.#log.add(decision);
+    this.#log.add(this.#deciding(request, holders, waited));
     if (scheduling === "round_robin") this.#advance(backend);
     if (prefix !== undefined && affinity.prefix) {
       this.#memory.remember(model, prefix, backend.id, now() + affinity.prefixLifetime);
@@ -177,7 +176,6 @@ export class RequestScheduler implements StoppableScheduler {
     let released = false;
     return {
       backend,
-      decision,
       queueMilliseconds: waited,
       heard: () => {
         backend.hear(visit);
@@ -208,7 +206,7 @@ export class RequestScheduler implements StoppableScheduler {
     const error = this.#found.worthWaiting
       ? new QueueFullError(maxLength, this.#retryAfter())
       : new NoBackendError(model, this.#reasons(holders), this.#recoverySeconds(request, holders));
-    this.#log.add(this.#decision(request, holders, waited));
+    this.#log.add(this.#deciding(request, holders, waited));
     return error;
   }
 
@@ -227,7 +225,7 @@ export class RequestScheduler implements StoppableScheduler {
           const holders = this.#evaluate(request);
           const waited = now() - waiter.since;
           this.#leave(waiter);
-          this.#log.add(this.#decision(request, holders, waited));
+          this.#log.add(this.#deciding(request, holders, waited));
           const loading = holders.some((backend) => backend.isLoading(now()));
           reject(new QueueTimeoutError(waited, this.#retryAfter(), loading));
         },
@@ -296,14 +294,9 @@ export class RequestScheduler implements StoppableScheduler {
     this.#again = { timer, at };
   }
 
-  #decision(
-    { requestId, model, priority }: Pick<PlacementRequest, "requestId" | "model" | "priority">,
-    holders: readonly LiveBackend[],
-    queueMilliseconds: number,
-  ): Decision {
+  #deciding(request: Deciding["request"], holders: readonly LiveBackend[], queueMilliseconds: number): Deciding {
     const { settings, now } = this.#options;
-    const facts = { requestId, model, priority, at: now(), policy: settings().scheduling, queueMilliseconds };
-    return new RecordedDecision(facts, holders, this.#found);
+    return { request, at: now(), policy: settings().scheduling, queueMilliseconds, holders, found: this.#found };
   }
 
   #reasons(holders: readonly LiveBackend[]): Record<string, string> {

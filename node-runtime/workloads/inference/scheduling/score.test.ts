@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { liveBackend, modelCopy, runner, testSettings } from "../fleet/test-support.ts";
-import { affinityBonus, capacityOf, loadCost, loadedBonus, PrefixMemory, rendezvous, scoreOf } from "./score.ts";
+import { affinityBonus, capacityOf, loadCost, loadedBonus, rendezvous, scoreOf } from "./score.ts";
+import { PrefixMemory } from "./prefix-memory.ts";
 import { evaluate, Findings } from "./evaluate.ts";
 
 const model = "llama3:latest";

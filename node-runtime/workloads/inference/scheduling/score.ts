@@ -8,7 +8,7 @@
  * with `model_affinity` above all whether the model is in memory. `round_robin`: whose turn it is.
  */
 import type { SchedulingPolicy } from "../settings.ts";
-import type { AnnouncedBackend, BackendId } from "../types.ts";
+import type { AnnouncedBackend } from "../types.ts";
 
 /** More than everything below it can add up to. */
 export const loadedBonus = 1_000;
@@ -48,51 +48,6 @@ export function scoreOf(
 /** Whether affinity counts: it may cost `slack` requests more than the least loaded server. */
 export function withinSlack(load: number, leastLoad: number, slack: number): boolean {
   return load <= leastLoad + slack;
-}
-
-const defaultCapacity = 50_000;
-
-/** Which backend had a conversation last. Bounded: the conversation that was quiet for longest gives way. */
-export class PrefixMemory {
-  readonly #capacity: number;
-  /** The order of insertion is the order of use. */
-  readonly #entries = new Map<string, { backend: BackendId; until: number }>();
-
-  constructor(capacity = defaultCapacity) {
-    this.#capacity = capacity;
-  }
-
-  get size(): number {
-    return this.#entries.size;
-  }
-
-  /** Undefined where it isn't known, or not any more. */
-  recall(model: string, prefix: string, now: number): BackendId | undefined {
-    const entry = this.#entries.get(keyOf(model, prefix));
-    return entry === undefined || entry.until <= now ? undefined : entry.backend;
-  }
-
-  remember(model: string, prefix: string, backend: BackendId, until: number): void {
-    const key = keyOf(model, prefix);
-    const known = this.#entries.get(key);
-    if (known !== undefined) {
-      this.#entries.delete(key);
-      known.backend = backend;
-      known.until = until;
-      this.#entries.set(key, known);
-      return;
-    }
-    if (this.#entries.size >= this.#capacity) {
-      const oldest = this.#entries.keys().next().value;
-      if (oldest !== undefined) this.#entries.delete(oldest);
-    }
-    this.#entries.set(key, { backend, until });
-  }
-}
-
-/** A cache belongs to one model. */
-function keyOf(model: string, prefix: string): string {
-  return `${model}\n${prefix}`;
 }
 
 /** FNV-1a over the UTF-16 units of a text: 32 bits. */
