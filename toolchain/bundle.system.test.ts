@@ -100,13 +100,24 @@ test("the bundled node runs as a member of a cluster, with etcd and libp2p", asy
   assert.deepEqual(await ended, [0, null]);
 });
 
+test("programs are ASCII, which takes half the memory, and the licences of their libraries lie beside them", () => {
+  const files = readdirSync(bundle.directory, { recursive: true, encoding: "utf8" });
+  const textOf = (name: string) => readFileSync(join(bundle.directory, name), "utf8");
+  const programs = files.filter((name) => /\.m?js$/.test(name) && !name.startsWith("status-page"));
+  assert.deepEqual(
+    programs.filter((name) => /\P{ASCII}/u.test(textOf(name))),
+    [],
+  );
+  assert.ok(files.some((name) => name.endsWith(".LEGAL.txt") && textOf(name).includes("MIT")));
+});
+
 test("errors of the store keep the names of their classes", () => {
   const programs = readdirSync(bundle.directory, { recursive: true, encoding: "utf8" }).filter((name) =>
     /\.m?js$/.test(name),
   );
   const classes = programs.flatMap(
-    (name) => readFileSync(join(bundle.directory, name), "utf8").match(/\w+ = class .*extends StoreError/g) ?? [],
+    (name) => readFileSync(join(bundle.directory, name), "utf8").match(/\w+=\s?class[\w\s]*extends\sStoreError/g) ?? [],
   );
   assert.ok(classes.length > 0);
-  for (const text of classes) assert.match(text, /^[A-Za-z]+Error = class extends/);
+  for (const text of classes) assert.match(text, /^[A-Za-z]+Error=\s?class\sextends/);
 });

@@ -77,9 +77,12 @@ async function bundleFolder(
     platform: "node",
     target: "node24",
     format: "esm",
-    // Nothing is minified, so names stay readable. `keepNames` would set one on each closure of each request.
     logLevel: "warning",
-    legalComments: "eof",
+    // V8 keeps a program's text in memory, at two bytes a letter where one letter of a comment isn't ASCII. Names stay as
+    // they are, for stack traces; `keepNames` would set one on each closure of each request.
+    minifyWhitespace: true,
+    lineLimit: 200,
+    legalComments: "external",
     plugins: [keepPlaces(source)],
     banner: { js: placesPreamble(top) },
   });
