@@ -5,14 +5,13 @@ import { flagsFor } from "./tuned-process.ts";
 const all = ["--no-allocation-site-pretenuring", "--disable-warning=DEP0123"];
 const memory = ["--max-semi-space-size=4", "--heap-growing-percent=30", ...all];
 const gateway = [
-  "--max-semi-space-size=8",
-  "--min-semi-space-size=8",
+  "--max-semi-space-size=4",
   "--heap-growing-percent=100",
   "--external-memory-accounted-in-global-limit",
   ...all,
 ];
 
-test("a gateway has a larger young generation than other nodes, in whichever form its config is", () => {
+test("a gateway's heap may grow more than that of other nodes, in whichever form its config is", () => {
   assert.deepEqual(flagsFor([]), memory);
   assert.deepEqual(flagsFor(["system: coordinator\n", "node: { id: ollamamax }\n"]), memory);
   assert.deepEqual(flagsFor(["# system: ollamamax\nsystem: maif\n"]), memory);

@@ -30,14 +30,16 @@ export function keepCompiledCode(): void {
  * request under way is copied too often (measured with 2 MB, side by side: 8 % fewer writes, 11 % fewer reads, for 4 MB
  * less).
  */
-const memoryFlags = ["--max-semi-space-size=4", "--heap-growing-percent=30"];
+const youngFlags = ["--max-semi-space-size=4"];
+
+/** The old generation is collected when it has grown by so much. */
+const growthFlags = ["--heap-growing-percent=30"];
 
 /**
- * A gateway lets requests for models through while they are small, so collecting everything all the time costs it most
- * (measured at 1,000 requests/s on one core: p99 4 to 6 ms instead of 34 to 37, 10,200 requests/s at most instead of 6,300,
- * for 240 MB instead of 200).
+ * A gateway has room for the pictures of its requests, which count as growth, since a full collection holds up all other
+ * requests (measured with 20 MB a second for 20 s: one collection instead of 21, for 17 MB more).
  */
-const gatewayFlags = ["--max-semi-space-size=8", "--min-semi-space-size=8", "--heap-growing-percent=100"];
+const gatewayFlags = ["--heap-growing-percent=100"];
 
 /**
  * Else V8 collects everything after each large picture that has passed (measured with 20 MB a second: 5 times instead of 23).
@@ -58,7 +60,12 @@ const quietFlags = ["--disable-warning=DEP0123"];
 /** The settings for a node whose config files begin as these texts do. */
 export function flagsFor(configs: readonly string[]): readonly string[] {
   const isGateway = configs.some((text) => /^[\s{]*["']?system["']?\s*:\s*["']?ollamamax\b/m.test(text));
-  return [...(isGateway ? [...gatewayFlags, ...pictureFlags] : memoryFlags), ...agingFlags, ...quietFlags];
+  return [
+    ...youngFlags,
+    ...(isGateway ? [...gatewayFlags, ...pictureFlags] : growthFlags),
+    ...agingFlags,
+    ...quietFlags,
+  ];
 }
 
 /** What the config files hold; whoever loads them says what is wrong with them. */
