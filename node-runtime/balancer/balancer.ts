@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { nodeConfigSchema, parseDuration } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
+import { Turns } from "../common/turns.ts";
 import { readText, reasonOf } from "../config/file.ts";
 import { ConfigError, fileProblem } from "../config/problems.ts";
 import type { Steady } from "../config/watch.ts";
@@ -40,9 +41,9 @@ export class Balancer {
   #applying: Loop | undefined;
   /** Set where nginx has to read its files again though they are the same. */
   #again = false;
-  #reloading: Promise<void> = Promise.resolve();
+  readonly #reloads = new Turns();
   /** nginx's files are written by one at a time. */
-  #turn: Promise<void> = Promise.resolve();
+  readonly #writes = new Turns();
 
   /**
    * Reads the files, asks the nodes once, and starts nginx.
@@ -101,12 +102,11 @@ export class Balancer {
 
   /** Reads the files again. What can't be used is refused as a whole, and said in the log; never rejects. */
   reload(steady: Steady = () => Promise.resolve(true)): Promise<void> {
-    this.#reloading = this.#reloading.then(async () => {
+    return this.#reloads.take(async () => {
       const reading = readSettings(this.#file);
       await Promise.allSettled([reading]);
       if (await steady()) await this.#takeOver(reading);
     });
-    return this.#reloading;
   }
 
   /** Finishes what is being answered, and ends. */
@@ -134,7 +134,7 @@ export class Balancer {
     await this.#nginx.start(this.#files());
     this.#applying = new Loop({
       round: async () => {
-        await this.#inTurn(() => this.#apply());
+        await this.#writes.take(() => this.#apply());
         return Infinity;
       },
       onError: (error, row) => {
@@ -185,7 +185,7 @@ export class Balancer {
       watch = next;
       await next.start();
       const old = this.#watch;
-      await this.#inTurn(async () => {
+      await this.#writes.take(async () => {
         await this.#nginx.reload(this.#files(settings, next));
         this.#watch = next;
         this.#settings = settings;
@@ -203,12 +203,6 @@ export class Balancer {
       const reason = error instanceof ConfigError ? error.message : reasonOf(error);
       this.#log.error({ reason }, "changed config refused; the old one is kept");
     }
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
-    return done;
   }
 
   async #followCertificate(paths: { certFile: string; keyFile: string }): Promise<void> {

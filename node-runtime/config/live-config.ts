@@ -1,5 +1,6 @@
 /** The config of now: what is hot can be replaced while the node runs, all of it or nothing. */
 import { listChanges, nodeConfigSchema, type Change, type NodeConfig } from "@quorumkit/schema";
+import { Turns } from "../common/turns.ts";
 import type { Credentials } from "./credentials.ts";
 import type { LoadedConfig } from "./load.ts";
 import { ConfigError, describeLocated, fileProblem } from "./problems.ts";
@@ -43,8 +44,8 @@ export class LiveConfig {
   #loaded: LoadedConfig;
   #generation = 1;
   #lastReload: LastReload | null = null;
-  #reloading: Promise<unknown> = Promise.resolve();
   #overlay: ConfigOverlay | undefined;
+  readonly #reloads = new Turns();
   readonly #load: () => Promise<LoadedConfig>;
   readonly #log: ReloadLog;
   readonly #now: () => number;
@@ -120,21 +121,15 @@ export class LiveConfig {
    * and then read again, since the file may have changed in between. Never throws for a bad config.
    */
   reload(): Promise<ReloadResult> {
-    return this.#inTurn(async () => this.#take(await this.#read()));
+    return this.#reloads.take(async () => this.#take(await this.#read()));
   }
 
   /** As {@link reload}, but what was read while it was written is neither taken over nor refused. */
   reloadIf(steady: Steady): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#reloads.take(async () => {
       const read = await this.#read();
       if (await steady()) this.#take(read);
     });
-  }
-
-  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    const mine = this.#reloading.then(work);
-    this.#reloading = mine.catch(() => undefined);
-    return mine;
   }
 
   async #read(): Promise<LoadedConfig | ConfigError> {
