@@ -9,6 +9,7 @@ test("a ring holds the latest items, oldest first", () => {
       const ring = new Ring<number>(capacity);
       for (const item of items) ring.push(item);
       assert.deepEqual(ring.items(), items.slice(-capacity));
+      assert.equal(ring.leaving, items[items.length - capacity]);
     }),
   );
 });

@@ -25,6 +25,11 @@ export class Ring<Item> {
     this.#oldest = (this.#oldest + 1) % this.capacity;
   }
 
+  /** The item that gives way to the next one; undefined while there is room. */
+  get leaving(): Item | undefined {
+    return this.#items.length < this.capacity ? undefined : this.#items[this.#oldest];
+  }
+
   /** A copy, oldest first. */
   items(): Item[] {
     return [...this.#items.slice(this.#oldest), ...this.#items.slice(0, this.#oldest)];

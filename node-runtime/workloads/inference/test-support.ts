@@ -25,7 +25,7 @@ import { InferenceMetrics } from "./metrics.ts";
 import { NoBackendError, UnknownModelError } from "./scheduling/errors.ts";
 import { liveSettings } from "../live-settings.ts";
 import { inferenceSettings } from "./settings.ts";
-import type { Backend, Decision, Fleet, Outcome, Placement, PlacementRequest, Scheduler } from "./types.ts";
+import type { Backend, Fleet, Outcome, Placement, PlacementRequest, Scheduler } from "./types.ts";
 
 /** A request as the stand-in had it. */
 export interface SeenRequest {
@@ -152,9 +152,6 @@ export interface TestScheduler extends Scheduler {
 }
 
 export function testScheduler(fleet: Fleet): TestScheduler {
-  const decisionOf = ({ requestId, model, priority }: PlacementRequest, chosen: string): Decision => ({
-    ...{ requestId, at: 0, model, policy: "test", priority, chosen, queueMilliseconds: 0, candidates: [] },
-  });
   /** As the real one does, it leaves backends alone that said that they are busy. */
   const busy = new Set<string>();
   const scheduler: TestScheduler = {
@@ -188,7 +185,16 @@ export function testScheduler(fleet: Fleet): TestScheduler {
       scheduler.budget -= 1;
       return scheduler.budget >= 0;
     },
-    explain: () => decisionOf({ requestId: "", model: "", priority: "normal" } as PlacementRequest, ""),
+    explain: () => ({
+      requestId: "",
+      at: 0,
+      model: "",
+      policy: "test",
+      priority: "normal",
+      chosen: "",
+      queueMilliseconds: 0,
+      candidates: [],
+    }),
     decisions: () => [],
   };
   return scheduler;

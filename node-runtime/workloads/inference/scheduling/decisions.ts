@@ -2,6 +2,7 @@
  * The latest decisions, to be explained. Their records are written over, and worked out when somebody asks: what a request
  * leaves behind for a thousand further ones would grow old, and only a full collection, which stalls all, frees that.
  */
+import { Ring } from "../../../common/series.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { SchedulingPolicy } from "../settings.ts";
 import type { BackendId, Candidate, Decision, PlacementRequest, Priority, WantedDecisions } from "../types.ts";
@@ -101,17 +102,16 @@ export function explained(deciding: Deciding): Decision {
 
 /** The latest 1,000 decisions. */
 export class DecisionLog {
-  readonly #records: DecisionRecord[] = [];
-  #next = 0;
+  readonly #ring = new Ring<DecisionRecord>(kept);
 
   add(deciding: Deciding): void {
-    (this.#records[this.#next] ??= new DecisionRecord()).write(deciding);
-    this.#next = (this.#next + 1) % kept;
+    this.#ring.push((this.#ring.leaving ?? new DecisionRecord()).write(deciding));
   }
 
   /** Newest first. */
   latest({ requestId, mayUse = () => true, limit = kept }: WantedDecisions): Decision[] {
-    return [...this.#records.slice(this.#next), ...this.#records.slice(0, this.#next)]
+    return this.#ring
+      .items()
       .reverse()
       .filter((record) => (requestId === undefined || record.requestId === requestId) && mayUse(record.model))
       .slice(0, limit)
