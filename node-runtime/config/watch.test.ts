@@ -105,6 +105,36 @@ test("files that the config names are read again, too", async (t) => {
   assert.equal(live.generation, 1);
 });
 
+test("a change while the files are being read is read, too", async (t) => {
+  const volume = new MountedVolume(await temporaryDirectory(t));
+  const path = join(volume.directory, "node.yaml");
+  await volume.swap({ "node.yaml": base });
+  const { log } = recordingLog();
+  let after: (() => Promise<void>) | undefined = () =>
+    volume.swap({ "node.yaml": `${base}monitoring: { log_level: error }\n` });
+  const load = async () => {
+    const loaded = await loadConfig({ file: path });
+    const change = after;
+    after = undefined;
+    await change?.();
+    return loaded;
+  };
+  const live = new LiveConfig(await loadConfig({ file: path }), { log, load });
+  const watch = new ConfigWatch({
+    files: () => [path],
+    content: await contentOf([path]),
+    reload: (steady) => live.reloadIf(steady),
+    onError: () => undefined,
+    intervalMilliseconds: 20,
+    settleMilliseconds: 10,
+  });
+  t.after(() => watch.close());
+  await volume.swap({ "node.yaml": `${base}monitoring: { log_level: debug }\n` });
+  await until(() => live.lastReload !== null);
+  assert.equal(live.current.monitoring.logLevel, "error");
+  assert.equal(live.generation, 2, "what was replaced meanwhile is never taken over");
+});
+
 /** What a reload finds in a file that is written in place just then. */
 const halfWritten = { "can't be run": "", "could be run": base };
 
