@@ -42,6 +42,16 @@ export { isLoopback } from "./concerns/loopback.ts";
 export { commonHostOf, leastStopSeconds, stopPhasesSeconds } from "./concerns/kubernetes.ts";
 export { hasModelServers } from "./concerns/model-servers.ts";
 export { listenPort } from "./concerns/p2p.ts";
+export {
+  firstPrimaryOf,
+  type Region,
+  regionChecks,
+  regionsWithData,
+  roundTripBetween,
+  takeOverMilliseconds,
+  votersOf,
+  witnessesOf,
+} from "./regions.ts";
 export { type Apply, applyOrder, type OptionDetails } from "./kit/option.ts";
 export { describeProblem, hidden, nearest, type Problem, show } from "./kit/problems.ts";
 export { parseSize } from "./kit/size.ts";

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { cluster } from "./concerns/cluster.ts";
 import { engineOf } from "./concerns/consensus.ts";
+import { multiRegion } from "./concerns/multi-region.ts";
 import { node } from "./concerns/node.ts";
 import { camelCase, fromArgs, toWire } from "./kit/naming.ts";
 import { option, section } from "./kit/option.ts";
@@ -24,6 +25,7 @@ export const nodeConfigSchema = section(
     }),
     node,
     cluster: cluster.prefault({}),
+    multiRegion: multiRegion.optional(),
     ...sharedSections,
   },
 );

@@ -1484,6 +1484,14 @@ export interface AutoscalingVerticalStorageArgs {
 
 /** The places that a multi-region cluster is deployed to. */
 export interface RegionsArgs {
+  /** One quorum over three regions (stretched), or a cluster in each (standby), of which one takes writes. Without it the list is checked, and nothing is made of it. A change is applied: migrate. Since 0.1.0. */
+  mode?: Input<"stretched" | "standby">;
+  /** The region that this stack makes. A stack without it is the global one, which joins the regions. A change is applied: migrate. Since 0.1.0. */
+  here?: Input<string>;
+  /** The same in the stack of each region: tokens and the authority of certificates that regions share are derived from it. Draw it: openssl rand -hex 32. A change is applied: rolling. Secret. Since 0.1.0. */
+  secret?: Input<string>;
+  /** Law that the data is under: every region that gets data or backups has to name it. A change is applied: hot. Since 0.1.0. */
+  jurisdiction?: Input<string>;
   /** The regions. Empty: one, where the target is. Default: []. A change is applied: rolling. Since 0.1.0. */
   list?: Input<Input<RegionsListItemArgs>[]>;
   disasterRecovery?: Input<RegionsDisasterRecoveryArgs>;
@@ -1494,21 +1502,38 @@ export interface RegionsArgs {
 export interface RegionsListItemArgs {
   /** Name of the region in this spec. A change is applied: migrate. Since 0.1.0. */
   name: Input<string>;
-  /** The primary takes writes; a secondary keeps a copy and takes over. Default: "secondary". A change is applied: rolling. Since 0.1.0. */
-  role?: Input<"primary" | "secondary">;
+  /** Standby: the primary is the one that takes writes at first, a secondary keeps a copy and takes over, a witness is a third place without data. Stretched: the leader is kept in the primary. Default: "secondary". A change is applied: rolling. Since 0.1.0. */
+  role?: Input<"primary" | "secondary" | "witness">;
   /** Whose machines they are. A change is applied: migrate. Since 0.1.0. */
   provider?: Input<"aws" | "gcp" | "azure" | "on_premises">;
-  /** Members of the region's cluster. Default: 3. Unit: nodes. A change is applied: rolling. Since 0.1.0. */
+  /** Members of the region's cluster in mode standby. In mode stretched the spec's members are spread over the regions. Default: 3. Unit: nodes. A change is applied: rolling. Since 0.1.0. */
   members?: Input<string>;
-  /** Address of the region's load balancer, where it exists already. A change is applied: hot. Since 0.1.0. */
+  /** Address of the region's load balancer under a name of its own: other regions and health checks go there. A change is applied: hot. Since 0.1.0. */
   endpoint?: Input<string>;
+  /** Members that vote across regions are reached at <node id>.<domain>, from every region. A change is applied: migrate. Since 0.1.0. */
+  domain?: Input<string>;
+  /** Its availability zones. They take the place of placement.zones. Default: []. A change is applied: rolling. Since 0.1.0. */
+  zones?: Input<Input<string>[]>;
+  /** Addresses that other regions see it at. No two regions may overlap. Default: []. A change is applied: hot. Since 0.1.0. */
+  networks?: Input<Input<string>[]>;
+  /** Measured time to other regions and back, by their names; one of a pair is enough. Time limits of members follow from the longest. Default: {}. A change is applied: rolling. Since 0.1.0. */
+  roundTrips?: Input<Record<string, Input<string>>>;
   /** Whether other regions reach it over the internet or over a private network. Default: "private". A change is applied: rolling. Since 0.1.0. */
   exposure?: Input<"public" | "private">;
   /** Laws that data in the region is under, for data residency. Empty: not said. Default: []. A change is applied: hot. Since 0.1.0. */
   jurisdictions?: Input<Input<string>[]>;
+  backups?: Input<RegionsListBackupsItemArgs>;
   location?: Input<RegionsListLocationItemArgs>;
   capacity?: Input<RegionsListCapacityItemArgs>;
   machines?: Input<RegionsListMachinesItemArgs>;
+}
+
+/** The region's own bucket, and where that is copied to. */
+export interface RegionsListBackupsItemArgs {
+  /** Takes the place of backup.storage.bucket in this region. A change is applied: hot. Since 0.1.0. */
+  bucket?: Input<string>;
+  /** Region of this list that gets a copy of the bucket. A change is applied: hot. Since 0.1.0. */
+  copyTo?: Input<string>;
 }
 
 /** Where the region is, for geographic balancing. */
@@ -1553,9 +1578,13 @@ export interface RegionsDisasterRecoveryArgs {
   replicationLagThreshold?: Input<string>;
   /** Makes a secondary the primary when the primary is lost. Off, a person does it. Default: true. A change is applied: hot. Since 0.1.0. */
   automatedFailover?: Input<boolean>;
-  /** Checks a region's data before it becomes the primary. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** How long the primary takes writes without word from the witnesses; another region waits that long, and a fifth more. A change holds from the next switch on. Default: "15s". Range: 3s to 10m. A change is applied: hot. Since 0.1.0. */
+  lease?: Input<string>;
+  /** When the primary is given up for a drill, and taken back, in UTC. Without it drills are run by hand. A change is applied: hot. Since 0.1.0. */
+  drillSchedule?: Input<string>;
+  /** Compares the data of both regions in a switch, while neither takes writes. Default: true. A change is applied: hot. Since 0.1.0. */
   validateData?: Input<boolean>;
-  /** Keeps the state from before a failover, so that it can be undone. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Writes that a failover left behind are set aside, to be sent again. That is done also where this is off. Default: true. A change is applied: hot. Since 0.1.0. */
   rollback?: Input<boolean>;
 }
 

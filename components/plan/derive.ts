@@ -87,7 +87,7 @@ export const targetOptions = [
 ] as const;
 
 /** Sections that a node config takes over from a spec as they are. */
-const ownSections = new Set(["system", "node", "cluster"]);
+const ownSections = new Set(["system", "node", "cluster", "multiRegion"]);
 
 /** Derives a node's config. Other nodes of the cluster become its peers. */
 export function deriveNodeConfig(
@@ -101,7 +101,7 @@ export function deriveNodeConfig(
   const names = Object.keys(nodeConfigSchema.shape).filter((name) => !ownSections.has(name));
   const shared = Object.fromEntries(Object.entries(spec).filter(([name]) => names.includes(name))) as unknown as Omit<
     NodeConfig,
-    "system" | "node" | "cluster"
+    "system" | "node" | "cluster" | "multiRegion"
   >;
   const config: NodeConfig = {
     system: spec.system,

@@ -4,7 +4,7 @@ import { ageRecipient } from "../kit/age-recipient.ts";
 import { duration } from "../kit/duration.ts";
 import { httpUrl } from "../kit/http-url.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, cron } from "../kit/text.ts";
+import { absolutePath, bucketName, cron } from "../kit/text.ts";
 
 const storage = section(
   { title: "Backup storage", description: "Where backups go." },
@@ -18,16 +18,11 @@ const storage = section(
       apply: "hot",
       example: "/mnt/backups/quorumkit",
     }),
-    bucket: option(
-      z
-        .string()
-        .regex(
-          /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/,
-          "a bucket name: 3 to 63 lower-case letters, digits, dots and hyphens",
-        )
-        .optional(),
-      { description: "Bucket for type s3.", apply: "hot", example: "ollama-backups" },
-    ),
+    bucket: option(bucketName().optional(), {
+      description: "Bucket for type s3.",
+      apply: "hot",
+      example: "ollama-backups",
+    }),
     prefix: option(z.string().max(512).optional(), {
       description: "Put before the names of all objects; the name of the cluster where none is given.",
       apply: "hot",

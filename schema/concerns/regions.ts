@@ -4,12 +4,17 @@ import { duration } from "../kit/duration.ts";
 import { httpUrl } from "../kit/http-url.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { dnsLabel } from "../kit/text.ts";
+import { bucketName, cidr, dnsLabel, host } from "../kit/text.ts";
+import { disasterRecovery } from "./disaster-recovery.ts";
+import { regionModes, sharedSecret } from "./multi-region.ts";
+import { placeName } from "./node.ts";
 
 const resourceName = () =>
   z
     .string()
     .regex(/^[A-Za-z0-9][A-Za-z0-9 ._/-]{0,127}$/, "letters, digits, spaces, dots, slashes, underscores and hyphens");
+
+const jurisdiction = () => z.string().regex(/^[A-Z]{2}$/, "a two-letter code, for example EU or US");
 
 const location = section(
   { title: "Location", description: "Where the region is, for geographic balancing." },
@@ -83,6 +88,22 @@ const machines = section(
   },
 );
 
+const backups = section(
+  { title: "Backups of a region", description: "The region's own bucket, and where that is copied to." },
+  {
+    bucket: option(bucketName().optional(), {
+      description: "Takes the place of backup.storage.bucket in this region.",
+      apply: "hot",
+      example: "orders-backups-us-east-1",
+    }),
+    copyTo: option(dnsLabel().optional(), {
+      description: "Region of this list that gets a copy of the bucket.",
+      apply: "hot",
+      example: "us-west-2",
+    }),
+  },
+);
+
 const region = section(
   { title: "Region", description: "One place that the cluster is deployed to: a region of a cloud, or own premises." },
   {
@@ -91,8 +112,9 @@ const region = section(
       apply: "migrate",
       example: "us-east-1",
     }),
-    role: option(z.enum(["primary", "secondary"]).default("secondary"), {
-      description: "The primary takes writes; a secondary keeps a copy and takes over.",
+    role: option(z.enum(["primary", "secondary", "witness"]).default("secondary"), {
+      description:
+        "Standby: the primary is the one that takes writes at first, a secondary keeps a copy and takes over, a witness is a third place without data. Stretched: the leader is kept in the primary.",
       apply: "rolling",
     }),
     provider: option(z.enum(["aws", "gcp", "azure", "on_premises"]).optional(), {
@@ -101,66 +123,51 @@ const region = section(
       example: "aws",
     }),
     members: option(z.union([z.literal(1), z.literal(3), z.literal(5), z.literal(7)]).default(3), {
-      description: "Members of the region's cluster.",
+      description:
+        "Members of the region's cluster in mode standby. In mode stretched the spec's members are spread over the regions.",
       unit: "nodes",
       apply: "rolling",
     }),
     endpoint: option(httpUrl().optional(), {
-      description: "Address of the region's load balancer, where it exists already.",
+      description:
+        "Address of the region's load balancer under a name of its own: other regions and health checks go there.",
       apply: "hot",
       example: "https://maif-aws.example.com",
+    }),
+    domain: option(host().optional(), {
+      description: "Members that vote across regions are reached at <node id>.<domain>, from every region.",
+      apply: "migrate",
+      example: "us-east-1.orders.internal",
+    }),
+    zones: option(z.array(placeName()).max(16).default([]), {
+      description: "Its availability zones. They take the place of placement.zones.",
+      apply: "rolling",
+      example: ["us-east-1a", "us-east-1b", "us-east-1c"],
+    }),
+    networks: option(z.array(cidr()).max(16).default([]), {
+      description: "Addresses that other regions see it at. No two regions may overlap.",
+      apply: "hot",
+      example: ["10.1.0.0/16"],
+    }),
+    roundTrips: option(z.record(dnsLabel(), duration({ min: "1ms", max: "2s" })).default({}), {
+      description:
+        "Measured time to other regions and back, by their names; one of a pair is enough. Time limits of members follow from the longest.",
+      apply: "rolling",
+      example: { "us-west-2": "70ms" },
     }),
     exposure: option(z.enum(["public", "private"]).default("private"), {
       description: "Whether other regions reach it over the internet or over a private network.",
       apply: "rolling",
     }),
-    jurisdictions: option(
-      z
-        .array(z.string().regex(/^[A-Z]{2}$/, "a two-letter code, for example EU or US"))
-        .max(64)
-        .default([]),
-      {
-        description: "Laws that data in the region is under, for data residency. Empty: not said.",
-        apply: "hot",
-        example: ["EU"],
-      },
-    ),
+    jurisdictions: option(z.array(jurisdiction()).max(64).default([]), {
+      description: "Laws that data in the region is under, for data residency. Empty: not said.",
+      apply: "hot",
+      example: ["EU"],
+    }),
+    backups: backups.prefault({}),
     location: location.optional(),
     capacity: capacity.prefault({}),
     machines: machines.prefault({}),
-  },
-);
-
-const disasterRecovery = section(
-  {
-    title: "Disaster recovery",
-    description: "What is promised when a region is lost, and how it is kept.",
-  },
-  {
-    rtoTarget: option(duration({ min: "1s", max: "7d" }).default("15m"), {
-      description: "Time until the cluster works again. Drills measure it; an alert fires when it isn't kept.",
-      apply: "hot",
-    }),
-    rpoTarget: option(duration({ min: "0s", max: "7d" }).default("5m"), {
-      description: "How much of the latest writes may be lost.",
-      apply: "hot",
-    }),
-    replicationLagThreshold: option(duration({ min: "100ms", max: "24h" }).default("30s"), {
-      description: "How far a secondary region may be behind before an alert fires.",
-      apply: "hot",
-    }),
-    automatedFailover: option(z.boolean().default(true), {
-      description: "Makes a secondary the primary when the primary is lost. Off, a person does it.",
-      apply: "hot",
-    }),
-    validateData: option(z.boolean().default(true), {
-      description: "Checks a region's data before it becomes the primary.",
-      apply: "hot",
-    }),
-    rollback: option(z.boolean().default(true), {
-      description: "Keeps the state from before a failover, so that it can be undone.",
-      apply: "hot",
-    }),
   },
 );
 
@@ -185,6 +192,28 @@ const connectivity = section(
 export const regions = section(
   { title: "Regions", description: "The places that a multi-region cluster is deployed to." },
   {
+    mode: option(z.enum(regionModes).optional(), {
+      description:
+        "One quorum over three regions (stretched), or a cluster in each (standby), of which one takes writes. Without it the list is checked, and nothing is made of it.",
+      apply: "migrate",
+      example: "standby",
+    }),
+    here: option(dnsLabel().optional(), {
+      description: "The region that this stack makes. A stack without it is the global one, which joins the regions.",
+      apply: "migrate",
+      example: "us-west-2",
+    }),
+    secret: option(sharedSecret().optional(), {
+      description:
+        "The same in the stack of each region: tokens and the authority of certificates that regions share are derived from it. Draw it: openssl rand -hex 32.",
+      apply: "rolling",
+      secret: true,
+    }),
+    jurisdiction: option(jurisdiction().optional(), {
+      description: "Law that the data is under: every region that gets data or backups has to name it.",
+      apply: "hot",
+      example: "EU",
+    }),
     list: option(z.array(region).max(32).default([]), {
       description: "The regions. Empty: one, where the target is.",
       apply: "rolling",

@@ -46,3 +46,9 @@ export const cpuQuantity = () => z.string().regex(/^\d+(?:\.\d+)?m?$/, "a CPU qu
 /** An IPv4 or IPv6 network, for example `10.0.0.0/8`. */
 export const cidr = () =>
   z.union([z.cidrv4(), z.cidrv6()], "a network, for example 10.0.0.0/8, or 10.0.0.7/32 for one address");
+
+/** The name of a bucket of S3. */
+export const bucketName = () =>
+  z
+    .string()
+    .regex(/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/, "a bucket name: 3 to 63 lower-case letters, digits, dots and hyphens");

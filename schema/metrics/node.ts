@@ -2,6 +2,7 @@
 import { backupMetrics } from "./backup.ts";
 import { commitSeconds, requestSeconds, type MetricDefinition } from "./definition.ts";
 import { faultToleranceMetrics } from "./fault-tolerance.ts";
+import { regionMetrics } from "./regions.ts";
 
 const define = <const Definition extends MetricDefinition>(definition: Definition): Definition => definition;
 
@@ -199,6 +200,7 @@ export const nodeMetrics = {
   }),
   ...faultToleranceMetrics,
   ...backupMetrics,
+  ...regionMetrics,
   buildInfo: define({
     name: "build_info",
     type: "gauge",
