@@ -68,6 +68,7 @@ export const parts = {
   "fault-tolerance": { folders: ["test/prediction", "node-runtime/fault-tolerance"], needs: ["etcd"] },
   backups: { folders: ["node-runtime/backup"], needs: ["etcd", "versitygw"] },
   recovery: { folders: ["node-runtime/recovery"], needs: ["etcd"], debian: ["iproute2", "iptables", "strace"] },
+  regions: { folders: ["node-runtime/regions"], needs: ["etcd"], debian: ["iproute2", "iptables"] },
   inference: {
     folders: ["test/support/mock-ollama", "test/support/ollama", "node-runtime/workloads/inference"],
     needs: ["etcd", "ollama"],
