@@ -1496,6 +1496,7 @@ export interface RegionsArgs {
   list?: Input<Input<RegionsListItemArgs>[]>;
   disasterRecovery?: Input<RegionsDisasterRecoveryArgs>;
   connectivity?: Input<RegionsConnectivityArgs>;
+  dns?: Input<RegionsDnsArgs>;
 }
 
 /** One place that the cluster is deployed to: a region of a cloud, or own premises. */
@@ -1594,6 +1595,20 @@ export interface RegionsConnectivityArgs {
   mutualTls?: Input<boolean>;
   /** The regions are joined by VPN tunnels that exist already, and are reached at private addresses. Default: false. A change is applied: rolling. Since 0.1.0. */
   vpnTunnels?: Input<boolean>;
+}
+
+/** Latency records of Route 53 with a health check for each region, which the global stack makes. */
+export interface RegionsDnsArgs {
+  /** The name that clients use. It leads to the endpoint of the nearest region whose check passes. A change is applied: rolling. Since 0.1.0. */
+  host: Input<string>;
+  /** Public hosted zone that gets the records. Without it one is made for the domain above host. A change is applied: hot. Since 0.1.0. */
+  zoneId?: Input<string>;
+  /** How long resolvers keep an answer, in whole seconds. Default: "30s". Range: 1s to 60s. A change is applied: hot. Since 0.1.0. */
+  ttl?: Input<string>;
+  /** How often each checker asks a region. A change makes new checks. Default: "10s". A change is applied: hot. Since 0.1.0. */
+  checkInterval?: Input<"10s" | "30s">;
+  /** Answers in a row after which a check changes its verdict, either way. Default: 3. Range: 1 to 10. Unit: checks. A change is applied: hot. Since 0.1.0. */
+  failureThreshold?: Input<number>;
 }
 
 /** What stands in front of the nodes on targets that have more than one. */

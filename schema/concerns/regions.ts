@@ -8,6 +8,7 @@ import { bucketName, cidr, dnsLabel, host } from "../kit/text.ts";
 import { disasterRecovery } from "./disaster-recovery.ts";
 import { regionModes, sharedSecret } from "./multi-region.ts";
 import { placeName } from "./node.ts";
+import { regionsDns } from "./regions-dns.ts";
 
 const resourceName = () =>
   z
@@ -220,5 +221,6 @@ export const regions = section(
     }),
     disasterRecovery: disasterRecovery.prefault({}),
     connectivity: connectivity.prefault({}),
+    dns: regionsDns.optional(),
   },
 );

@@ -97,6 +97,8 @@ const texts = [
   "EU",
   "ECDHE-RSA-AES256-GCM-SHA384",
   "maif/",
+  "orders.example.com",
+  "Z0123456789ABCDEFGHIJ",
   "numa-node-0",
   "https://etcd-1:2379",
   "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp",
