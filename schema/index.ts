@@ -49,6 +49,8 @@ export {
   regionsWithData,
   roundTripBetween,
   takeOverMilliseconds,
+  type Timing,
+  timingOf,
   votersOf,
   witnessesOf,
 } from "./regions.ts";

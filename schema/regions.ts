@@ -44,3 +44,27 @@ export function roundTripBetween(one: Region, other: Region): number | undefined
 export function takeOverMilliseconds(leaseMilliseconds: number): number {
   return leaseMilliseconds * 1.2;
 }
+
+/** Time limits of the members that vote across regions, in milliseconds. */
+export interface Timing {
+  /** The longest between two of their places; 0 where none is named. */
+  roundTrip: number;
+  heartbeat: number;
+  election: number;
+}
+
+/** Witnesses have limits of their own: the primary's lease has to outlast an election among them. */
+const witnessTiming = { heartbeatInterval: "200ms", electionTimeout: "2s" };
+
+/** Of the members in mode stretched, else of the witnesses: raised to one round trip and to ten. */
+export function timingOf(spec: { regions: Regions; consensus: typeof witnessTiming }): Timing {
+  const stretched = spec.regions.mode === "stretched";
+  const places = stretched ? spec.regions.list : witnessesOf(spec.regions);
+  const { heartbeatInterval, electionTimeout } = stretched ? spec.consensus : witnessTiming;
+  const roundTrip = Math.max(0, ...places.flatMap((one) => places.map((other) => roundTripBetween(one, other) ?? 0)));
+  return {
+    roundTrip,
+    heartbeat: Math.max(parseDuration(heartbeatInterval), roundTrip),
+    election: Math.max(parseDuration(electionTimeout), 10 * roundTrip),
+  };
+}
