@@ -4,7 +4,7 @@ import { readStack } from "./stack.ts";
 
 /** A stack file of a cluster, and what it says. */
 async function read(cluster: string, more = "") {
-  const { problems, ...rest } = await readStack(`config:\n  quorumkit:cluster: ${cluster}\n${more}`);
+  const { problems, ...rest } = await readStack({ text: `config:\n  quorumkit:cluster: ${cluster}\n${more}` });
   return { ...rest, places: problems.map(({ line, column, path, rule }) => `${line}:${column} ${path} ${rule}`) };
 }
 
@@ -51,7 +51,7 @@ test("a cluster that `pulumi config set` wrote is JSON in a text", async () => {
 });
 
 test("what a parser quotes stays out of the message", async () => {
-  const broken = await readStack("config: { a: 1\n  b: pa55word }}\n");
+  const broken = await readStack({ text: "config: { a: 1\n  b: pa55word }}\n" });
   assert.ok(broken.problems.length > 0);
   assert.ok(!JSON.stringify(broken.problems).includes("pa55word"));
 });

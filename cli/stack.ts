@@ -24,23 +24,44 @@ import type { Override } from "../components/plan/args/overrides.ts";
 import { argsFromWire } from "../components/plan/args/wire.ts";
 import type { Plan } from "../components/plan/plan.ts";
 import type { PlannedService, ServicePlan } from "../components/plan/service.ts";
-import { clusterKey, fromJson, isEncrypted, overridesKey } from "../components/plan/stack-file/config.ts";
+import {
+  clusterKey,
+  fromJson,
+  isEncrypted,
+  overridesKey,
+  specKey,
+  withoutQuotes,
+} from "../components/plan/stack-file/config.ts";
 import { listStacks, readTextFile, stackFile } from "../components/plan/stack-file/project.ts";
+import {
+  byPlace,
+  type FilePlace,
+  layOverShared,
+  openShared,
+  type PlacedProblem,
+  type SharedFile,
+  specNamedIn,
+} from "../components/plan/stack-file/shared-spec.ts";
 import { count, type Surroundings } from "./options.ts";
 
-/** The file of a stack: its path for people, and its text. */
+/** The file of a stack: its path for people, its text, and the spec that it names. */
 export function openStack(
   stack: string,
   { directory }: Pick<Surroundings, "directory">,
-): { path: string; text: string } {
+): StackTexts & { path: string } {
   const file = stackFile(stack, directory);
   const path = relative(directory, file);
   try {
-    return { path, text: readTextFile(file) };
+    return { path, ...withShared(path, readTextFile(file), directory) };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     throw new Error(`there is no ${path}: ${describeStacks(listStacks(directory))}`, { cause: error });
   }
+}
+
+/** The text of a stack file with the spec that it names; `path` starts at `directory`. */
+export function withShared(path: string, text: string, directory: string): StackTexts {
+  return { text, shared: openShared(path, specNamedIn(text), directory) };
 }
 
 function describeStacks(stacks: readonly string[]): string {
@@ -54,8 +75,10 @@ function describeStacks(stacks: readonly string[]): string {
  */
 export async function openPlainStack(stack: string, wanted: "compose" | "kubernetes", surroundings: Surroundings) {
   const plain = await import("../components/plan/stack-file/plain-stack.ts");
+  const { placedError, placeOf } = await import("../components/plan/stack-file/stack-file.ts");
   const { path, text } = openStack(stack, surroundings);
-  const read = plain.readPlainStack(path, text);
+  const read = plain.readPlainStack(path, text, surroundings.directory);
+  const placed = (problem: Problem) => ({ ...problem, ...read.locate(problem.path) });
   plain.requireTarget(path, read, wanted);
   return {
     path,
@@ -63,19 +86,16 @@ export async function openPlainStack(stack: string, wanted: "compose" | "kuberne
     overrides: read.overrides,
     warnOf: (warnings: readonly Problem[]) => {
       for (const warning of warnings) {
-        surroundings.warn(`${plain.placeOf(path, read.document, warning)}: ${warning.message}`);
+        surroundings.warn(`${placeOf(path, placed(warning))}: ${warning.message}`);
       }
     },
     /** The value, or one error with everything that is in its way. */
     accept: <Value>({ value, errors }: Pick<Validation<Value>, "value" | "errors">): Value => {
-      if (value === undefined) throw plain.locatedError(path, read.document, errors);
+      if (value === undefined) throw placedError(path, errors.map(placed));
       return value;
     },
   };
 }
-
-/** A problem and where it stands in its file. */
-export interface PlacedProblem extends Problem, Location {}
 
 /** What a stack file says. */
 interface StackReading {
@@ -88,26 +108,36 @@ interface StackReading {
   plan: TargetPlan | undefined;
 }
 
+/** A stack file, and the spec that it names. */
+export interface StackTexts {
+  text: string;
+  shared?: SharedFile | undefined;
+}
+
 /** Reads it. `directory` is where the cluster would have its files on this machine. */
-export async function readStack(text: string, directory = "/"): Promise<StackReading> {
+export async function readStack({ text, shared }: StackTexts, directory = "/"): Promise<StackReading> {
   const document = readLocated(text, ["config"]);
   const nothing = { hasCluster: false, encrypted: [], plan: undefined };
   if (document.syntaxErrors.length > 0) return { ...nothing, problems: document.syntaxErrors.map(syntaxProblem) };
   const config = mapAt(document.value, "config");
   const misspelled = Object.keys(config).flatMap((key) => misspelledKey(key, document));
-  const cluster = fromJson(config[clusterKey]);
-  if (cluster === undefined) return { ...nothing, problems: misspelled };
+  const own = fromJson(config[clusterKey]);
+  const layered = layOverShared(text, own, config[specKey], shared);
+  const cluster = layered.wire;
+  if (cluster === undefined || layered.problems.length > 0) {
+    return { ...nothing, problems: [...misspelled, ...layered.problems] };
+  }
   const hasCluster = true;
-  if (isEncrypted(cluster)) return { problems: misspelled, hasCluster, encrypted: [clusterKey], plan: undefined };
+  if (isEncrypted(own)) return { problems: misspelled, hasCluster, encrypted: [clusterKey], plan: undefined };
 
   const overrides = fromJson(config[overridesKey]);
   const { value, encrypted } = withStandIns(cluster);
   const { problems, plan } = await planWire(value, isEncrypted(overrides) ? undefined : overrides, directory);
-  const locate = locator(text);
+  const locate = locator(text, layered.locate);
   const placed = problems
     .filter(({ path }) => !leadsInto(path, encrypted))
     .map((problem) => ({ ...problem, ...locate(problem.path) }));
-  const inOrder = [...misspelled, ...placed].sort((a, b) => a.line - b.line || a.column - b.column);
+  const inOrder = [...misspelled, ...placed].sort(byPlace);
   return { problems: inOrder, hasCluster, encrypted, plan };
 }
 
@@ -120,11 +150,9 @@ async function planWire(wire: unknown, overrides: unknown, directory: string): P
 }
 
 /** Finds the options of a cluster, and what `overrides` says of its children. */
-function locator(text: string): LocatedDocument["locate"] {
-  const cluster = readLocated(text, ["config", clusterKey]);
+function locator(text: string, inCluster: (path: string) => FilePlace): (path: string) => FilePlace {
   const overrides = readLocated(text, ["config", overridesKey]);
-  return (path) =>
-    /^overrides\b/.test(path) ? overrides.locate(path.replace(/^overrides\.?/, "")) : cluster.locate(path);
+  return (path) => (/^overrides\b/.test(path) ? overrides.locate(path.replace(/^overrides\.?/, "")) : inCluster(path));
 }
 
 /** What is no YAML, with its place. */
@@ -133,14 +161,9 @@ export function syntaxProblem({ message, line, column }: Location & { message: s
   return { severity: "error", path: "", message: withoutQuotes(message), want, rule: "syntax", line, column };
 }
 
-/** What a parser says without what it quotes of the file, which may be a part of a secret: that stands after a colon. */
-export function withoutQuotes(message: string): string {
-  return message.replace(/: .*$/s, "");
-}
-
 /** A key that was meant to be one of ours. Pulumi takes it for something of the program, and says nothing. */
 function misspelledKey(key: string, document: LocatedDocument): PlacedProblem[] {
-  const known = [clusterKey, overridesKey];
+  const known = [clusterKey, overridesKey, specKey];
   const near = known.includes(key) || !key.startsWith("quorumkit:") ? undefined : nearest(key, known);
   if (near === undefined) return [];
   const message = `${key} is read by nothing; did you mean ${near}?`;

@@ -106,3 +106,14 @@ test("a stack that isn't there is told those that are", async () => {
   assert.equal(code, 1);
   assert.match(errors, /^validate: there is no stacks\/Pulumi\.prod\.yaml: .*\. Here are: dev\n$/);
 });
+
+test("a mistake of a shared spec is told once, with its place in that file", async () => {
+  write("stacks/prod.yaml", "name: orders\nsystem: coordinator\nmembers: 9\n");
+  for (const name of ["eu", "us"]) write(`stacks/Pulumi.${name}.yaml`, "config:\n  quorumkit:spec: prod.yaml\n");
+  const { code, out } = await validate();
+  assert.equal(code, 1);
+  assert.equal(
+    out,
+    "stacks/prod.yaml:3:1: error: members: members must be between 1 and 7, got 9\n\n1 mistake in 1 file.\n",
+  );
+});

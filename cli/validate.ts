@@ -1,9 +1,10 @@
 /** `quorumkit validate`: every mistake of stack files and config files of nodes at once. */
 import { basename, relative, resolve } from "node:path";
 import { describeProblem, readLocated, readNodeConfig, show } from "@quorumkit/schema";
-import { describePlan, openStack, type PlacedProblem, readStack, syntaxProblem, withoutQuotes } from "./stack.ts";
-import { clusterKey } from "../components/plan/stack-file/config.ts";
+import { describePlan, openStack, readStack, type StackTexts, syntaxProblem, withShared } from "./stack.ts";
+import { clusterKey, withoutQuotes } from "../components/plan/stack-file/config.ts";
 import { listStacks, readTextFile, stackFile, whyUnreadable } from "../components/plan/stack-file/project.ts";
+import { describePlace, type PlacedProblem } from "../components/plan/stack-file/shared-spec.ts";
 import { count, type Surroundings } from "./options.ts";
 
 /** What the command is told. */
@@ -39,13 +40,14 @@ export async function validateCommand(
     );
   }
   const checked: CheckedFile[] = [];
-  for (const file of new Set(shown)) checked.push(await checkFile(resolve(directory, file), file, named.length > 0));
+  for (const file of new Set(shown)) checked.push(await checkFile(directory, file, named.length > 0));
   if (checked.some(hasErrors)) exitWith(1);
   print(json ? `${JSON.stringify(documentOf(checked), null, 2)}\n` : describe(checked, surroundings));
 }
 
 /** `wanted` says that somebody named the file: then it must have a cluster. */
-async function checkFile(path: string, file: string, wanted: boolean): Promise<CheckedFile> {
+async function checkFile(directory: string, file: string, wanted: boolean): Promise<CheckedFile> {
+  const path = resolve(directory, file);
   const whole = (message: string, want: string): PlacedProblem[] => [
     { severity: "error", path: "", message, want, rule: "file", line: 1, column: 1 },
   ];
@@ -57,7 +59,9 @@ async function checkFile(path: string, file: string, wanted: boolean): Promise<C
     return { file, kind: "unreadable", problems, encrypted: [] };
   }
   try {
-    return isStackFile(path, text) ? await checkStack(file, text, wanted) : checkNode(file, text);
+    return isStackFile(path, text)
+      ? await checkStack(file, withShared(file, text, directory), wanted)
+      : checkNode(file, text);
   } catch (error) {
     // Aliases that lead nowhere, or unfold to a huge value.
     const message = withoutQuotes((error as Error).message);
@@ -74,15 +78,15 @@ function isStackFile(path: string, text: string): boolean {
   return /^["']?(?:config|encryptionsalt|secretsprovider)["']?:/m.test(text);
 }
 
-async function checkStack(file: string, text: string, wanted: boolean): Promise<CheckedFile> {
-  const { problems, encrypted, hasCluster, plan } = await readStack(text);
+async function checkStack(file: string, texts: StackTexts, wanted: boolean): Promise<CheckedFile> {
+  const { problems, encrypted, hasCluster, plan } = await readStack(texts);
   const missing: PlacedProblem = {
     severity: wanted ? "error" : "warning",
     path: "",
     message: `${clusterKey} is missing, so there is no cluster to check`,
     want: "name and system at least, for example {name: orders, system: coordinator}",
     rule: "required",
-    ...readLocated(text).locate("config"),
+    ...readLocated(texts.text).locate("config"),
   };
   const found = hasCluster || problems.length > 0 ? problems : [missing];
   return { file, kind: "stack", problems: found, encrypted, describes: plan && describePlan(plan) };
@@ -116,8 +120,9 @@ function documentOf(checked: readonly CheckedFile[]) {
       file,
       kind,
       ok: !problems.some(({ severity }) => severity === "error"),
-      problems: problems.map(({ severity, line, column, path, message, got, want, rule }) => ({
+      problems: problems.map(({ severity, file: shared, line, column, path, message, got, want, rule }) => ({
         severity,
+        ...(shared === undefined ? {} : { file: shared }),
         line,
         column,
         path,
@@ -141,15 +146,20 @@ function describe(checked: readonly CheckedFile[], { style }: Surroundings): str
       : [`${style("green", "ok")} ${file}${describes === undefined ? "" : ` (${describes})`}${style("dim", unknown)}`];
     return [
       ...problems.map((problem) => {
-        const { severity, line, column, path } = problem;
-        const place = kind === "unreadable" ? file : `${file}:${line}:${column}`;
+        const { severity, path } = problem;
+        const place = kind === "unreadable" ? file : describePlace(file, problem);
         const word = style(severity === "error" ? "red" : "yellow", severity);
         return `${place}: ${word}: ${path === "" ? "" : `${path}: `}${describeProblem(problem)}`;
       }),
       ...summary,
     ];
   });
-  const errors = checked.flatMap(({ problems }) => problems).filter(({ severity }) => severity === "error").length;
-  if (errors > 0) lines.push("", `${count(errors, "mistake")} in ${count(checked.filter(hasErrors).length, "file")}.`);
-  return `${lines.join("\n")}\n`;
+  // A mistake of a shared spec is found by each of its stacks, and told once.
+  const errors = checked.flatMap(({ file, problems }) =>
+    problems.filter(({ severity }) => severity === "error").map((problem) => ({ file, ...problem })),
+  );
+  const mistakes = new Set(errors.map((error) => JSON.stringify(error))).size;
+  const files = new Set(errors.map(({ file }) => file)).size;
+  const sum = mistakes === 0 ? [] : ["", `${count(mistakes, "mistake")} in ${count(files, "file")}.`];
+  return `${[...new Set(lines), ...sum].join("\n")}\n`;
 }

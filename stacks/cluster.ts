@@ -8,16 +8,18 @@ import {
   SingleNode,
   type StackArgs,
 } from "@quorumkit/components";
+import { withRegionsSecret } from "./secret.ts";
 
 /** Makes the cluster; returns the outputs of the stack. */
 export async function makeCluster(name: string, args: StackArgs): Promise<Record<string, unknown>> {
   if (args.target?.kind === "kubernetes") {
+    const region = withRegionsSecret(args);
     const { kubeconfig, context } = (args.target.kubernetes ?? {}) as { kubeconfig?: string; context?: string };
     const discovered = await discoverKubernetes({
       ...(kubeconfig === undefined ? {} : { kubeconfig }),
       ...(context === undefined ? {} : { context }),
     });
-    const made = new KubernetesCluster(name, { ...args, discovered });
+    const made = new KubernetesCluster(name, { ...region, discovered });
     const { address, clusterAddress, namespace, grafanaPassword, nodeIds, clusterId, configChecksums } = made;
     return {
       address,

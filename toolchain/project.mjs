@@ -1,5 +1,5 @@
 /** A Pulumi project: where its stack files are, and what its stacks need. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { Problem } from "./problem.mjs";
 
@@ -67,13 +67,17 @@ export function needsNamedIn(text) {
 }
 
 /**
- * What describes the clusters of a stack: its file, or else the program.
+ * What describes the clusters of a stack: its file with the spec that it names, or else the program.
  *
  * @param {string} stack @param {string} project its directory @returns {string}
  */
 export function stackText(stack, project) {
   const file = stackFile(stack, project);
   const text = existsSync(file) ? readFileSync(file, "utf8") : "";
+  const [, name] = /^\s*["']?quorumkit:spec["']?:\s*["']?([^"'#\r\n]*[^"'#\s])/m.exec(text) ?? [];
+  const shared = name === undefined ? undefined : resolve(dirname(file), name);
+  if (shared !== undefined && statSync(shared, { throwIfNoEntry: false })?.isFile())
+    return `${text}\n${readFileSync(shared, "utf8")}`;
   return /^\s*["']?quorumkit:cluster\b/m.test(text) ? text : programText(project);
 }
 

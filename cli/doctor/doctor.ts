@@ -62,8 +62,8 @@ async function openExamined(stack: string | undefined, surroundings: Surrounding
   if (stack === undefined)
     return { examined, title: "There is no stack file here: this is what every stack needs.", mistakes: undefined };
 
-  const { path, text } = openStack(stack, surroundings);
-  const { plan, problems } = await readStack(text, stateDirectory(name, stack, "cluster"));
+  const { path, text, shared } = openStack(stack, surroundings);
+  const { plan, problems } = await readStack({ text, shared }, stateDirectory(name, stack, "cluster"));
   const errors = problems.filter(({ severity }) => severity === "error").length;
   const mistakes: Finding = {
     name: "Stack file",

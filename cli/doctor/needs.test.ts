@@ -5,7 +5,7 @@ import { needsOf } from "./needs.ts";
 
 async function needs(options: string) {
   const { plan } = await readStack(
-    `config: { "quorumkit:cluster": { name: orders, system: coordinator, ${options} } }`,
+    { text: `config: { "quorumkit:cluster": { name: orders, system: coordinator, ${options} } }` },
     "/state",
   );
   assert.ok(plan);

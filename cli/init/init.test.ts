@@ -53,7 +53,7 @@ test("the stack of every target and system is valid", async () => {
   for (const target of targets) {
     for (const system of systemNames) {
       const files = stackFiles({ name: "a".repeat(32), system, target });
-      const { problems, plan } = await readStack(files["Pulumi.dev.yaml"] ?? "");
+      const { problems, plan } = await readStack({ text: files["Pulumi.dev.yaml"] ?? "" });
       assert.deepEqual(problems, [], `${target} ${system}`);
       assert.equal(plan?.spec.target.kind, target);
     }

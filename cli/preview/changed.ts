@@ -4,7 +4,9 @@ import { dirname, join, relative, resolve } from "node:path";
 import { isMap } from "@quorumkit/schema";
 import { parse } from "yaml";
 import { fromJson } from "../../components/plan/stack-file/config.ts";
+import { sharedPathOf, specNamedIn } from "../../components/plan/stack-file/shared-spec.ts";
 import { capture } from "../../toolchain/scripts.ts";
+import type { StackTexts } from "../stack.ts";
 
 /** What a commit has of files. */
 export interface Git {
@@ -52,10 +54,22 @@ export function openGit(directory: string): Git {
 }
 
 /** A stack, and its file. */
-export interface StackFile {
+export interface StackFile extends StackTexts {
   stack: string;
   path: string;
-  text: string;
+}
+
+/** A stack file and the spec that it names, as a commit has them; undefined where it has no such stack. */
+export async function stackAt(git: Git, commit: string, file: string): Promise<StackTexts | undefined> {
+  const text = await git.textAt(commit, file);
+  if (text === undefined) return undefined;
+  const path = sharedPathOf(file, specNamedIn(text));
+  if (path === undefined) return { text };
+  const shared = await git.textAt(commit, path);
+  return {
+    text,
+    shared: shared === undefined ? { path, unreadable: "it isn't in the commit" } : { path, text: shared },
+  };
 }
 
 /** Where the stacks of a project have their files. */
@@ -110,8 +124,8 @@ export function deletedFrom(changed: readonly string[], stack: StackFile, projec
   return changed.filter((path) => named.has(path) && !existsSync(path)).map((path) => relative(project, path));
 }
 
-/** Every text in a stack file that may be a path: of the project, or beside the file. */
-function filesNamedIn({ path, text }: StackFile, project: string): ReadonlySet<string> {
+/** Every text in a stack file, or in its shared spec, that may be a path: of the project, or beside the file. */
+function filesNamedIn({ path, text, shared }: StackFile, project: string): ReadonlySet<string> {
   const texts: string[] = [];
   const collect = (value: unknown): void => {
     const inner = fromJson(value);
@@ -120,6 +134,7 @@ function filesNamedIn({ path, text }: StackFile, project: string): ReadonlySet<s
   };
   try {
     collect(parse(text));
+    if (shared !== undefined && "text" in shared) collect(parse(shared.text));
   } catch {
     // `pulumi preview` will say what is wrong with it.
   }

@@ -2,6 +2,7 @@
 import { setTimeout as wait } from "node:timers/promises";
 import type { Project } from "../../components/plan/stack-file/project.ts";
 import type { Surroundings } from "../options.ts";
+import { stackAt } from "./changed.ts";
 import { type Forge, openForge, writeSummary } from "./forge/index.ts";
 import { type Looked, lookAtStack } from "./look.ts";
 import { listed } from "./clusters.ts";
@@ -87,14 +88,14 @@ async function lookAtAll(chosen: Chosen, run: Run): Promise<Looked[]> {
   if (chosen.files.length === 0) return others;
   if (run.forge?.trusted === false) {
     // Without secrets there is no state to compare with.
-    const compared = chosen.files.map(async ({ stack, path, text }) => {
-      return { preview: await compareFiles(stack, await git.textAt(base, path), text), secrets: [] };
+    const compared = chosen.files.map(async (file) => {
+      return { preview: await compareFiles(file.stack, await stackAt(git, base, file.path), file), secrets: [] };
     });
     return [...(await Promise.all(compared)), ...others];
   }
   const { lookout, files } = await openLookout(chosen, run.project, run.options.look);
   const looked = await sideBySide(files, async (file) => {
-    return lookAtStack(file, await git.textAt(base, file.path), lookout);
+    return lookAtStack(file, await stackAt(git, base, file.path), lookout);
   });
   return [...looked, ...others];
 }

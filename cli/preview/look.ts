@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
 import { mapAt } from "@quorumkit/schema";
-import { readTextFile } from "../../components/plan/stack-file/project.ts";
-import { describePlan, readStack, type TargetPlan } from "../stack.ts";
+import { readTextFile, stackFile } from "../../components/plan/stack-file/project.ts";
+import { describePlan, readStack, type StackTexts, type TargetPlan, withShared } from "../stack.ts";
 import type { Git, StackFile } from "./changed.ts";
 import { type Applied, findDifferences } from "./engine/drift.ts";
 import { explainFailure } from "./engine/explain.ts";
@@ -31,7 +31,7 @@ export interface Looked {
 }
 
 /** Previews a stack that has a file. `before` is the text of that in the commit to compare with, if there is one. */
-export async function lookAtStack(file: StackFile, before: string | undefined, lookout: Lookout): Promise<Looked> {
+export async function lookAtStack(file: StackFile, before: StackTexts | undefined, lookout: Lookout): Promise<Looked> {
   const { backend, project, pulumi } = lookout;
   const { elsewhere, warnings, secrets } = await readState(pulumi, file.stack, file.text);
   const look = lookout.look && !elsewhere;
@@ -59,9 +59,10 @@ function basisOf(look: boolean): Basis {
 /** What can be said without the engine. */
 async function describeFailure(
   run: EngineRun,
-  { file: { stack, text }, before, look }: { file: StackFile; before: string | undefined; look: boolean },
+  { file, before, look }: { file: StackFile; before: StackTexts | undefined; look: boolean },
 ): Promise<StackPreview> {
-  const { plan, problems } = await readStack(text);
+  const { stack } = file;
+  const { plan, problems } = await readStack(file);
   // A file that Pulumi can't even read.
   const errors = run.events.length === 0 ? describeErrors(problems) : "";
   if (errors !== "") return bare(stack, { verdict: "refused", reason: errors, basis: "files" });
@@ -72,7 +73,7 @@ async function describeFailure(
     const reason = `${failure.reason} \`--since COMMIT\` compares at least the stack files.`;
     return bare(stack, { verdict: "unknown", reason, basis: "files" });
   }
-  const compared = await compareFiles(stack, before, text);
+  const compared = await compareFiles(stack, before, file);
   return { ...compared, warnings: [failure.reason, ...compared.warnings] };
 }
 
@@ -133,9 +134,9 @@ export function describeGone(stack: string, path: string, project: string, base:
 }
 
 /** The stack files of a project, by the names of their stacks. */
-export function readStackFiles(stacks: readonly string[], fileOf: (stack: string) => string): StackFile[] {
+export function readStackFiles(stacks: readonly string[], project: string): StackFile[] {
   return stacks.map((stack) => {
-    const path = fileOf(stack);
-    return { stack, path, text: existsSync(path) ? readTextFile(path) : "" };
+    const path = stackFile(stack, project);
+    return { stack, path, ...withShared(relative(project, path), existsSync(path) ? readTextFile(path) : "", project) };
   });
 }

@@ -41,7 +41,7 @@ const cases: [string, string | undefined, string, Verdict, RegExp][] = [
 
 for (const [name, before, after, verdict, reason] of cases) {
   test(`${name}: ${verdict}`, async () => {
-    const preview = await compareFiles("prod", before, after);
+    const preview = await compareFiles("prod", before === undefined ? undefined : { text: before }, { text: after });
     assert.equal(preview.verdict, verdict, preview.reason);
     assert.match(preview.reason, reason);
     assert.equal(preview.basis, "files");
@@ -50,7 +50,20 @@ for (const [name, before, after, verdict, reason] of cases) {
 
 test("encrypted values are named, and never shown", async () => {
   const secret = file("security: { admin_token: { secure: v1:abcdefgh } }");
-  const preview = await compareFiles("prod", file(), secret);
+  const preview = await compareFiles("prod", { text: file() }, { text: secret });
   assert.deepEqual(preview.unchecked, ["security.admin_token: its value is encrypted"]);
   assert.doesNotMatch(JSON.stringify(preview), /abcdefgh/);
+});
+
+test("a change of the shared spec alone is a change of its stacks", async () => {
+  const stack = (members: number) => ({
+    text: "config:\n  quorumkit:spec: prod.yaml\n",
+    shared: {
+      path: "prod.yaml",
+      text: `{ name: a, system: coordinator, members: ${members}, target: { kind: compose } }`,
+    },
+  });
+  assert.equal((await compareFiles("prod", stack(3), stack(3))).verdict, "nothing");
+  assert.notEqual((await compareFiles("prod", stack(3), stack(5))).verdict, "nothing");
+  assert.match((await compareFiles("prod", stack(3), stack(9))).reason, /^Line 1, column 33 of prod\.yaml: members: /);
 });

@@ -2,14 +2,19 @@
 import { type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
 import type { PlannedNode } from "../../components/plan/plan.ts";
 import { effectOf, refuseMigrations } from "../../components/provider/node/decide.ts";
-import { type PlacedProblem, readStack, type TargetPlan } from "../stack.ts";
+import type { PlacedProblem } from "../../components/plan/stack-file/shared-spec.ts";
+import { readStack, type StackTexts, type TargetPlan } from "../stack.ts";
 import { type ClusterChange, judgeClusters, type NodeChange, type NodeOption } from "./clusters.ts";
 import { bare, type StackPreview } from "./report.ts";
 import { describeChange } from "./values.ts";
 
 /** `before` is undefined where the stack has no file in the commit that is compared with. */
-export async function compareFiles(stack: string, before: string | undefined, after: string): Promise<StackPreview> {
-  const [old, now] = [await readStack(before ?? ""), await readStack(after)];
+export async function compareFiles(
+  stack: string,
+  before: StackTexts | undefined,
+  after: StackTexts,
+): Promise<StackPreview> {
+  const [old, now] = [await readStack(before ?? { text: "" }), await readStack(after)];
   const result: StackPreview = {
     ...bare(stack, { verdict: "nothing", reason: "", basis: "files" }),
     warnings: now.problems.filter(({ severity }) => severity === "warning").map(describeProblem),
@@ -18,7 +23,7 @@ export async function compareFiles(stack: string, before: string | undefined, af
   const errors = describeErrors(now.problems);
   if (errors !== "") return { ...result, verdict: "refused", reason: errors };
   if (!now.hasCluster) {
-    return before === after
+    return before?.text === after.text
       ? result
       : { ...result, verdict: "unknown", reason: "Its file has no cluster: the program says what it is." };
   }
@@ -40,8 +45,8 @@ export function describeErrors(problems: readonly PlacedProblem[]): string {
   return errors.map(describeProblem).join("\n");
 }
 
-function describeProblem({ line, column, path, message }: PlacedProblem): string {
-  return `Line ${line}, column ${column}: ${path === "" ? "" : `${path}: `}${message}`;
+function describeProblem({ file, line, column, path, message }: PlacedProblem): string {
+  return `Line ${line}, column ${column}${file === undefined ? "" : ` of ${file}`}: ${path === "" ? "" : `${path}: `}${message}`;
 }
 
 /** What an update would do to nodes that run as the plan before says. */

@@ -1,7 +1,7 @@
 /** What is previewed, and with what. */
 import { existsSync } from "node:fs";
 import { isMap } from "@quorumkit/schema";
-import { findProject, listStacks, type Project, stackFile } from "../../components/plan/stack-file/project.ts";
+import { findProject, listStacks, type Project } from "../../components/plan/stack-file/project.ts";
 import type { Need } from "../../toolchain/provide.mjs";
 import { loadScript } from "../toolchain.ts";
 import { deletedFrom, type Git, openGit, type StackFile, touchedBy } from "./changed.ts";
@@ -37,7 +37,7 @@ export async function chooseStacks(
   project: Project,
 ): Promise<Chosen> {
   const git = openGit(project.directory);
-  const all = readStackFiles(stack ?? listStacks(project.directory), (name) => stackFile(name, project.directory));
+  const all = readStackFiles(stack ?? listStacks(project.directory), project.directory);
   const base = since === undefined ? "" : await git.commit(since);
   if (base === "" && since !== undefined) {
     throw new Error(`--since ${since}: git knows no such commit (in CI: fetch the whole history)`);

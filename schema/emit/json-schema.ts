@@ -91,7 +91,7 @@ function isEmptyMap(value: unknown): boolean {
 
 /** The JSON Schema of a `Pulumi.<stack>.yaml`: the cluster under its config key, secrets also in Pulumi's encrypted form. */
 export function stackFileSchema(cluster: JsonSchema): JsonSchema {
-  const { $schema, ...clusterSchema } = cluster;
+  const { $schema, required, ...clusterSchema } = cluster;
   return {
     $schema,
     title: "quorumkit stack file",
@@ -99,8 +99,16 @@ export function stackFileSchema(cluster: JsonSchema): JsonSchema {
     properties: {
       config: {
         type: "object",
-        properties: { "quorumkit:cluster": allowEncrypted(clusterSchema) },
-        required: ["quorumkit:cluster"],
+        properties: {
+          "quorumkit:spec": {
+            type: "string",
+            minLength: 1,
+            description: "File of a spec that stacks share, from this file. quorumkit:cluster is laid over it.",
+          },
+          "quorumkit:cluster": allowEncrypted(clusterSchema),
+        },
+        if: { required: ["quorumkit:spec"] },
+        else: { required: ["quorumkit:cluster"], properties: { "quorumkit:cluster": { type: "object", required } } },
       },
       encryptionsalt: { type: "string" },
       encryptedkey: { type: "string" },

@@ -22,19 +22,19 @@ const withDocker = ["coordinator-compose", "ollamamax-compose"];
 
 /** They need a Kubernetes cluster, and are previewed and made in test/kubernetes. */
 const withKubernetes = "prod-us-west";
-const alsoWithKubernetes = "ollamamax-kubernetes";
+const alsoWithKubernetes = ["ollamamax-kubernetes", "prod-us-east", "prod-eu-west", "prod-global"];
 
 /** Several processes of this machine. */
 const clusters = ["dev-cluster", "ollamamax-dev"];
 
 test("there are stacks for each target, and one for each system and preset", () => {
   const wanted = systemNames.flatMap((system) => environmentNames.map((preset) => `${system}-${preset}`));
-  const others = ["dev", ...clusters, ...withDocker, withKubernetes, alsoWithKubernetes];
+  const others = ["dev", ...clusters, ...withDocker, withKubernetes, ...alsoWithKubernetes];
   assert.deepEqual(stackFiles.toSorted(), [...others, ...wanted].toSorted());
 });
 
 describe("every stack previews without errors and warnings", { concurrency: 2 }, () => {
-  const elsewhere = [...withDocker, withKubernetes, alsoWithKubernetes];
+  const elsewhere = [...withDocker, withKubernetes, ...alsoWithKubernetes];
   for (const name of stackFiles.filter((file) => !elsewhere.includes(file))) {
     test(name, async () => {
       const { code } = await project.pulumi("stack", "init", name);

@@ -1,13 +1,10 @@
 /** A stack of this repository on the Kubernetes cluster of a test. */
 import { layer } from "@quorumkit/schema";
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { CoreV1Api, KubeConfig } from "@kubernetes/client-node";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import { parse } from "yaml";
 import { type Changes, makeProject, type Project, StackUnderTest } from "../support/pulumi-project.ts";
 import type { Kubernetes } from "../support/kubernetes/cluster.ts";
-import { root } from "../support/toolchain.ts";
+import { clusterOfStack } from "../support/stack-files.ts";
 import { until } from "../support/until.ts";
 
 /** A pod, as far as tests look at it. */
@@ -36,6 +33,8 @@ export const memberNames = (count: number) =>
 export interface StackPlace {
   stack: string;
   cluster: string;
+  /** Whether it stays one of several regions; else it is a cluster by itself. */
+  regions?: boolean;
 }
 
 export const coordinators: StackPlace = { stack: "prod-us-west", cluster: clusterName };
@@ -49,13 +48,13 @@ export class KubernetesStack extends StackUnderTest {
   readonly place: StackPlace;
   readonly #api: CoreV1Api;
   readonly #changes: Changes;
-  readonly #file: { config: { "quorumkit:cluster": Record<string, unknown> } };
+  readonly #file: Changes;
 
   private constructor(
     kubernetes: Kubernetes,
     project: Project,
     stack: Stack,
-    { place, file, changes }: { place: StackPlace; file: string; changes: Changes },
+    { place, file, changes }: { place: StackPlace; file: Changes; changes: Changes },
   ) {
     super(project, stack);
     this.kubernetes = kubernetes;
@@ -64,7 +63,7 @@ export class KubernetesStack extends StackUnderTest {
     const config = new KubeConfig();
     config.loadFromFile(kubernetes.kubeconfig);
     this.#api = config.makeApiClient(CoreV1Api);
-    this.#file = parse(file) as { config: { "quorumkit:cluster": Record<string, unknown> } };
+    this.#file = file;
   }
 
   /** @param changes of the stack file's spec, before those of an update */
@@ -75,7 +74,7 @@ export class KubernetesStack extends StackUnderTest {
     access: Changes = openByName,
   ): Promise<KubernetesStack> {
     const project = await makeProject();
-    const file = await readFile(join(root, "stacks", `Pulumi.${place.stack}.yaml`), "utf8");
+    const file = clusterOfStack(place.stack, place);
     return new KubernetesStack(kubernetes, project, await project.stack(place.stack), {
       place,
       file,
@@ -96,7 +95,7 @@ export class KubernetesStack extends StackUnderTest {
       backup: { enabled: false },
     };
     const layers = [places, this.#changes, changes];
-    return layer(this.#file.config["quorumkit:cluster"], ...layers);
+    return layer(this.#file, ...layers);
   }
 
   /** Writes the stack file with these changes; lists and values replace, maps are laid over one another. */

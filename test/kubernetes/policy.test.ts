@@ -158,8 +158,8 @@ new NodeProcess("grape-1", ${JSON.stringify({ configFile, config })});
 /** The objects of the stack, with made-up secrets. */
 async function productionObjects(): Promise<PlannedObject[]> {
   const path = join("stacks", "Pulumi.prod-us-west.yaml");
-  const { cluster, overrides } = readPlainStack(path, await readFile(join(root, path), "utf8"));
-  const { value: plan, errors } = planKubernetes({ ...cluster }, undefined, overrides);
+  const { cluster, overrides } = readPlainStack(path, await readFile(join(root, path), "utf8"), root);
+  const { value: plan, errors } = planKubernetes({ ...cluster, regions: {} }, undefined, overrides);
   assert.deepEqual(errors, []);
   assert.ok(plan);
   const { drawn } = materialsOf(plan);

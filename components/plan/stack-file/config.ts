@@ -2,6 +2,7 @@
 import { isMap } from "@quorumkit/schema";
 
 export const clusterKey = "quorumkit:cluster";
+export const specKey = "quorumkit:spec";
 export const overridesKey = "quorumkit:overrides";
 
 /** Whether Pulumi has encrypted a value (`secure: …`). */
@@ -17,4 +18,9 @@ export function fromJson(value: unknown): unknown {
   } catch {
     return value;
   }
+}
+
+/** What a parser says without what it quotes of the file, which may be a part of a secret: that stands after a colon. */
+export function withoutQuotes(message: string): string {
+  return message.replace(/: .*$/s, "");
 }

@@ -1,55 +1,41 @@
-/** Reads a stack file into the plan of its services, as `pulumi up` does; there is no Pulumi around. Pure. */
-import { isMap, readLocated, type LocatedDocument, type Problem } from "@quorumkit/schema";
-import { problemsError } from "../args/problems.ts";
+/** Reads a stack file into the plan of its services, as `pulumi up` does; there is no Pulumi around. */
+import { isMap, readLocated, type LocatedDocument } from "@quorumkit/schema";
 import type { Override } from "../args/overrides.ts";
-import { clusterKey, isEncrypted, overridesKey } from "./config.ts";
-import { readStackFile, type StackArgs } from "./stack-file.ts";
+import { clusterKey, fromJson, isEncrypted, overridesKey, specKey } from "./config.ts";
+import { type FilePlace, layOverShared, openShared } from "./shared-spec.ts";
+import { placedError, readStackFile, type StackArgs } from "./stack-file.ts";
 
 /** The args of a stack file that is read without Pulumi. */
 interface PlainStack {
   cluster: Omit<StackArgs, "overrides">;
   overrides: Record<string, Override>;
-  /** Finds places in the file. */
-  document: LocatedDocument;
+  /** Finds the place of an option. */
+  locate: (path: string) => FilePlace;
 }
 
-/** Reads and checks it. Throws one error with every problem and its place in the file. */
-export function readPlainStack(path: string, text: string): PlainStack {
+/** Reads and checks it; `path` starts at `directory`. Throws one error with every problem and its place in the file. */
+export function readPlainStack(path: string, text: string, directory = "."): PlainStack {
   const document = readLocated(text, ["config", clusterKey]);
   requireSyntax(path, document);
   const config = configOf(document.value);
   requirePlainValues(path, text, config);
   const texts = Object.entries(config).map(([key, value]) => [key, JSON.stringify(value)]);
-  const { args } = readStackFile({ path, text, config: Object.fromEntries(texts) as Record<string, string> });
+  const shared = openShared(path, config[specKey], directory);
+  const { args } = readStackFile({ path, text, shared, config: Object.fromEntries(texts) as Record<string, string> });
   const { overrides = {}, ...cluster } = args;
-  return { cluster, overrides, document };
+  const { locate } = layOverShared(text, fromJson(config[clusterKey]), config[specKey], shared);
+  return { cluster, overrides, locate };
 }
 
 /** Throws where the stack is for another target than the command. */
-export function requireTarget(path: string, { cluster, document }: PlainStack, wanted: "compose" | "kubernetes"): void {
+export function requireTarget(path: string, { cluster, locate }: PlainStack, wanted: "compose" | "kubernetes"): void {
   // A file without encrypted values has plain ones alone.
   const { kind } = (cluster.target ?? {}) as { kind?: string };
   if (kind === wanted) return;
   const got = kind ?? "single-node";
   const message = `kind must be ${wanted} for this command, got ${got}`;
   const problem = { path: "target.kind", message, got, want: wanted, rule: `${wanted}-target` };
-  throw locatedError(path, document, [{ severity: "error", ...problem }]);
-}
-
-/** One error of problems that a plan has, with their places in the file. */
-export function locatedError(path: string, document: LocatedDocument, problems: readonly Problem[]): Error {
-  return problemsError(
-    path,
-    problems,
-    (problem) => placeOf(path, document, problem),
-    (problem) => `${clusterKey}.${problem.path}`,
-  );
-}
-
-/** `stacks/Pulumi.dev.yaml:12:7 api.port`. */
-export function placeOf(path: string, document: LocatedDocument, problem: Problem): string {
-  const { line, column } = document.locate(problem.path);
-  return `${path}:${line}:${column} ${problem.path === "" ? clusterKey : problem.path}`;
+  throw placedError(path, [{ severity: "error", ...problem, ...locate(problem.path) }]);
 }
 
 function requireSyntax(path: string, { syntaxErrors }: LocatedDocument): void {

@@ -8,8 +8,16 @@ import type { Override } from "../args/overrides.ts";
 import { problemsError } from "../args/problems.ts";
 import { hide, mapOverrides } from "../args/secrets.ts";
 import { argsFromWire } from "../args/wire.ts";
-import { clusterKey, fromJson, isEncrypted, overridesKey } from "./config.ts";
+import { clusterKey, fromJson, isEncrypted, overridesKey, specKey } from "./config.ts";
 import { findProject, readTextFile, stackFile } from "./project.ts";
+import {
+  byPlace,
+  describePlace,
+  layOverShared,
+  openShared,
+  type PlacedProblem,
+  type SharedFile,
+} from "./shared-spec.ts";
 
 /** What a stack file holds. Which children there are to override is the component's to check. */
 export interface StackArgs extends ClusterArgs {
@@ -23,33 +31,18 @@ export interface StackFile {
   text: string;
   /** The config of the stack, secrets decrypted, as `pulumi.runtime.allConfig()` has it. */
   config: Readonly<Record<string, string>>;
+  /** The file that `quorumkit:spec` names. */
+  shared?: SharedFile | undefined;
 }
 
 /** Checks a stack file and returns the args. Throws one `pulumi.InputPropertiesError` with every problem and its place. */
-export function readStackFile({ path, text, config }: StackFile): { args: StackArgs } {
-  const value = config[clusterKey];
-  if (value === undefined) {
-    throw problemsError(
-      path,
-      [missingCluster],
-      () => `${path}:1:1 ${clusterKey}`,
-      () => clusterKey,
-    );
-  }
-  const document = readLocated(text, ["config", clusterKey]);
-  const wire = fromJson(value);
-  const { errors } = readClusterSpec(wire);
-  if (errors.length > 0) {
-    const placed = errors.map((problem) => ({ problem, ...document.locate(problem.path) }));
-    placed.sort((a, b) => a.line - b.line || a.column - b.column);
-    const places = new Map(placed.map(({ problem, line, column }) => [problem, `${path}:${line}:${column}`]));
-    throw problemsError(
-      path,
-      [...places.keys()],
-      (problem) => `${places.get(problem) ?? path} ${problem.path === "" ? clusterKey : problem.path}`,
-      (problem) => `${clusterKey}.${problem.path}`,
-    );
-  }
+export function readStackFile({ path, text, config, shared }: StackFile): { args: StackArgs } {
+  const { wire, problems, locate } = layOverShared(text, fromJson(config[clusterKey]), config[specKey], shared);
+  if (problems.length > 0) throw placedError(path, problems);
+  if (wire === undefined) throw placedError(path, [{ ...missingCluster, line: 1, column: 1 }]);
+  const errors = readClusterSpec(wire).errors.map((problem) => ({ ...problem, ...locate(problem.path) }));
+  if (errors.length > 0) throw placedError(path, errors.sort(byPlace));
+  const document = readLocated(text);
   const encrypted = valueAt(document.value, ["config", clusterKey]);
   const overrides = config[overridesKey];
   return {
@@ -59,6 +52,22 @@ export function readStackFile({ path, text, config }: StackFile): { args: StackA
       ...(overrides === undefined ? {} : { overrides: hideEncrypted(fromJson(overrides), document.value) }),
     },
   };
+}
+
+/** One error of problems with their places. */
+export function placedError(path: string, problems: readonly PlacedProblem[]): Error {
+  return problemsError(
+    path,
+    problems,
+    (problem) => placeOf(path, problem as PlacedProblem),
+    (problem) => (problem.path === specKey ? specKey : [clusterKey, problem.path].filter(Boolean).join(".")),
+  );
+}
+
+/** `stacks/Pulumi.dev.yaml:12:7 api.port`. */
+export function placeOf(path: string, problem: PlacedProblem): string {
+  const whole = problem.file === undefined ? clusterKey : specKey;
+  return `${describePlace(path, problem)} ${problem.path === "" ? whole : problem.path}`;
 }
 
 const missingCluster: Problem = {
@@ -111,22 +120,25 @@ function valueAt(value: unknown, path: readonly string[]): unknown {
 const elsewhere = 'config: { "quorumkit:overrides": { secure: "" } }';
 
 /**
- * The args that `quorumkit:cluster` of the stack's file has: `new SingleNode("orders", loadStack())`.
+ * The args that `quorumkit:cluster` of the stack's file has, over those of the file that `quorumkit:spec` names:
+ * `new SingleNode("orders", loadStack())`.
  * @throws pulumi.InputPropertiesError with every mistake of the file, and its place
  */
 export function loadStack(): StackArgs {
   const from = process.cwd();
   const config = pulumi.runtime.allConfig();
   const file = stackFile(pulumi.getStack(), from);
-  const path = relative(findProject(from)?.directory ?? from, file);
-  if (!existsSync(file)) return readStackFile({ path, text: elsewhere, config }).args;
+  const project = findProject(from)?.directory ?? from;
+  const path = relative(project, file);
+  const shared = openShared(path, config[specKey], project);
+  if (!existsSync(file)) return readStackFile({ path, text: elsewhere, config, shared }).args;
   const text = readTextFile(file);
   const filed = readLocated(text, ["config"]).value;
   const isSource = [clusterKey, overridesKey].every((key) =>
     agree(fromJson(valueAt(filed, ["config", key])), fromJson(config[key])),
   );
-  if (isSource) return readStackFile({ path, text, config }).args;
-  return readStackFile({ path: `config of stack ${pulumi.getStack()}`, text: elsewhere, config }).args;
+  if (isSource) return readStackFile({ path, text, config, shared }).args;
+  return readStackFile({ path: `config of stack ${pulumi.getStack()}`, text: elsewhere, config, shared }).args;
 }
 
 /** Whether a file says what Pulumi has, as far as it isn't encrypted. The two read numbers in different ways. */

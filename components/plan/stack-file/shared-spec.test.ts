@@ -1,0 +1,69 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { stringify } from "yaml";
+import type { SharedFile } from "./shared-spec.ts";
+import { readStackFile } from "./stack-file.ts";
+
+const spec = "name: a\nsystem: coordinator\napi:\n  port: 8000\n  allowed_hosts: [a.example.com, b.example.com]\n";
+
+function read(shared: string | SharedFile, own?: unknown) {
+  const text = stringify({ config: { "quorumkit:spec": "prod.yaml", "quorumkit:cluster": own } });
+  return readStackFile({
+    path: "stacks/Pulumi.eu.yaml",
+    text,
+    config: {
+      "quorumkit:spec": "prod.yaml",
+      ...(own === undefined ? {} : { "quorumkit:cluster": JSON.stringify(own) }),
+    },
+    shared: typeof shared === "string" ? { path: "stacks/prod.yaml", text: shared } : shared,
+  }).args;
+}
+
+/** File, line, column and option of each problem. */
+function places(...args: Parameters<typeof read>): string[] {
+  try {
+    read(...args);
+    return [];
+  } catch (error) {
+    return [...(error as Error).message.matchAll(/^ {2}(\S+ \S+): /gm)].map(([, place = ""]) => place);
+  }
+}
+
+test("the stack's own cluster lies over the shared spec: maps are merged, lists replaced", () => {
+  assert.deepEqual(read(spec, { api: { allowed_hosts: ["c.example.com"] } }), {
+    name: "a",
+    system: "coordinator",
+    api: { port: 8000, allowedHosts: ["c.example.com"] },
+  });
+});
+
+test("a stack needs no cluster of its own", () => {
+  assert.equal(read(spec).name, "a");
+});
+
+test("each mistake is located in the file that has it", () => {
+  assert.deepEqual(places(spec.replace("8000", "80800"), { api: { hots: "x" } }), [
+    "stacks/Pulumi.eu.yaml:5:7 api.hots",
+    "stacks/prod.yaml:4:3 api.port",
+  ]);
+});
+
+test("a shared spec holds no secret, plain or encrypted, and none is shown", () => {
+  const text = `${spec}regions:\n  secret: ${"s".repeat(40)}\nplacement:\n  region: { secure: v1:abc }\n`;
+  assert.deepEqual(places(text), ["stacks/prod.yaml:7:3 regions.secret", "stacks/prod.yaml:9:3 placement.region"]);
+  assert.throws(
+    () => read(text),
+    /^(?!.*sss).*pulumi config set --secret --path 'quorumkit:cluster\.regions\.secret'/s,
+  );
+});
+
+test("a file that is missing, empty, no YAML, or a stack file is refused", () => {
+  const missing = { path: "stacks/prod.yaml", unreadable: "there is no such file" };
+  assert.throws(
+    () => read(missing),
+    /Pulumi\.eu\.yaml:2:3 quorumkit:spec: stacks\/prod\.yaml can't be read: there is no/,
+  );
+  assert.deepEqual(places(""), ["stacks/prod.yaml:1:1 quorumkit:spec"]);
+  assert.deepEqual(places("name: a\nname: b\n"), ["stacks/prod.yaml:2:1 quorumkit:spec"]);
+  assert.throws(() => read("config: {}\n"), /holds the options of a cluster at its top/);
+});

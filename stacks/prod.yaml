@@ -1,0 +1,49 @@
+# yaml-language-server: $schema=../schema/generated/cluster-spec.schema.json
+# What the stacks prod-us-west, prod-us-east, prod-eu-west and prod-global share: three coordinators on Kubernetes in each
+# region, with the production settings. One region takes writes, the others keep a copy. Put your names for example.com.
+name: coordinator
+system: coordinator
+preset: production
+members: 3
+consensus:
+  # Volumes of a cloud answer within milliseconds, most of the time: calmer than the guide's 300ms for a LAN.
+  election_timeout: 2s
+  heartbeat_interval: 200ms
+resources:
+  requests: { cpu: 500m, memory: 512Mi, storage: 10Gi }
+  limits: { cpu: "2", memory: 1Gi }
+backup:
+  # The preset turns backups and restore drills on. Each region has a bucket of its own, below; keys are those of the pods'
+  # service account unless access_key_id and secret_access_key are given.
+  storage: { type: s3, bucket: coordinator-backups, region: us-west-2 }
+target:
+  kind: kubernetes
+regions:
+  mode: standby
+  dns: { host: coordinator.example.com }
+  list:
+    - name: us-west
+      role: primary
+      provider: aws
+      machines: { region: us-west-2 }
+      zones: [us-west-2a, us-west-2b, us-west-2c]
+      networks: [10.1.0.0/16]
+      endpoint: https://us-west.coordinator.example.com
+      domain: us-west.internal.example.com
+      backups: { bucket: coordinator-backups-us-west, copy_to: us-east }
+    - name: us-east
+      provider: aws
+      machines: { region: us-east-1 }
+      zones: [us-east-1a, us-east-1b, us-east-1c]
+      networks: [10.2.0.0/16]
+      endpoint: https://us-east.coordinator.example.com
+      domain: us-east.internal.example.com
+      backups: { bucket: coordinator-backups-us-east, copy_to: us-west }
+    - name: eu-west
+      provider: aws
+      machines: { region: eu-west-1 }
+      zones: [eu-west-1a, eu-west-1b, eu-west-1c]
+      networks: [10.3.0.0/16]
+      endpoint: https://eu-west.coordinator.example.com
+      domain: eu-west.internal.example.com
+      backups: { bucket: coordinator-backups-eu-west, copy_to: us-east }
