@@ -13,6 +13,7 @@ import { modelServerAlerts } from "./rules/model-servers.ts";
 import { nodeAlerts } from "./rules/nodes.ts";
 import { quorumAlerts } from "./rules/quorum.ts";
 import { recoveryAlerts } from "./rules/recovery.ts";
+import { regionAlerts } from "./rules/regions.ts";
 import { requestAlerts } from "./rules/requests.ts";
 import { resourceAlerts } from "./rules/resources.ts";
 import { settingAlerts } from "./rules/settings.ts";
@@ -37,6 +38,7 @@ export const alertGroups = {
   settings: settingAlerts,
   backups: backupAlerts,
   drills: drillAlerts,
+  regions: regionAlerts,
   inference: inferenceAlerts,
   modelServers: modelServerAlerts,
   tasks: taskAlerts,
@@ -96,9 +98,13 @@ export function definedAlerts(input: AlertInput): Record<AlertGroup, AlertDefini
 
 /** What every alert of a group gets beside what it says itself. */
 export function surroundingsOf(input: AlertInput, group: string): Surroundings {
-  const { system, cluster, runbooks = runbookBase, dashboards = {} } = input;
+  const { system, cluster, regions, runbooks = runbookBase, dashboards = {} } = input;
   return {
-    labels: { system, ...(cluster === undefined ? {} : { cluster }) },
+    labels: {
+      system,
+      ...(cluster === undefined ? {} : { cluster }),
+      ...(regions?.here === undefined ? {} : { region: regions.here }),
+    },
     runbooks,
     dashboard: dashboards[group],
   };

@@ -4,10 +4,12 @@ import { systemNames } from "@quorumkit/schema";
 import { alertRules } from "./alert-rules.ts";
 import type { AlertInput } from "./input.ts";
 import { knownMetrics, resultLabels } from "./testing/expression.ts";
-import { sampleInput } from "./testing/sample.ts";
+import { regionInput, sampleInput } from "./testing/sample.ts";
 
 const inputs: Readonly<Record<string, AlertInput>> = {
   ...Object.fromEntries(systemNames.map((system) => [system, sampleInput(system)])),
+  "a region with standbys": regionInput("standby"),
+  "a region of a stretched cluster": regionInput("stretched"),
   "a lone node": sampleInput("coordinator", { members: 1 }),
   "an etcd run elsewhere": { ...sampleInput("grape"), engine: "external" },
 };

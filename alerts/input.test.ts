@@ -20,3 +20,28 @@ test("a spec needs no backups and no fault tolerance", () => {
   assert.ok(backup.delta.enabled && faultTolerance.enabled);
   assert.equal(alertInputOf(parts).backups, undefined);
 });
+
+test("regions change the rules only where they have a mode", () => {
+  const { value: spec } = readClusterSpec({ name: "orders", system: "coordinator", members: 3 });
+  assert.ok(spec);
+  const alertsOf = (regions: Partial<typeof spec.regions>) =>
+    alertRules(alertInputOf({ ...spec, regions: { ...spec.regions, ...regions } }))
+      .flatMap(({ rules }) => rules)
+      .filter((rule) => "alert" in rule);
+  const usual = new Set(alertsOf({}).map(({ alert }) => alert));
+  const [standby, stretched] = [
+    alertsOf({ mode: "standby", here: "west" }),
+    alertsOf({ mode: "stretched", here: "eu" }),
+  ];
+  const differing = (alerts: typeof standby) => [
+    ...usual.symmetricDifference(new Set(alerts.map(({ alert }) => alert))),
+  ];
+
+  assert.deepEqual(alertsOf({ here: "west" }), alertsOf({}));
+  assert.deepEqual(differing(stretched), ["NoLeader", "LoadBalancerNoLeader"]);
+  assert.deepEqual(differing(standby), [
+    ...["RegionNoPrimary", "RegionWitnessesUnreachable", "RegionLagging", "RegionLagUnknown"],
+    ...["RegionWritesSetAside", "RegionDrillFailed", "RegionDrillOverTarget"],
+  ]);
+  assert.deepEqual([...new Set(standby.map(({ labels }) => labels["region"]))], ["west"]);
+});

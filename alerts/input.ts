@@ -31,6 +31,11 @@ export interface AlertInput {
   backups?: BackupPromises;
   /** Without them there are no alerts for parts of fault tolerance. */
   faultTolerance?: FaultTolerancePromises;
+  /**
+   * Of a cluster over several regions, each of which collects from its own nodes. `here` becomes the label `region` of
+   * alerts, since the cluster has one name everywhere.
+   */
+  regions?: { mode: NonNullable<ClusterSpec["regions"]["mode"]>; here?: string | undefined };
   /** How often Prometheus collects the metrics, for example `15s`: windows of rates hold at least four values. */
   scrapeInterval: string;
   /** What stands around the nodes and is collected from. */
@@ -84,11 +89,11 @@ export type AlertSpec = Pick<
   | "monitoring"
   | "observability"
 > &
-  Partial<Pick<ClusterSpec, "backup" | "faultTolerance">>;
+  Partial<Pick<ClusterSpec, "backup" | "faultTolerance" | "regions">>;
 
 /** What the rules of a cluster depend on, taken out of its spec. */
 export function alertInputOf(spec: AlertSpec): AlertInput {
-  const { autoscaling, consensus, loadBalancer, monitoring, observability } = spec;
+  const { autoscaling, consensus, loadBalancer, monitoring, observability, regions } = spec;
   const gateways = autoscaling.enabled ? autoscaling.minGateways : spec.gateways;
   return {
     system: spec.system,
@@ -100,6 +105,7 @@ export function alertInputOf(spec: AlertSpec): AlertInput {
     objectives: observability.alerts.objectives,
     ...(spec.backup === undefined ? {} : { backups: backupPromises(spec.backup, observability.alerts.thresholds) }),
     ...(spec.faultTolerance === undefined ? {} : { faultTolerance: faultTolerancePromises(spec.faultTolerance) }),
+    ...(regions?.mode === undefined ? {} : { regions: { mode: regions.mode, here: regions.here } }),
     scrapeInterval: monitoring.scrapeInterval,
     parts: {
       loadBalancer: loadBalancer.enabled,

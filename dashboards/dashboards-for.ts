@@ -9,6 +9,7 @@ import { inferenceBoard } from "./boards/inference.ts";
 import { loadBalancerBoard } from "./boards/load-balancer.ts";
 import { nodeBoard } from "./boards/node.ts";
 import { objectivesBoard } from "./boards/objectives.ts";
+import { regionsBoard } from "./boards/regions.ts";
 import { tasksBoard } from "./boards/tasks.ts";
 import type { AlertSettings, Board, BoardContext } from "./definition.ts";
 import { dashboardOf } from "./kit/dashboard.ts";
@@ -23,6 +24,8 @@ export interface DashboardOptions {
   runbooks: string;
   /** What gives metrics beside the nodes, and libp2p in them; all of it where nothing is said. */
   parts?: { loadBalancer?: boolean; nginxExporter?: boolean; nodeExporter?: boolean; peerToPeer?: boolean };
+  /** Whether the cluster has standbys in other regions. Default: it has none. */
+  standbys?: boolean;
 }
 
 type Workload = (typeof systems)[SystemName]["workload"];
@@ -36,7 +39,7 @@ const workloadBoards: Readonly<Record<Workload, readonly ((context: BoardContext
 };
 
 /** The dashboards of a system, the overview first. Equal options give equal dashboards; uids stay as they are. */
-export function dashboardsFor({ system, alerts, runbooks, parts = {} }: DashboardOptions): Dashboard[] {
+export function dashboardsFor({ system, alerts, runbooks, parts = {}, standbys }: DashboardOptions): Dashboard[] {
   const { loadBalancer = true, nginxExporter = true, nodeExporter = true, peerToPeer = true } = parts;
   const context: BoardContext = {
     system,
@@ -55,6 +58,7 @@ export function dashboardsFor({ system, alerts, runbooks, parts = {} }: Dashboar
     ...(loadBalancer ? [loadBalancerBoard] : []),
     faultToleranceBoard,
     backupsBoard,
+    ...(standbys === true ? [regionsBoard] : []),
     objectivesBoard,
   ];
   return boards.map((board) => dashboardOf(board(context), context, runbooks.replace(/\/+$/, "")));

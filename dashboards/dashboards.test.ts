@@ -7,11 +7,12 @@ import { knownMetrics, resultLabels } from "../alerts/testing/expression.ts";
 import { optionsOf } from "./testing/options.ts";
 
 for (const system of systemNames) {
-  const dashboards = dashboardsFor(optionsOf(system));
+  const options = { ...optionsOf(system), standbys: true };
+  const dashboards = dashboardsFor(options);
 
   describe(`dashboards of ${system}`, () => {
     it("have uids that never change", () => {
-      const around = ["load-balancer", "fault-tolerance", "backups", "slo"];
+      const around = ["load-balancer", "fault-tolerance", "backups", "regions", "slo"];
       const names = ["cluster", "consensus", "node", ...workloadBoards(system), ...around];
       assert.deepEqual(
         dashboards.map(({ uid }) => uid),
@@ -93,14 +94,14 @@ for (const system of systemNames) {
       }
     });
 
-    it("show every metric of the workload, of fault tolerance and of backups", () => {
+    it("show every metric of the workload, of fault tolerance, of backups and of regions", () => {
       const shown = queriesOf(dashboards).flatMap(({ expression }) =>
         metricsIn(expression).map((metric) => metric.replace(/_(?:bucket|count|sum)$/, "")),
       );
       const { workload } = systems[system];
       const own = workload === "tasks" || workload === "inference" ? Object.values(metricsOf(system)[workload]) : [];
       const shared = Object.values(metricsOf(system).node).filter((name) =>
-        /^[a-z]+_(?:backup|fault_tolerance|recovery)_/.test(name),
+        /^[a-z]+_(?:backup|fault_tolerance|recovery|region)_/.test(name),
       );
       assert.ok(shared.length > 30, `${shared.length}`);
       const names = [...own, ...shared];
@@ -111,7 +112,7 @@ for (const system of systemNames) {
     });
 
     it("are equal for equal options", () => {
-      assert.equal(JSON.stringify(dashboardsFor(optionsOf(system))), JSON.stringify(dashboards));
+      assert.equal(JSON.stringify(dashboardsFor(options)), JSON.stringify(dashboards));
     });
   });
 }
@@ -129,7 +130,7 @@ describe("options of dashboards", () => {
       named.filter((metric) => /^(load_balancer|nginx|node)_/.test(metric)),
       [],
     );
-    assert.ok(!without.some(({ uid }) => uid?.endsWith("load-balancer")));
+    assert.ok(!without.some(({ uid }) => uid?.endsWith("load-balancer") === true || uid?.endsWith("regions")));
   });
 
   it("move the lines in panels to where alerts fire", () => {

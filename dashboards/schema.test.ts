@@ -24,7 +24,10 @@ describe("the JSON of dashboards", () => {
 
   before(() => {
     const right = systemNames.flatMap((system) =>
-      dashboardsFor(optionsOf(system)).map((dashboard) => [String(dashboard.uid), JSON.stringify(dashboard)]),
+      dashboardsFor({ ...optionsOf(system), standbys: true }).map((dashboard) => [
+        String(dashboard.uid),
+        JSON.stringify(dashboard),
+      ]),
     );
     const [cluster] = dashboardsFor(optionsOf("coordinator"));
     const wrong = Object.entries(mistakes).map(([name, [field, replacement]]) => {

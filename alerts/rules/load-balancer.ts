@@ -54,7 +54,8 @@ export function loadBalancerAlerts(context: RuleContext) {
       summary: "The load balancer of {{ $labels.cluster }} knows no leader",
       description:
         "The load balancer has found no ready node of {{ $labels.cluster }} that leads for more than two minutes: writes take a detour.",
-      when,
+      // There the leader may be in another region.
+      when: when && input.regions?.mode !== "stretched",
     },
     "LoadBalancerBackendOut/warning": {
       expression: `max by (cluster, node_id) (${ready}) == 0 and on (cluster, node_id) ${node(metrics.node.nodeStatus)} == 1`,

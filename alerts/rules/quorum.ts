@@ -28,6 +28,8 @@ export function quorumAlerts(context: RuleContext) {
       for: "30s",
       summary: "Cluster {{ $labels.cluster }} has no leader",
       description: "No node of {{ $labels.cluster }} has led for more than 30 seconds: writes are refused.",
+      // There the leader may be in another region. QuorumLost tells where no node knows of one.
+      when: input.regions?.mode !== "stretched",
     },
     "MultipleLeaders/critical": {
       expression: `sum by (cluster) (${leaders}) > 1`,
@@ -65,9 +67,14 @@ export function quorumAlerts(context: RuleContext) {
 }
 
 /** How many more voters may fail. Members alone have an etcd; gateways don't count. */
-function spareVoters({ node, metrics }: RuleContext): string {
+function spareVoters({ node, metrics, input }: RuleContext): string {
   const { hasLeader, isLearner } = metrics.engine;
-  const healthy = `count by (cluster) (${node(hasLeader)} == 1 and on (cluster, instance) ${node(isLearner)} == 0)`;
+  const others = node(metrics.node.clusterMembers, { role: { matches: "gateway|learner" } });
+  // Of the members in other regions there is only what the nodes here say.
+  const healthy =
+    input.regions?.mode === "stretched"
+      ? `max by (cluster) (${node(metrics.node.clusterSize)} - on (cluster, instance) sum by (cluster, instance) (${others}))`
+      : `count by (cluster) (${node(hasLeader)} == 1 and on (cluster, instance) ${node(isLearner)} == 0)`;
   const voters = `max by (cluster) (${node(metrics.node.clusterMembers, { role: "voter" })})`;
   return `${healthy} - (floor(${voters} / 2) + 1)`;
 }

@@ -9,6 +9,7 @@ import { modelServerCases } from "./cases/model-servers.ts";
 import { nodeCases } from "./cases/nodes.ts";
 import { quorumCases } from "./cases/quorum.ts";
 import { recoveryCases } from "./cases/recovery.ts";
+import { regionCases } from "./cases/regions.ts";
 import { requestCases } from "./cases/requests.ts";
 import { resourceCases } from "./cases/resources.ts";
 import { settingCases } from "./cases/settings.ts";
@@ -30,6 +31,7 @@ const groups: { readonly [Group in AlertGroup]: CasesOf<Group> } = {
   settings: settingCases,
   backups: backupCases,
   drills: drillCases,
+  regions: regionCases,
   inference: inferenceCases,
   modelServers: modelServerCases,
   tasks: taskCases,

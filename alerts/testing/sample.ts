@@ -29,6 +29,11 @@ export function sampleInput(system: SystemName, wire: Readonly<Record<string, un
   return alertInputOf(value);
 }
 
+/** The input of one region of a sample. */
+export function regionInput(mode: NonNullable<AlertInput["regions"]>["mode"]): AlertInput {
+  return { ...sampleInput("coordinator"), regions: { mode, here: "west" } };
+}
+
 /** A sample cluster. */
 export function sampleOf(input: AlertInput): Sample {
   const context = ruleContext(input);

@@ -190,7 +190,7 @@ export function grafanaPassword({ observability }: Pick<ClusterSpec, "observabil
 
 /** What of a spec decides about its Grafana. */
 type GrafanaSpec = Pick<ClusterSpec, "system" | "observability" | "monitoring" | "loadBalancer"> &
-  Partial<Pick<ClusterSpec, "p2p">>;
+  Partial<Pick<ClusterSpec, "p2p" | "regions">>;
 
 /** A cluster's Grafana: the dashboards of its system, and their links to the runbooks. */
 export function planGrafana(
@@ -206,6 +206,7 @@ export function planGrafana(
     system,
     alerts: observability.alerts,
     runbooks,
+    standbys: spec.regions?.mode === "standby",
     parts: {
       loadBalancer: loadBalancer.enabled,
       nginxExporter: loadBalancer.enabled && observability.nginxExporter.enabled,

@@ -38,15 +38,17 @@ for (const system of systemNames) {
   });
 }
 
-/** Names of the alerts that a cluster has. */
+/** Names of the alerts that a cluster with standbys has. */
 function alertsOf(spec: ClusterSpec): Set<string> {
-  const rules = alertRules(alertInputOf(spec)).flatMap((group) => group.rules);
+  const rules = alertRules({ ...alertInputOf(spec), regions: { mode: "standby" } }).flatMap((group) => group.rules);
   return new Set(rules.flatMap((rule) => ("alert" in rule ? [rule.alert] : [])));
 }
 
 /** Names of the alerts to whose pages a cluster's dashboards link. */
 function linkedBy({ system, observability }: ClusterSpec): Set<string> {
-  const text = JSON.stringify(dashboardsFor({ system, alerts: observability.alerts, runbooks: runbookBase }));
+  const text = JSON.stringify(
+    dashboardsFor({ system, alerts: observability.alerts, runbooks: runbookBase, standbys: true }),
+  );
   return new Set([...text.matchAll(/\/docs\/runbooks\/(\w+)\.md"/g)].map(([, name]) => name ?? ""));
 }
 

@@ -28,6 +28,10 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
     "InferenceOverheadHigh",
   ],
   "needs a network that breaks": ["BreakerOpen", "LoadBalancerRetries", "MultipleLeaders", "NodeSuspected"],
+  "needs several regions": [
+    ...["RegionNoPrimary", "RegionWitnessesUnreachable", "RegionLagging", "RegionLagUnknown"],
+    ...["RegionWritesSetAside", "RegionDrillFailed", "RegionDrillOverTarget"],
+  ],
   "no situation is made for it yet": [
     ...["FaultToleranceFailure", "HealingRefused", "NginxDown", "PrometheusRuleFailures", "RedundancyReduced"],
     ...["VersionsDiffer", "Watchdog"],
@@ -51,6 +55,7 @@ const notHere = [
   "replace-node",
   "remove-node",
   "/ID/",
+  "quorumkit regions",
   "wget",
   "openssl",
   "http://LOAD_BALANCER",

@@ -8,9 +8,9 @@ import { readExposition, type ExposedMetric } from "./exposition.ts";
 /** What Prometheus itself makes of a target, which no program gives. */
 const madeByPrometheus = new Set(["up"]);
 
-/** Some say nothing rather than something wrong, until there is something to say; their help says when. */
-function mayBeAbsent({ definition: { help } }: RegisteredMetric): boolean {
-  return /; absent /.test(help);
+/** Some say nothing rather than something wrong, until there is something to say; their help says when. This cluster has no standbys. */
+function mayBeAbsent({ definition: { name, help } }: RegisteredMetric): boolean {
+  return /; absent /.test(help) || name.startsWith("region_");
 }
 
 /** The labels that every series gets in Prometheus. */

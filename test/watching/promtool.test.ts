@@ -6,16 +6,18 @@ import { before, describe, test } from "node:test";
 import { systemNames } from "@quorumkit/schema";
 import type { AlertInput } from "@quorumkit/alerts";
 import { everyKey, promtoolFiles } from "../../alerts/testing/promtool.ts";
-import { sampleInput, sampleOf } from "../../alerts/testing/sample.ts";
+import { regionInput, sampleInput, sampleOf } from "../../alerts/testing/sample.ts";
 import { attempt } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 
 before(() => ensureDebianPackages(["prometheus"]));
 
-/** Each system with everything around it, and a lone node, whose store is another. */
+/** Each system with everything around it, regions, and a lone node, whose store is another. */
 const samples: Readonly<Record<string, AlertInput>> = {
   ...Object.fromEntries(systemNames.map((system) => [system, sampleInput(system)])),
+  "a region with standbys": regionInput("standby"),
+  "a region of a stretched cluster": regionInput("stretched"),
   "a lone node": sampleInput("coordinator", { members: 1 }),
 };
 

@@ -7,11 +7,13 @@ export const quorumCases: CasesOf<"quorum"> = ({ node, metrics, input }) => {
   const on = (number: number) => ({ instance: `orders-${number}` });
   const leads = (number: number) => node(leaderStatus, { ...on(number), node_id: `orders-${number}` });
   const changes = input.thresholds.leaderChanges;
-  /** The etcds of a cluster of some voters, of which the last ones are gone. */
+  /** The etcds of a cluster of some voters, of which the last ones are gone. In mode stretched only the first one is here. */
   const etcds = (voters: number, gone: number): SeriesValues => ({
     [node(clusterMembers, { ...on(1), role: "voter" })]: `${voters}x10`,
+    [node(clusterMembers, { ...on(1), role: "gateway" })]: "2x10",
+    [node(metrics.node.clusterSize, on(1))]: `${voters + 2 - gone}x10`,
     ...Object.fromEntries(
-      Array.from({ length: voters }, (_, index): [string, string][] => [
+      Array.from({ length: input.regions?.mode === "stretched" ? 1 : voters }, (_, index): [string, string][] => [
         [node(hasLeader, on(index + 1)), index < voters - gone ? "1x10" : "1 stale"],
         [node(isLearner, on(index + 1)), index < voters - gone ? "0x10" : "0 stale"],
       ]).flat(),

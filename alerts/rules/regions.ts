@@ -1,0 +1,85 @@
+/** A cluster with standbys in other regions, as one region sees it. The limits are metrics, since they change while nodes run. */
+import type { RuleContext } from "../input.ts";
+import type { AlertDefinitions } from "../rule.ts";
+
+/** The alerts. */
+export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleContext) {
+  const when = input.regions?.mode === "standby";
+  // One node may be cut off or behind: the region is as well as the best of them.
+  const most = (metric: string) => `max by (cluster) (${node(metric)})`;
+  const lag = `(min by (cluster) (${node(metrics.regionLag)}) < +Inf)`;
+  const late = `${lag} > ${most(metrics.regionLagThreshold)}`;
+  const lagging = { for: "1m", when, summary: "A standby of {{ $labels.cluster }} is behind" };
+  const over = (measured: string, target: string, reason: string) => ({
+    expression: `${most(measured)} > ${most(target)}`,
+    for: "5m",
+    labels: { reason },
+    when,
+  });
+  return {
+    // Without the witnesses nobody sees a lease: the next alert tells of that.
+    "RegionNoPrimary/critical": {
+      expression: `${most(metrics.regionPrimaryAlive)} == 0 and ${most(metrics.regionWitnessed)} == 1`,
+      for: "1m",
+      summary: "No region of {{ $labels.cluster }} takes writes",
+      description: "No region of {{ $labels.cluster }} has renewed the lease of the primary for more than a minute.",
+      when,
+    },
+    "RegionWitnessesUnreachable/critical": {
+      expression: `${most(metrics.regionWitnessed)} == 0`,
+      for: "1m",
+      summary: "A region of {{ $labels.cluster }} can't reach the witnesses",
+      description:
+        "No majority of the witnesses of {{ $labels.cluster }} has answered this region for more than a minute: it can neither take writes nor take over.",
+      when,
+    },
+    "RegionLagging/warning": {
+      ...lagging,
+      expression: late,
+      description:
+        "This region's copy of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old, more than replication_lag_threshold.",
+    },
+    "RegionLagging/critical": {
+      ...lagging,
+      expression: `${late} > ${most(metrics.regionRpoTarget)}`,
+      description:
+        "This region's copy of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old, more than rpo_target: it won't take over by itself.",
+    },
+    // A missing series is no sign of health.
+    "RegionLagUnknown/critical": {
+      expression: `${most(metrics.nodeStatus)} == 1 unless ${lag}`,
+      for: "5m",
+      summary: "Nobody knows how far a standby of {{ $labels.cluster }} is behind",
+      description:
+        "This region has had no whole copy of {{ $labels.cluster }} for more than five minutes, or doesn't say so: it won't take over by itself.",
+      when,
+    },
+    "RegionWritesSetAside/warning": {
+      expression: `${most(metrics.regionSetAside)} > 0`,
+      for: "1m",
+      summary: "A failover of {{ $labels.cluster }} has left writes behind",
+      description:
+        "{{ $value }} writes that this region answered never reached the new primary of {{ $labels.cluster }}.",
+      when,
+    },
+    "RegionDrillFailed/critical": {
+      expression: `${most(metrics.regionDrillSucceeded)} == 0`,
+      for: "5m",
+      summary: "A drill of a failover of {{ $labels.cluster }} failed",
+      description: "In the latest drill of {{ $labels.cluster }} no other region took over and gave the primary back.",
+      when,
+    },
+    "RegionDrillOverTarget/warning/point": {
+      ...over(metrics.regionDrillRecoveryPoint, metrics.regionRpoTarget, "point"),
+      summary: "A failover of {{ $labels.cluster }} would lose too much",
+      description:
+        "The latest drill of {{ $labels.cluster }} measured an RPO of {{ $value | humanizeDuration }}, more than rpo_target.",
+    },
+    "RegionDrillOverTarget/warning/time": {
+      ...over(metrics.regionDrillRecoveryTime, metrics.regionRtoTarget, "time"),
+      summary: "A failover of {{ $labels.cluster }} takes too long",
+      description:
+        "The latest drill of {{ $labels.cluster }} measured an RTO of {{ $value | humanizeDuration }}, more than rto_target.",
+    },
+  } satisfies AlertDefinitions;
+}

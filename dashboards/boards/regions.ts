@@ -1,0 +1,137 @@
+/** A cluster with standbys in other regions, as this region sees it. */
+import { units, type Board, type BoardContext, type PanelDefinition, type Row } from "../definition.ts";
+import { maximum, minimum } from "../kit/query.ts";
+import { badFrom, plain, yesOrNo } from "../kit/thresholds.ts";
+
+const noDrill = "No failover has been drilled yet.";
+
+/** The board `regions`. */
+export function regionsBoard(context: BoardContext): Board {
+  return {
+    name: "regions",
+    title: "Regions",
+    description: "Does some region take writes, could this one take over, and what would be lost then?",
+    rows: [roleRow(context), copyRow(context), drillRow(context)],
+  };
+}
+
+function roleRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
+  const stat = (metric: string, legend: string) =>
+    ({
+      kind: "stat",
+      unit: units.number,
+      width: 6,
+      queries: [{ expression: maximum(nodes(metric)), legend }],
+    }) as const;
+  return {
+    title: "Who takes writes",
+    panels: [
+      {
+        ...stat(node.regionPrimary, "role"),
+        title: "This region",
+        description: "The primary takes writes; a standby answers reads from its copy.",
+        meanings: yesOrNo({ text: "standby", color: "blue" }, { text: "primary", color: "green" }),
+      },
+      {
+        ...stat(node.regionPrimaryAlive, "lease"),
+        title: "Lease of the primary",
+        description: "Whether some region renews it. Where none does, none takes writes.",
+        meanings: yesOrNo({ text: "not renewed", color: "red" }, { text: "renewed", color: "green" }),
+        alerts: ["RegionNoPrimary"],
+      },
+      {
+        ...stat(node.regionWitnessed, "witnesses"),
+        title: "Witnesses",
+        description: "Whether the majority that keeps who the primary is answers this region.",
+        meanings: yesOrNo({ text: "silent", color: "red" }, { text: "answer", color: "green" }),
+        alerts: ["RegionWitnessesUnreachable"],
+      },
+      {
+        ...stat(node.regionEpoch, "epoch"),
+        title: "Epoch",
+        description: "Each switch and each failover adds one.",
+        thresholds: plain(),
+        trend: true,
+      },
+    ],
+  };
+}
+
+function copyRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
+  return {
+    title: "The copy",
+    panels: [
+      {
+        kind: "time-series",
+        title: "Lag",
+        description: "What a failover to this region would lose; 0 in the primary. A gap: there was no whole copy.",
+        unit: units.seconds,
+        width: 18,
+        minimum: 0,
+        queries: [
+          { expression: `${minimum(nodes(node.regionLag))} < +Inf`, legend: "lag" },
+          { expression: maximum(nodes(node.regionLagThreshold)), legend: "threshold" },
+        ],
+        alerts: ["RegionLagging", "RegionLagUnknown"],
+      },
+      {
+        kind: "stat",
+        title: "Writes set aside",
+        description: "Answered here before a failover, and never copied. They wait for somebody's decision.",
+        unit: units.count,
+        width: 6,
+        queries: [{ expression: maximum(nodes(node.regionSetAside)), legend: "writes" }],
+        thresholds: badFrom(1, "orange"),
+        alerts: ["RegionWritesSetAside"],
+      },
+    ],
+  };
+}
+
+function drillRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
+  const common = { width: 6, mayBeEmpty: noDrill };
+  const against = (title: string, description: string, measured: string, target: string): PanelDefinition => ({
+    ...{ kind: "time-series", title, description, unit: units.seconds, minimum: 0, ...common },
+    queries: [
+      { expression: maximum(nodes(measured)), legend: "measured" },
+      { expression: maximum(nodes(target)), legend: "target" },
+    ],
+    alerts: ["RegionDrillOverTarget"],
+  });
+  return {
+    title: "Drills",
+    panels: [
+      {
+        ...common,
+        kind: "stat",
+        title: "Latest drill",
+        description: "Whether another region took over and gave the primary back.",
+        unit: units.number,
+        queries: [{ expression: maximum(nodes(node.regionDrillSucceeded)), legend: "drill" }],
+        meanings: yesOrNo({ text: "failed", color: "red" }, { text: "succeeded", color: "green" }),
+        alerts: ["RegionDrillFailed"],
+      },
+      {
+        ...common,
+        kind: "stat",
+        title: "Since the latest drill",
+        description: "Whatever came of it.",
+        unit: units.seconds,
+        queries: [{ expression: `time() - ${maximum(nodes(node.regionDrillLastRun))}`, legend: "age" }],
+        thresholds: plain(),
+      },
+      against(
+        "Recovery point (RPO)",
+        "What the drill would have lost.",
+        node.regionDrillRecoveryPoint,
+        node.regionRpoTarget,
+      ),
+      against(
+        "Recovery time (RTO)",
+        "How long no region took writes.",
+        node.regionDrillRecoveryTime,
+        node.regionRtoTarget,
+      ),
+    ],
+  };
+}
