@@ -16,7 +16,7 @@ import { Leadership } from "./membership/leadership.ts";
 import { MemberClients } from "./membership/member-clients.ts";
 import { Membership, Removal } from "./membership/membership.ts";
 import { shownId } from "./membership/members.ts";
-import { RollCaller } from "./membership/roll-call.ts";
+import { type RollCall, RollCaller } from "./membership/roll-call.ts";
 import { PrefixMirror } from "./prefix-mirror.ts";
 import { NodeFailures } from "./presence/node-table.ts";
 import { PresenceKeeper } from "./presence/keeper.ts";
@@ -43,6 +43,8 @@ export interface EtcdClusterOptions {
   peerAt: (address: string) => string | undefined;
   /** Reads the clock of another node; undefined where this node has no join token to ask with. */
   askClock?: AskClock | undefined;
+  /** Waited for between the intent to move the leadership and the move. */
+  beforeMove?: ((call: RollCall) => Promise<void>) | undefined;
   now?: () => number;
   /** Times, for tests. */
   timing?: Partial<ClusterTiming>;
@@ -78,7 +80,7 @@ const usualTiming: ClusterTiming = {
 export type ClusterParts = ReturnType<typeof makeClusterParts>;
 
 export function makeClusterParts(options: EtcdClusterOptions) {
-  const { nodeId, client, monitor, store, logger, kind, now = Date.now } = options;
+  const { nodeId, client, monitor, store, logger, kind, beforeMove, now = Date.now } = options;
   const timing = { ...usualTiming, ...options.timing };
   const onError = (error: unknown): void => {
     logger.warn({ err: error }, "the nodes can't be watched now; what is known of them may be old");
@@ -164,7 +166,7 @@ export function makeClusterParts(options: EtcdClusterOptions) {
     intervalMilliseconds: timing.rosterMilliseconds,
   });
   const integrity = new IntegrityChecker({ client, rollCaller, clients, nodeId, events, chronicle, logger, now });
-  const leadership = new Leadership({ nodeId, store, clients, rollCaller, monitor, now });
+  const leadership = new Leadership({ nodeId, store, clients, rollCaller, monitor, now, beforeMove });
   const admissions = new Admissions(store, now);
   const removal = new Removal({
     nodeId,

@@ -190,7 +190,8 @@ export class ElectionRecorder {
   }
 }
 
-function readIntent(text: string): LeadershipIntent | undefined {
+/** Undefined for text that is none. */
+export function readIntent(text: string): LeadershipIntent | undefined {
   const found = readRecord(intentRecord, text);
   return found === undefined
     ? undefined

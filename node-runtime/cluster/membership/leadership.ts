@@ -16,6 +16,8 @@ interface LeadershipOptions {
   rollCaller: RollCaller;
   monitor: Pick<MemberMonitor, "look">;
   now: () => number;
+  /** Waited for between the intent and the move. */
+  beforeMove?: ((call: RollCall) => Promise<void>) | undefined;
 }
 
 export interface LeadershipMove {
@@ -50,6 +52,7 @@ export class Leadership {
     const target = to === undefined ? successorOf(call, previous) : targetOf(call, to);
     if (target.member.id === previous.id) return { moved: false, leader: previous, previous };
     await this.#intend({ kind, term: call.term });
+    await this.#options.beforeMove?.(call);
     try {
       await clients.use(previous, (client) => client.moveLeader(target.member.id));
     } catch (error) {

@@ -17,6 +17,7 @@ import { admittedPrefix } from "../../cluster/keys.ts";
 import { openWith } from "../../cluster/membership/member-clients.ts";
 import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { presenceOf } from "../../cluster/presence/keeper.ts";
+import { untilLull } from "../../cluster/stretched/lull.ts";
 import { Closers } from "../../common/phases.ts";
 import { otherMembers, urlOf } from "../../etcd/plan.ts";
 import type { ManagedEtcd } from "../../etcd/supervisor.ts";
@@ -27,6 +28,7 @@ import type { NodeParts } from "../assemble.ts";
 import { patiently } from "../patience.ts";
 import type { Engine } from "./engine.ts";
 import { startMember, untilVoting } from "./start-member.ts";
+import { startStretched, type Way } from "./stretched.ts";
 
 type Kind = "member" | "gateway" | "external";
 
@@ -55,20 +57,18 @@ async function open(node: NodeParts, closers: Closers): Promise<Engine> {
   };
   const peers = await openPeers(node, closers);
   const etcd = kind === "member" ? await startMember(node, peers, closers, onWaiting) : undefined;
-  const client = await openClient(node, kind, etcd, closers);
-  const monitor = startMemberMonitor(client);
-  closers.add(() => {
-    monitor.close();
-  });
+  const own = await openWay(node, kind, etcd, closers);
+  const { client, monitor } = own;
   await untilVoting(monitor, stop, onWaiting);
   if (etcd !== undefined) {
     await confirm(node, monitor);
     await patiently(node, () => tellAddress(etcd, client, monitor, log));
   }
+  const stretched = config.multiRegion?.mode === "stretched";
+  const stores = stretched && kind === "member" ? await openWay(node, kind, etcd, closers) : own;
   const store = await patiently(node, () =>
     openEtcdStore({
-      client,
-      monitor,
+      ...stores,
       cacheBytes: parseSize(config.consensus.cacheSize),
       maximumBatch: config.consensus.maxBatchSize,
       requestTimeoutMilliseconds: parseDuration(config.consensus.requestTimeout),
@@ -113,11 +113,13 @@ async function open(node: NodeParts, closers: Closers): Promise<Engine> {
             breakers: node.breakers,
             retrier: deps.faultTolerance.retrier,
           }),
+    beforeMove: stretched ? untilLull : undefined,
     now: deps.now,
   });
   closers.add(() => cluster.close());
   closers.add(followPeers(node, cluster));
-  followCertificates(node, kind, client, cluster, closers);
+  followCertificates(node, kind, new Set([client, stores.client]), cluster, closers);
+  if (stretched) startStretched(node, { cluster, store, own, stores }, closers);
   if (kind === "member") node.membership = membershipPort(cluster, store);
   const care =
     etcd === undefined
@@ -200,12 +202,7 @@ async function tellAddress(
   log.info({ before: own.peerURLs, now: peerUrl }, "the other members know the new address of this one");
 }
 
-async function openClient(
-  node: NodeParts,
-  kind: Kind,
-  etcd: ManagedEtcd | undefined,
-  closers: Closers,
-): Promise<EtcdClient> {
+async function openWay(node: NodeParts, kind: Kind, etcd: ManagedEtcd | undefined, closers: Closers): Promise<Way> {
   const config = node.deps.config.current;
   const { consensus } = config;
   const endpoints =
@@ -220,10 +217,12 @@ async function openClient(
     timeoutMilliseconds: parseDuration(consensus.requestTimeout),
     ...(tls === undefined ? {} : { tls }),
   });
+  const monitor = startMemberMonitor(client);
   closers.add(() => {
+    monitor.close();
     client.close();
   });
-  return client;
+  return { client, monitor };
 }
 
 /** The certificates that etcd is shown; undefined where it speaks plain HTTP. */
@@ -243,14 +242,14 @@ async function readAuthority({ consensus: { tls } }: NodeConfig): Promise<EtcdTl
 function followCertificates(
   node: NodeParts,
   kind: Kind,
-  client: EtcdClient,
+  clients: ReadonlySet<EtcdClient>,
   cluster: EtcdCluster,
   closers: Closers,
 ): void {
   const files = node.deps.certificates.get(kind === "external" ? "consensus" : "p2p");
   const end = files?.onChange(() => {
     const tls = etcdTlsOf(node, kind);
-    if (tls !== undefined) client.useTls(tls);
+    if (tls !== undefined) for (const client of clients) client.useTls(tls);
     cluster.renewClients();
   });
   if (end !== undefined) closers.add(end);

@@ -99,19 +99,23 @@ const channelOptions: grpc.ChannelOptions = {
 export class EtcdClient {
   readonly #options: EtcdClientOptions;
   readonly #definitions = new Map<string, Definition>();
+  /** Those that are open. */
+  readonly #streams = new Set<grpc.ClientDuplexStream<object, object>>();
+  #endpoints: readonly string[];
   #tls: EtcdTls | undefined;
   #channels: grpc.Client[];
   #current = 0;
 
   constructor(options: EtcdClientOptions) {
     this.#options = options;
+    this.#endpoints = options.endpoints;
     this.#tls = options.tls;
     this.#channels = openChannels(options.endpoints, options.tls);
   }
 
   /** The endpoint that calls go to now. */
   get endpoint(): string {
-    return this.#options.endpoints[this.#current] ?? "";
+    return this.#endpoints[this.#current] ?? "";
   }
 
   /** A serializable range is answered by the endpoint alone, without a leader too. */
@@ -225,8 +229,16 @@ export class EtcdClient {
   /** Goes on with new connections: open ones may lead to nobody, and calls that end soon leave no time to find that out. */
   reconnect(): void {
     const before = this.#channels;
-    this.#channels = openChannels(this.#options.endpoints, this.#tls);
+    this.#channels = openChannels(this.#endpoints, this.#tls);
     for (const channel of before) channel.close();
+  }
+
+  /** From now on calls go to other endpoints. Watches and streams of leases fail, so that they are opened there. */
+  redirect(endpoints: readonly string[]): void {
+    this.#endpoints = endpoints;
+    this.#current = 0;
+    this.reconnect();
+    for (const stream of [...this.#streams]) stream.cancel();
   }
 
   /** Moves on to the next endpoint, for streams that failed. */
@@ -254,7 +266,10 @@ export class EtcdClient {
 
   #stream(service: string, method: string): grpc.ClientDuplexStream<object, object> {
     const { path, requestSerialize, responseDeserialize } = this.#definition(service, method);
-    return this.#channel().makeBidiStreamRequest(path, requestSerialize, responseDeserialize, requireLeader);
+    const stream = this.#channel().makeBidiStreamRequest(path, requestSerialize, responseDeserialize, requireLeader);
+    this.#streams.add(stream);
+    stream.once("status", () => this.#streams.delete(stream));
+    return stream;
   }
 
   #call<Response>(

@@ -70,6 +70,8 @@ export class Committer {
   readonly #flights = new InFlight<Flight>();
   #dispatching: NodeJS.Immediate | undefined;
   #deadlineTimer: NodeJS.Timeout | undefined;
+  /** There while nothing is sent, since the leadership moves. */
+  #holding: NodeJS.Timeout | undefined;
   #closed = false;
   #drained: (() => void) | undefined;
   readonly #unsubscribe: () => void;
@@ -79,9 +81,11 @@ export class Committer {
     this.#unsubscribe = options.leadership.subscribe({
       changed: () => {
         this.#abandonFlights();
+        this.#release();
       },
       lost: () => {
-        this.#refuseQueue();
+        // A move has a moment without a leader.
+        if (this.#holding === undefined) this.#refuseQueue();
       },
     });
   }
@@ -89,7 +93,7 @@ export class Committer {
   /** @throws what `Store.txn` throws, but for bad requests, which have to be checked before */
   submit(request: TxnRequest, bytes: number): Promise<TxnResult> {
     if (this.#closed) throw new StoreClosedError();
-    this.#options.leadership.check();
+    if (this.#holding === undefined) this.#options.leadership.check();
     const member: Member = {
       request,
       bytes,
@@ -107,6 +111,13 @@ export class Committer {
     return member.answer.promise;
   }
 
+  /** Sends nothing until there is another leader, for half of a request's time at most. */
+  hold(): void {
+    this.#holding ??= setTimeout(() => {
+      this.#release();
+    }, this.#options.requestTimeoutMilliseconds / 2).unref();
+  }
+
   /** Takes nothing more and waits until everything is answered. */
   async close(): Promise<void> {
     this.#closed = true;
@@ -120,12 +131,19 @@ export class Committer {
     for (const { abort } of this.#flights.items) abort.abort();
   }
 
+  #release(): void {
+    clearTimeout(this.#holding);
+    this.#holding = undefined;
+    this.#refuseQueue();
+    this.#scheduleDispatch();
+  }
+
   /** At the end of this turn of the event loop, so that what comes in it goes together. */
   #scheduleDispatch(): void {
     if (this.#dispatching !== undefined) return;
     this.#dispatching = setImmediate(() => {
       this.#dispatching = undefined;
-      while (this.#queue.length > 0 && this.#flights.size < maximumFlights) {
+      while (this.#holding === undefined && this.#queue.length > 0 && this.#flights.size < maximumFlights) {
         const members = this.#takeBatch();
         if (members.length === 0) return;
         void this.#fly(members);

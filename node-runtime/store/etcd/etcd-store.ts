@@ -92,6 +92,11 @@ export class EtcdStore implements Store {
     return this.#parts.committer.submit(request, bytes);
   }
 
+  /** The leadership is about to move: writes wait until it has, for half of their time at most. */
+  holdWrites(): void {
+    this.#parts.committer.hold();
+  }
+
   watch(options: WatchOptions): AsyncIterable<WatchBatch> {
     this.#assertOpen();
     if ("key" in options) checkKey("key", options.key, this.limits);

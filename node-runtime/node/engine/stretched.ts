@@ -1,0 +1,93 @@
+/** What a member does beside the usual where its cluster is stretched over regions. */
+import { parseDuration } from "@quorumkit/schema";
+import { DisruptionBudget } from "../../cluster/disruption-budget.ts";
+import type { EtcdCluster } from "../../cluster/etcd-cluster.ts";
+import { nameOf } from "../../cluster/membership/members.ts";
+import { Detour } from "../../cluster/stretched/detour.ts";
+import { LeaderHome } from "../../cluster/stretched/leader-home.ts";
+import { keepLulls } from "../../cluster/stretched/lull.ts";
+import { Loop } from "../../common/loop.ts";
+import type { Closers } from "../../common/phases.ts";
+import type { EtcdClient } from "../../store/etcd/client.ts";
+import type { EtcdStore } from "../../store/etcd/etcd-store.ts";
+import type { MemberMonitor } from "../../store/etcd/monitor.ts";
+import type { NodeParts } from "../assemble.ts";
+
+/** A client of etcd, and what looks at the member that it leads to. */
+export interface Way {
+  readonly client: EtcdClient;
+  readonly monitor: MemberMonitor;
+}
+
+interface StretchedParts {
+  readonly cluster: EtcdCluster;
+  readonly store: EtcdStore;
+  /** Always leads to the own member. */
+  readonly own: Way;
+  /** The store's, which may lead to another. */
+  readonly stores: Way;
+}
+
+const lookMilliseconds = 1_000;
+
+const elapsed = (): number => performance.now();
+
+/** Starts it. A gateway has no member to go around, and never leads: it only keeps the lulls. */
+export function startStretched(node: NodeParts, parts: StretchedParts, closers: Closers): void {
+  const { log } = node.deps;
+  const lulls = keepLulls({
+    store: parts.store,
+    term: () => parts.stores.monitor.current?.term,
+    onError: (error) => {
+      log.debug({ err: error }, "moves of the leadership can't be watched now");
+    },
+  });
+  closers.add(() => lulls.close());
+  if (parts.stores === parts.own) return;
+  const repeat = (look: () => Promise<void>, failure: string): void => {
+    const loop = new Loop({
+      round: () => look().then(() => lookMilliseconds),
+      onError: (error, row) => {
+        if (row === 1) log.warn({ err: error }, failure);
+      },
+    });
+    closers.add(() => loop.close());
+  };
+  repeat(detourOf(node, parts), "no way to the leader can be looked for now");
+  repeat(homecomingOf(node, parts), "the leadership can't be handed to its region now");
+}
+
+function detourOf({ deps: { log } }: NodeParts, { cluster, own, stores }: StretchedParts): () => Promise<void> {
+  const detour = new Detour({
+    own: () => own.monitor.current,
+    rollCall: () => cluster.rollCall(),
+    use: (member) => {
+      stores.client.redirect(member?.clientUrls ?? [own.client.endpoint]);
+      if (member === undefined) log.info("requests go to this node's own member again");
+      else log.warn({ through: nameOf(member) }, "this node's member has no leader: requests go through one that has");
+    },
+    elapsed,
+  });
+  return () => detour.look();
+}
+
+function homecomingOf({ deps }: NodeParts, { cluster, store }: StretchedParts): () => Promise<void> {
+  const { config, identity, log, now } = deps;
+  const budget = new DisruptionBudget({ nodeId: identity.nodeId, now });
+  const home = new LeaderHome({
+    nodeId: identity.nodeId,
+    settings: () => ({
+      region: config.current.multiRegion?.primary ?? "",
+      recoveryMilliseconds: parseDuration(config.current.faultTolerance.recoveryTimeout),
+    }),
+    nodes: () => cluster.nodes(),
+    rollCall: () => cluster.rollCall(),
+    disruption: () => budget.holder(store),
+    transfer: (to) => cluster.membership.transferLeadership(to),
+    elapsed,
+  });
+  return async () => {
+    const leader = await home.look();
+    if (leader !== undefined) log.info({ leader }, "the leadership is back in the region of multi_region.primary");
+  };
+}
