@@ -36,6 +36,10 @@ export interface ClusterOptions {
   memoryGroups?: boolean;
   /** Laid over each node's config. */
   more?: Sections;
+  /** Laid over that, for the node at a place from 0 on. */
+  moreOf?: (place: number) => Sections;
+  /** Done when the hosts are there, before any node starts. */
+  prepare?: (cluster: Cluster) => Promise<void>;
   /** The program of the nodes. Default: this repository's. */
   entry?: string;
 }
@@ -67,6 +71,7 @@ export class Cluster {
     const cluster = new Cluster(directory, options, network, etcd);
     try {
       await cluster.#makePlaces();
+      await options.prepare?.(cluster);
       await Promise.all(cluster.members.map((member) => cluster.launch(member)));
       await cluster.ready();
       for (const gateway of cluster.gateways) await cluster.launchSupervised([gateway]);
@@ -83,17 +88,18 @@ export class Cluster {
   }
 
   async #makePlaces(): Promise<void> {
-    const { disk, memoryGroups = false, more } = this.#options;
+    const { disk, memoryGroups = false, more = {}, moreOf } = this.#options;
     const authority = await testAuthority();
     const tokenFile = join(this.directory, "join-token");
     await writeFile(tokenFile, joinToken, { mode: 0o600 });
-    for (const node of this.nodes) {
+    for (const [place, node] of this.nodes.entries()) {
       const folder = join(this.directory, node.id);
       const files = await writeCertificate(authority, folder, node.id, node.host.address);
       await mkdir(node.dataDirectory, { recursive: true });
       if (disk !== undefined) await mountDisk(node.dataDirectory, disk);
       if (memoryGroups) node.group = await MemoryGroup.make(node.id);
-      await writeFile(node.configFile, stringify(configOf(node, this.nodes, files, tokenFile, more)));
+      const config = configOf(node, this.nodes, files, tokenFile, more, moreOf?.(place) ?? {});
+      await writeFile(node.configFile, stringify(config));
     }
   }
 

@@ -55,7 +55,7 @@ export function configOf(
   all: readonly Member[],
   files: CertificateFiles,
   tokenFile: string,
-  more: Sections = {},
+  ...more: readonly Sections[]
 ): Record<string, unknown> {
   const { address } = node.host;
   const config: Record<string, unknown> = {
@@ -90,7 +90,7 @@ export function configOf(
     },
     security: { admin_token: adminToken },
   };
-  for (const [section, values] of Object.entries(more)) {
+  for (const [section, values] of more.flatMap((sections) => Object.entries(sections))) {
     config[section] = { ...(config[section] as object | undefined), ...values };
   }
   return config;

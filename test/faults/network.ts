@@ -100,7 +100,8 @@ function ip(...args: string[]): Promise<string> {
   return run("ip", args);
 }
 
-function inside(host: Host, ...command: string[]): Promise<string> {
+/** Runs a command on a host. */
+export function inside(host: Host, ...command: string[]): Promise<string> {
   return ip("netns", "exec", host.namespace, ...command);
 }
 

@@ -1,0 +1,63 @@
+/** Distance between hosts, without the kernel's netem: their connections to etcd are led through this process, which is late. */
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { type Host, inside } from "../faults/network.ts";
+
+const etcdPorts = [2379, 2380];
+
+export class Distance {
+  readonly #milliseconds: number;
+  readonly #servers: Server[] = [];
+  readonly #sockets = new Set<Socket>();
+
+  /** @param milliseconds each way */
+  constructor(milliseconds: number) {
+    this.#milliseconds = milliseconds;
+  }
+
+  /** Puts it between all of these hosts, for connections that are made from now on. */
+  async between(hosts: readonly Host[]): Promise<void> {
+    for (const to of hosts) {
+      const tests = to.address.replace(/\d+$/, "1");
+      // etcd holds a caller's address against its certificate, and all of them have this one.
+      await translate(to, `INPUT --source ${tests} --protocol tcp --dport 2380 --jump SNAT --to-source 127.0.0.1`);
+      for (const port of etcdPorts) {
+        const late = `${tests}:${await this.#listen(tests, to.address, port)}`;
+        const rule = `OUTPUT --destination ${to.address} --protocol tcp --dport ${port} --jump DNAT --to ${late}`;
+        for (const from of hosts) if (from !== to) await translate(from, rule);
+      }
+    }
+  }
+
+  close(): void {
+    for (const server of this.#servers) server.close();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  async #listen(own: string, address: string, port: number): Promise<number> {
+    const server = createServer((near) => {
+      const far = connect(port, address);
+      this.#pass(near, far);
+      this.#pass(far, near);
+    });
+    this.#servers.push(server);
+    await once(server.listen(0, own), "listening");
+    return (server.address() as AddressInfo).port;
+  }
+
+  /** Timers of one length fire in the order in which they were set. */
+  #pass(from: Socket, to: Socket): void {
+    this.#sockets.add(from);
+    from.setNoDelay(true);
+    from.on("data", (bytes) => setTimeout(() => to.write(bytes), this.#milliseconds));
+    from.on("error", () => from.destroy());
+    from.on("close", () => {
+      this.#sockets.delete(from);
+      setTimeout(() => to.destroy(), this.#milliseconds);
+    });
+  }
+}
+
+function translate(host: Host, rule: string): Promise<string> {
+  return inside(host, "iptables", "--wait", "--table", "nat", "--append", ...rule.split(" "));
+}

@@ -1,0 +1,94 @@
+/** Numbered writes at nodes, each under a key of its own, with what was answered. */
+import assert from "node:assert/strict";
+import { setTimeout as delay } from "node:timers/promises";
+import { credentials, type Member } from "../faults/configs.ts";
+import { askJson } from "../support/ask.ts";
+import { until } from "../support/until.ts";
+
+const prefix = "numbered-";
+const pauseMilliseconds = 100;
+
+/** Times are of `performance.now()`. */
+export interface Write {
+  readonly key: string;
+  readonly node: Member;
+  readonly began: number;
+  readonly ended: number;
+  /** Null where it was answered with success. */
+  readonly failure: string | null;
+}
+
+interface Page {
+  entries: { key: string; version: number }[];
+  next_cursor: string | null;
+}
+
+export class NumberedWrites {
+  readonly #writes: Write[] = [];
+  readonly #loops: Promise<void>[];
+  #number = 0;
+  #stopped = false;
+
+  /** Starts a client for each item; a node may be there several times. */
+  constructor(nodes: readonly Member[]) {
+    this.#loops = nodes.map((node) => this.#loop(node));
+  }
+
+  /** Those that have ended, of all that began at these nodes from a time on. */
+  since(time: number, nodes: readonly Member[]): Write[] {
+    return this.#writes.filter(({ began, node }) => began >= time && nodes.includes(node));
+  }
+
+  /** Waits until each of these nodes has answered a write that began from a time on. @returns when the last one did */
+  answeredBy(nodes: readonly Member[], time: number): Promise<number> {
+    return until(`${nodes.map(({ id }) => id).join(", ")} answer writes`, 60_000, () => {
+      const ends = nodes.map((node) => this.since(time, [node]).find(({ failure }) => failure === null)?.ended ?? NaN);
+      return Promise.resolve(ends.some(Number.isNaN) ? undefined : Math.max(...ends));
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    await Promise.all(this.#loops);
+  }
+
+  /** Stops, and holds that each node has every answered write, and none twice. @returns how many were answered */
+  async requireKept(nodes: readonly Member[]): Promise<number> {
+    await this.stop();
+    const answered = this.#writes.filter(({ failure }) => failure === null).map(({ key }) => key);
+    for (const node of nodes) {
+      const versions = await until(`${node.id} lists its keys`, 60_000, () => versionsAt(node));
+      const lost = answered.filter((key) => !versions.has(key));
+      const twice = [...versions].filter(([, version]) => version !== 1);
+      assert.deepEqual({ node: node.id, lost, twice }, { node: node.id, lost: [], twice: [] });
+    }
+    return answered.length;
+  }
+
+  async #loop(node: Member): Promise<void> {
+    while (!this.#stopped) {
+      this.#number += 1;
+      const key = `${prefix}${this.#number}`;
+      const began = performance.now();
+      const failure = await askJson(`${node.url}/api/v1/kv/${key}`, { method: "PUT", headers: credentials, body: key })
+        .then(({ status, body }) => (status === 200 ? null : `${status} ${JSON.stringify(body)}`))
+        .catch(String);
+      this.#writes.push({ key, node, began, ended: performance.now(), failure });
+      await delay(pauseMilliseconds);
+    }
+  }
+}
+
+async function versionsAt({ url }: Member): Promise<Map<string, number>> {
+  const versions = new Map<string, number>();
+  for (let more = ""; ;) {
+    const { status, body } = await askJson(`${url}/api/v1/kv?prefix=${prefix}&limit=1000${more}`, {
+      headers: credentials,
+    });
+    assert.equal(status, 200, JSON.stringify(body));
+    const { entries, next_cursor: cursor } = body as Page;
+    for (const { key, version } of entries) versions.set(key, version);
+    if (cursor === null) return versions;
+    more = `&cursor=${encodeURIComponent(cursor)}`;
+  }
+}

@@ -1,0 +1,186 @@
+/** One quorum over three regions: real nodes in network namespaces, under numbered writes at every region. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { Cluster, type ClusterOptions } from "../faults/cluster.ts";
+import { credentials, type Member } from "../faults/configs.ts";
+import { askJson } from "../support/ask.ts";
+import { timed, until } from "../support/until.ts";
+import { Distance } from "./stretched-distance.ts";
+import { NumberedWrites, type Write } from "./stretched-writes.ts";
+
+/** Members are dealt out to them in turn, which gives 1-1-1, 2-2-1 and 3-2-2. The leader is kept in the first. */
+const regions = ["east", "west", "eu"] as const;
+const [home] = regions;
+const timeout = 900_000;
+
+/** Calm enough for a busy machine, and ten times the longest round trip. */
+const consensus = { heartbeat_interval: "200ms", election_timeout: "2s", request_timeout: "5s" };
+
+interface Scene {
+  cluster: Cluster;
+  writes: NumberedWrites;
+  membersOf: (region: string) => Member[];
+}
+
+const regionAt = (place: number): string => regions[place % regions.length] ?? home;
+const seconds = (milliseconds: number): string => `${(milliseconds / 1000).toFixed(1)} s`;
+const failures = (writes: readonly Write[]): string[] =>
+  writes.flatMap(({ node, failure }) => (failure === null ? [] : [`${node.id}: ${failure}`]));
+
+/** Plays on a new cluster under writes, and then holds that none of those that were answered is lost. */
+async function play(
+  t: TestContext,
+  { clients = 1, ...options }: ClusterOptions & { clients?: number },
+  scene: (scene: Scene) => Promise<void>,
+): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), "quorumkit-stretched-"));
+  const cluster = await timed(t, "founding", () =>
+    Cluster.start(directory, {
+      ...options,
+      // Self-healing would move the leadership whenever the machine is busy.
+      more: { consensus, fault_tolerance: { self_healing: { enabled: false } } },
+      moreOf: (place) => ({
+        node: { region: regionAt(place) },
+        multi_region: { mode: "stretched", region: regionAt(place), primary: home },
+      }),
+    }),
+  );
+  const writes = new NumberedWrites(cluster.members.flatMap((member) => Array<Member>(clients).fill(member)));
+  try {
+    await writes.answeredBy(cluster.members, 0);
+    await scene({ cluster, writes, membersOf: (region) => cluster.members.filter((_, at) => regionAt(at) === region) });
+    t.diagnostic(
+      `RPO 0: each of ${await writes.requireKept(cluster.members)} answered writes is at every member, once`,
+    );
+  } catch (error) {
+    throw new Error(`logs are kept in ${directory}`, { cause: error });
+  } finally {
+    await cluster.remove();
+    await writes.stop();
+  }
+  rmSync(directory, { recursive: true, force: true });
+}
+
+async function termAt({ url }: Member): Promise<number> {
+  return ((await askJson(`${url}/api/status`, { headers: credentials })).body as { term: number }).term;
+}
+
+async function lead(cluster: Cluster, [member]: readonly Member[]): Promise<void> {
+  assert.ok(member !== undefined);
+  await until(`${member.id} leads`, 60_000, async () => {
+    const question = { method: "POST", headers: credentials, body: { target_node: member.id } };
+    const { status, body } = await askJson(`${member.url}/api/v1/cluster/transfer-leadership`, question);
+    assert.equal(status, 200, JSON.stringify(body));
+    return (await cluster.leader()) === member || undefined;
+  });
+}
+
+type Fault = (cluster: Cluster, lost: readonly Member[], others: readonly Member[]) => Promise<unknown>;
+
+const faults = {
+  killed: (cluster, lost) => Promise.all(lost.map((member) => cluster.kill(member))),
+  "cut off": (cluster, lost, others) => cluster.separate(lost, others),
+  "not heard": (cluster, lost, others) => cluster.silence(lost, others),
+  "not hearing": (cluster, lost, others) => cluster.silence(others, lost),
+} satisfies Record<string, Fault>;
+
+/** Loses a region while it has the leader, which is the worst case, and brings it back. */
+async function lose(t: TestContext, scene: Scene, region: string, how: keyof typeof faults): Promise<void> {
+  const { cluster, writes, membersOf } = scene;
+  const lost = membersOf(region);
+  const others = cluster.members.filter((member) => !lost.includes(member));
+  await lead(cluster, lost);
+  const began = performance.now();
+  await faults[how](cluster, lost, others);
+  const complete = performance.now();
+  t.diagnostic(`${region} ${how}: RTO ${seconds((await writes.answeredBy(others, complete)) - began)}`);
+  await until(`${region} has been asked often`, 60_000, () =>
+    Promise.resolve(lost.every((member) => writes.since(complete, [member]).length >= 5) || undefined),
+  );
+  const answered = writes.since(complete, lost).filter(({ failure }) => failure === null);
+  assert.deepEqual(answered, [], `${region}, ${how}, answers no write`);
+  await (how === "killed" ? cluster.launchSupervised(lost) : cluster.mend());
+  await writes.answeredBy(cluster.members, performance.now());
+}
+
+for (const [voters, members] of Object.entries({ "1-1-1": 3, "2-2-1": 5, "3-2-2": 7 })) {
+  test(`voters ${voters}: writes go on without any one region, and that one answers none`, { timeout }, (t) =>
+    play(t, { members }, async (scene) => {
+      for (const region of regions) await lose(t, scene, region, "killed");
+      for (const region of regions) await lose(t, scene, region, "cut off");
+      await lose(t, scene, home, "not heard");
+      await lose(t, scene, home, "not hearing");
+    }),
+  );
+}
+
+test("half a link: a member that has lost only the leader takes writes, and nobody is elected", { timeout }, (t) =>
+  play(t, { members: 3 }, async ({ cluster, writes, membersOf }) => {
+    const [east, west, eu] = [membersOf("east"), membersOf("west"), membersOf("eu")];
+    await lead(cluster, east);
+    const term = await termAt(await cluster.leader());
+    for (const how of ["not heard", "not hearing", "cut off"] as const) {
+      await faults[how](cluster, west, east);
+      const began = performance.now();
+      const back = await writes.answeredBy(west, began);
+      t.diagnostic(`west ${how}, by the leader only: writes there are back after ${seconds(back - began)}`);
+      await delay(5_000);
+      for (const { url } of west) {
+        const paths = ["/api/v1/ready", "/api/v1/kv?limit=1"];
+        for (const path of paths) assert.equal((await askJson(url + path, { headers: credentials })).status, 200, path);
+      }
+      assert.deepEqual(failures([...writes.since(back, west), ...writes.since(began, [...east, ...eu])]), []);
+      await cluster.mend();
+      await until("west has its leader again", 60_000, async () => {
+        const { body } = await askJson(`${west[0]?.url ?? ""}/api/status`, { headers: credentials });
+        return (body as { current_leader: string | null }).current_leader ?? undefined;
+      });
+      await delay(3_000);
+    }
+    assert.deepEqual(await Promise.all(cluster.members.map(termAt)), [term, term, term]);
+    // It has come back to its own member: the one that it went through isn't missed.
+    await faults.killed(cluster, eu);
+    await writes.answeredBy(west, performance.now());
+    await cluster.launchSupervised(eu);
+  }),
+);
+
+test("75 ms each way: the leader stays, and after a restart comes home without a failed write", { timeout }, (t) => {
+  const distance = new Distance(75);
+  t.after(() => {
+    distance.close();
+  });
+  const prepare = ({ members }: Cluster) => distance.between(members.map(({ host }) => host));
+  return play(t, { members: 3, clients: 21, prepare }, async ({ cluster, writes, membersOf }) => {
+    const east = membersOf(home);
+    const others = cluster.members.filter((member) => !east.includes(member));
+    await lead(cluster, east);
+    const leader = await cluster.leader();
+    const [term, began] = [await termAt(leader), performance.now()];
+    await delay(30_000);
+    assert.equal(await termAt(leader), term);
+    for (const region of regions) {
+      const times = writes.since(began, membersOf(region)).map((write) => write.ended - write.began);
+      const median = times.sort((one, other) => one - other)[times.length >> 1] ?? 0;
+      t.diagnostic(`a write at ${region}: ${median.toFixed(0)} ms in the middle of ${times.length}`);
+      assert.ok(median >= 140, "the distance is there");
+    }
+
+    await cluster.stop(leader);
+    await cluster.launchSupervised(east);
+    const ready = performance.now();
+    assert.notEqual(await cluster.leader(), leader);
+    await timed(t, "from ready to leading again", () =>
+      until("the leader is home", 120_000, async () => (await cluster.leader()) === leader || undefined),
+    );
+    await writes.answeredBy(cluster.members, performance.now());
+    await delay(5_000);
+    assert.deepEqual(failures([...writes.since(began, others), ...writes.since(ready, east)]), []);
+
+    await lose(t, { cluster, writes, membersOf }, home, "killed");
+  });
+});
