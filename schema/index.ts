@@ -30,6 +30,7 @@ export {
   type ImportReport,
   reportImport,
 } from "./import/index.ts";
+export { failoverTimesOf, inSeconds } from "./failover.ts";
 export { canonicalJson, checksumOf } from "./kit/canonical.ts";
 export { type Change, listChanges, strongestApply, withoutHotOptions, withoutSecrets } from "./kit/changes.ts";
 export { formatDuration, parseDuration } from "./kit/duration.ts";

@@ -8,9 +8,12 @@ import { faultToleranceRules } from "./fault-tolerance.ts";
 import { kubernetesRules } from "./kubernetes.ts";
 import { loadBalancerRules } from "./load-balancer.ts";
 import { membershipRules } from "./membership.ts";
+import { multiRegionRules } from "./multi-region.ts";
 import { networkingRules } from "./networking.ts";
 import { observabilityRules } from "./observability.ts";
 import { nodeReachRules, reachRules } from "./reach.ts";
+import { regionDataRules } from "./region-data.ts";
+import { regionModeRules } from "./region-modes.ts";
 import { regionsRules } from "./regions.ts";
 import type { Rule } from "./rule.ts";
 import { securityRules } from "./security.ts";
@@ -29,7 +32,12 @@ const shared = [
 ];
 
 /** The rules of a node config: the shared ones, and those of a node among others. */
-export const nodeRules: readonly Rule<NodeConfig>[] = [...shared, ...nodeReachRules, ...membershipRules];
+export const nodeRules: readonly Rule<NodeConfig>[] = [
+  ...shared,
+  ...nodeReachRules,
+  ...membershipRules,
+  ...multiRegionRules,
+];
 
 /** The rules of a cluster spec: those of a node, and those that need to know the whole cluster. */
 export const clusterRules: readonly Rule<ClusterSpec>[] = [
@@ -37,6 +45,8 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
   ...workloadsClusterRules,
   ...autoscalingRules,
   ...regionsRules,
+  ...regionModeRules,
+  ...regionDataRules,
   ...loadBalancerRules,
   ...observabilityRules,
   ...kubernetesRules,

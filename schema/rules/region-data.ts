@@ -1,0 +1,116 @@
+/** Rules of a spec with `regions.mode`: where its data and its backups go. */
+import type { ClusterSpec } from "../cluster-spec.ts";
+import { firstPrimaryOf, type Region, regionsWithData } from "../regions.ts";
+import { threeRegions } from "./region-examples.ts";
+import { inEachRegion, withMode } from "./region-modes.ts";
+import type { Rule } from "./rule.ts";
+
+const lawsOf = ({ name, jurisdictions }: Region) =>
+  `${name} (${jurisdictions.length === 0 ? "no law named" : jurisdictions.join(", ")})`;
+
+/** Whether a place is under the law of the data: the one that the spec names, else all of the place that it comes from. */
+function mayGet(place: Region, from: Region, jurisdiction: string | undefined): boolean {
+  const laws = jurisdiction === undefined ? from.jurisdictions : [jurisdiction];
+  return laws.every((law) => place.jurisdictions.includes(law));
+}
+
+const eu = { jurisdictions: ["EU"] };
+
+export const regionDataRules: readonly Rule<ClusterSpec>[] = [
+  withMode({
+    id: "standby-needs-backups",
+    description: "Mode standby has backups: a copy follows every mistake within seconds.",
+    reads: ["backup.enabled"],
+    check: ({ regions, backup }) =>
+      regions.mode === "standby" && !backup.enabled
+        ? [
+            {
+              path: "backup.enabled",
+              message: "mode standby needs backups: what is deleted by mistake is gone from every copy within seconds",
+              want: "true, with a bucket for each region in regions.list[].backups.bucket",
+            },
+          ]
+        : [],
+    counterexample: threeRegions("standby", [], { backup: { enabled: false } }),
+  }),
+  withMode({
+    id: "standby-regions-have-own-buckets",
+    description: "In mode standby no two regions write their backups to one bucket and prefix.",
+    reads: ["regions.list", "backup.enabled", "backup.storage"],
+    check: ({ regions: { mode, list }, backup: { enabled, storage } }) => {
+      if (mode !== "standby" || !enabled || storage.type !== "s3") return [];
+      const bucketOf = ({ role, backups }: Region) =>
+        role === "witness" ? undefined : (backups.bucket ?? storage.bucket);
+      return inEachRegion(list, (region, earlier) => {
+        const bucket = bucketOf(region);
+        const twin = earlier.find((other) => bucket !== undefined && bucketOf(other) === bucket);
+        return (
+          twin !== undefined && {
+            path: "backups.bucket",
+            message: `${region.name} and ${twin.name} would write to one prefix of ${bucket ?? ""}, and remove each other's backups`,
+            want: "a bucket of its own, in the region",
+          }
+        );
+      });
+    },
+    counterexample: threeRegions("standby", [{ backups: { bucket: "orders-west" } }], {
+      backup: { storage: { type: "s3", bucket: "orders" } },
+    }),
+  }),
+  withMode({
+    id: "data-stays-under-its-law",
+    description:
+      "Every region with data names regions.jurisdiction; without that, all name the same laws. A witness has no data.",
+    reads: ["regions.list", "regions.jurisdiction"],
+    check: ({ regions }) => {
+      const { list, jurisdiction } = regions;
+      const primary = firstPrimaryOf(regions);
+      if (primary === undefined) return [];
+      if (jurisdiction !== undefined && !list.some(({ jurisdictions }) => jurisdictions.includes(jurisdiction))) {
+        const want = `${jurisdiction} in regions.list[].jurisdictions of each region with data, or no regions.jurisdiction`;
+        return [{ path: "regions.jurisdiction", message: `no region is under the law of ${jurisdiction}`, want }];
+      }
+      const withData = regionsWithData(regions);
+      const witness = regions.mode === "standby" ? ", or role: witness, which holds no data" : "";
+      // Any region may come to take writes, so data goes both ways.
+      const fits = (region: Region) =>
+        mayGet(region, primary, jurisdiction) && (jurisdiction !== undefined || mayGet(primary, region, undefined));
+      return inEachRegion(
+        list,
+        (region) =>
+          withData.includes(region) &&
+          !fits(region) && {
+            path: "jurisdictions",
+            message:
+              jurisdiction === undefined
+                ? `every key is copied between ${lawsOf(primary)} and ${lawsOf(region)}`
+                : `data under the law of ${jurisdiction} (regions.jurisdiction) is copied to ${lawsOf(region)}`,
+            want: `a region under the same law${witness}; data under another law gets a spec and a host name of its own`,
+          },
+      );
+    },
+    counterexample: threeRegions("stretched", [{ jurisdictions: ["US"] }, { jurisdictions: ["US"] }, eu]),
+  }),
+  withMode({
+    id: "backups-stay-under-their-law",
+    description: "Backups are copied only to regions under the law of their data.",
+    reads: ["regions.list", "regions.jurisdiction"],
+    check: ({ regions: { list, jurisdiction } }) =>
+      inEachRegion(list, (region) => {
+        const target = list.find(({ name }) => name === region.backups.copyTo);
+        return (
+          target !== undefined &&
+          !mayGet(target, region, jurisdiction) && {
+            path: "backups.copyTo",
+            message: `the backups of ${lawsOf(region)} are copied to ${lawsOf(target)}`,
+            want: "a region under the same law",
+          }
+        );
+      }),
+    counterexample: threeRegions("standby", [
+      { ...eu, backups: { bucket: "orders-west", copy_to: "eu" } },
+      eu,
+      { role: "witness", jurisdictions: ["US"] },
+    ]),
+  }),
+];

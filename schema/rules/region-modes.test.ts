@@ -1,0 +1,120 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readClusterSpec } from "../cluster-spec.ts";
+import { layer } from "../kit/maps.ts";
+import { readNodeConfig } from "../node-config.ts";
+import { multiRegionRules } from "./multi-region.ts";
+import { regionDataRules } from "./region-data.ts";
+import { threeRegions } from "./region-examples.ts";
+import { regionModeRules } from "./region-modes.ts";
+
+type Values = Record<string, unknown>;
+
+const errorsOf = (spec: Values) => readClusterSpec({ name: "orders", system: "coordinator", ...spec }).errors;
+const pathsOf = (spec: Values) => errorsOf(spec).map(({ path }) => path);
+const [eu, us] = [{ jurisdictions: ["EU"] }, { jurisdictions: ["US"] }];
+const dns = { host: "orders.example.com" };
+
+function twoRegions(mode: "standby" | "stretched"): Values {
+  const spec = threeRegions(mode) as { regions: { list: unknown[] } };
+  return layer(spec, { regions: { list: spec.regions.list.slice(0, 2) } });
+}
+
+const cases: [name: string, spec: Values, paths: string[]][] = [
+  ["three regions in standby", threeRegions("standby"), []],
+  ["seven members, stretched", threeRegions("stretched", [], { members: 7 }), []],
+  ["one member, stretched", threeRegions("stretched", [], { members: 1 }), ["members"]],
+  ["two regions, stretched", twoRegions("stretched"), ["regions.list"]],
+  ["a witness without an endpoint", threeRegions("standby", [{}, {}, { role: "witness", endpoint: undefined }]), []],
+  ["a standby without one", threeRegions("standby", [{}, { endpoint: undefined }]), ["regions.list[1].endpoint"]],
+  ["stretched without endpoint and DNS", threeRegions("stretched", [{ endpoint: undefined }]), []],
+  [
+    "stretched with DNS and no endpoint",
+    threeRegions("stretched", [{ endpoint: undefined }], { regions: { dns } }),
+    ["regions.list[0].endpoint"],
+  ],
+  [
+    "the shared name as an endpoint",
+    threeRegions("standby", [{ endpoint: "https://orders.example.com" }], { regions: { dns } }),
+    ["regions.list[0].endpoint"],
+  ],
+  [
+    "one endpoint twice",
+    threeRegions("standby", [{}, { endpoint: "https://west.example.com" }]),
+    ["regions.list[1].endpoint"],
+  ],
+  [
+    "networks side by side",
+    threeRegions("standby", [{ networks: ["10.0.0.0/16"] }, { networks: ["10.1.0.0/16"] }]),
+    [],
+  ],
+  [
+    "a network around an earlier one, in IPv6",
+    threeRegions("standby", [{ networks: ["fd00:1::/64"] }, {}, { networks: ["10.0.0.0/8", "fd00::/16"] }]),
+    ["regions.list[2].networks[1]"],
+  ],
+  [
+    "backups copied to their own region",
+    threeRegions("standby", [{ backups: { copy_to: "west" } }]),
+    ["regions.list[0].backups.copy_to"],
+  ],
+  ["EU and US in standby", threeRegions("standby", [eu, eu, us]), ["regions.list[2].jurisdictions"]],
+  ["a witness in the US", threeRegions("standby", [eu, eu, { ...us, role: "witness" }]), []],
+  ["a law that one region alone names", threeRegions("standby", [{}, {}, eu]), ["regions.list[2].jurisdictions"]],
+  [
+    "further laws beside that of the data",
+    threeRegions("standby", [{ jurisdictions: ["EU", "DE"] }, eu, eu], { regions: { jurisdiction: "EU" } }),
+    [],
+  ],
+  [
+    "a primary that lacks the law of the data",
+    threeRegions("standby", [us, eu, eu], { regions: { jurisdiction: "EU" } }),
+    ["regions.list[0].jurisdictions"],
+  ],
+  [
+    "a law that no region has",
+    threeRegions("standby", [us, us, us], { regions: { jurisdiction: "EU" } }),
+    ["regions.jurisdiction"],
+  ],
+  [
+    "witnesses too far apart for the lease",
+    threeRegions("standby", [{ round_trips: { eu: "600ms" } }]),
+    ["regions.disaster_recovery.lease"],
+  ],
+];
+
+for (const [name, spec, paths] of cases) {
+  test(`${name}: ${paths.length === 0 ? "valid" : "refused"}`, () => {
+    assert.deepEqual(pathsOf(spec), paths);
+  });
+}
+
+test("two regions are told why they have no automatic failover, and the fix", () => {
+  const [error, ...others] = errorsOf(twoRegions("standby"));
+  assert.deepEqual(others, []);
+  assert.match(error?.message ?? "", /no automatic failover: .* both would take writes/);
+  assert.match(error?.want ?? "", /role: witness/);
+});
+
+test("take-over, checks and TTL are added up against rto_target", () => {
+  const within = (rto_target: string) =>
+    errorsOf(threeRegions("standby", [], { regions: { dns, disaster_recovery: { rto_target } } }));
+  assert.deepEqual(within("80s"), []);
+  assert.match(within("79s")[0]?.message ?? "", /80 s to come back \(take-over 20 s, checks of DNS 30 s, TTL 30 s\)/);
+});
+
+test("without a mode none of these rules is asked", () => {
+  for (const { id, counterexample } of [...regionModeRules, ...regionDataRules]) {
+    assert.deepEqual(pathsOf(layer(counterexample, { regions: { mode: undefined } })), [], id);
+  }
+});
+
+for (const { id, counterexample } of multiRegionRules) {
+  test(`${id} is broken alone by its counterexample`, () => {
+    const { errors } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, ...counterexample });
+    assert.deepEqual(
+      errors.map(({ rule }) => rule),
+      [id],
+    );
+  });
+}

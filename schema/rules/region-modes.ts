@@ -1,0 +1,262 @@
+/** Rules of a spec with `regions.mode`: its places, how they reach each other, and the times that it promises. */
+import { BlockList, isIPv6 } from "node:net";
+import type { ClusterSpec } from "../cluster-spec.ts";
+import { failoverTimesOf, inSeconds } from "../failover.ts";
+import { formatDuration, parseDuration } from "../kit/duration.ts";
+import { type Region, regionsWithData, timingOf, witnessesOf } from "../regions.ts";
+import { threeRegions } from "./region-examples.ts";
+import type { Rule, Violation } from "./rule.ts";
+
+/** A rule that is asked only of specs with a mode. */
+export function withMode(rule: Omit<Rule<ClusterSpec>, "severity">): Rule<ClusterSpec> {
+  return {
+    ...rule,
+    severity: "error",
+    reads: ["regions.mode", ...rule.reads],
+    check: (spec) => (spec.regions.mode === undefined ? [] : rule.check(spec)),
+  };
+}
+
+/** What `check` finds in each region, with paths from its item; `earlier` are the regions before it. */
+export function inEachRegion(
+  list: readonly Region[],
+  check: (region: Region, earlier: readonly Region[]) => Violation | Violation[] | false,
+): Violation[] {
+  return list.flatMap((region, index) =>
+    [check(region, list.slice(0, index)) || []]
+      .flat()
+      .map((violation) => ({ ...violation, path: `regions.list.${index}.${violation.path}` })),
+  );
+}
+
+const namesOf = (list: readonly Region[]) => list.map(({ name }) => name).join(", ");
+
+const places: readonly Rule<ClusterSpec>[] = [
+  withMode({
+    id: "regions-are-on-kubernetes",
+    description: "With a mode each region is made on Kubernetes.",
+    reads: ["target.kind"],
+    check: ({ target: { kind } }) =>
+      kind === "kubernetes"
+        ? []
+        : [
+            {
+              path: "target.kind",
+              message: `regions.mode makes regions on Kubernetes, and ${kind} is one machine`,
+              want: "kubernetes, or no regions.mode",
+            },
+          ],
+    counterexample: threeRegions("standby", [], { target: { kind: "compose" } }),
+  }),
+  withMode({
+    id: "here-is-a-region",
+    description: "The region that a stack makes is in the list.",
+    reads: ["regions.here", "regions.list"],
+    check: ({ regions: { here, list } }) =>
+      here === undefined || list.some(({ name }) => name === here)
+        ? []
+        : [
+            {
+              path: "regions.here",
+              message: `there is no region ${JSON.stringify(here)} in regions.list`,
+              want: `one of ${namesOf(list)}; or none, for the global stack`,
+            },
+          ],
+    counterexample: threeRegions("standby", [], { regions: { here: "north" } }),
+  }),
+  withMode({
+    id: "standby-needs-three-places",
+    description: "In mode standby a majority of three places says who the primary is, and two of them have data.",
+    reads: ["regions.list"],
+    check: ({ regions }) => {
+      if (regions.mode !== "standby") return [];
+      const path = "regions.list";
+      const withData = regionsWithData(regions).length;
+      if (regions.list.length < 3) {
+        const message =
+          "with fewer than three places there is no automatic failover: a region can't tell whether the other is lost or " +
+          "only the link is, so both would take writes";
+        return [{ path, message, want: "a third place; one with role: witness holds no data, and is one small node" }];
+      }
+      if (withData < 2) {
+        return [{ path, message: "no region could take over", want: "at least one region with role: secondary" }];
+      }
+      return regions.list.length - withData > 3
+        ? [{ path, message: "only three places have a witness", want: "at most three with role: witness" }]
+        : [];
+    },
+    counterexample: threeRegions("standby", [{}, { role: "witness" }, { role: "witness" }]),
+  }),
+  withMode({
+    id: "stretched-needs-three-regions",
+    description: "In mode stretched 3, 5 or 7 members are spread over exactly three regions, all of them with data.",
+    reads: ["regions.list", "members"],
+    check: ({ regions: { mode, list }, members }) => {
+      if (mode !== "stretched") return [];
+      const why = list.length < 3 ? "one of them would have half of the votes or more, and take the rest along" : "";
+      const count = {
+        path: "regions.list",
+        message: `mode stretched spreads its members over three regions, not ${list.length}${why && `: ${why}`}`,
+        want: "exactly three regions",
+      };
+      const few = { path: "members", message: "each of three regions needs a member", want: "3, 5 or 7" };
+      return [
+        ...(list.length === 3 ? [] : [count]),
+        ...(members === 1 ? [few] : []),
+        ...inEachRegion(
+          list,
+          ({ role }) =>
+            role === "witness" && {
+              path: "role",
+              message: "in mode stretched every member that votes has all data, so there is no witness",
+              want: "secondary, or regions.mode: standby",
+            },
+        ),
+      ];
+    },
+    counterexample: threeRegions("stretched", [{}, {}, { role: "witness" }]),
+  }),
+  withMode({
+    id: "regions-name-other-regions",
+    description: "round_trips and backups.copy_to name other regions of the list.",
+    reads: ["regions.list"],
+    check: ({ regions: { list } }) =>
+      inEachRegion(list, (region) => {
+        const others = list.filter((other) => other !== region);
+        const { copyTo } = region.backups;
+        return [
+          ...Object.keys(region.roundTrips).map((name) => ({ path: `roundTrips.${name}`, name })),
+          ...(copyTo === undefined ? [] : [{ path: "backups.copyTo", name: copyTo }]),
+        ]
+          .filter(({ name }) => !others.some((other) => other.name === name))
+          .map(({ path, name }) => ({
+            path,
+            message: `there is no other region ${JSON.stringify(name)} in regions.list`,
+            want: `one of ${namesOf(others)}`,
+          }));
+      }),
+    counterexample: threeRegions("stretched", [{ round_trips: { north: "70ms" } }]),
+  }),
+];
+
+const reach: readonly Rule<ClusterSpec>[] = [
+  withMode({
+    id: "regions-have-endpoints",
+    description: "Each region that other regions or checks of DNS call has an https endpoint under a name of its own.",
+    reads: ["regions.list", "regions.dns"],
+    check: ({ regions: { mode, list, dns } }) =>
+      inEachRegion(list, ({ name, role, endpoint }, earlier) => {
+        const wrong = (message: string) => ({
+          path: "endpoint",
+          message,
+          want: `https and a name of its own, for example https://${name}.example.com`,
+        });
+        if (endpoint === undefined) {
+          const callers = mode === "standby" ? "other regions" : "the checks of regions.dns";
+          const called = role !== "witness" && (mode === "standby" || dns !== undefined);
+          return called && wrong(`${callers} need the address of the load balancer of ${name}`);
+        }
+        const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined;
+        if (url === undefined) return wrong("it is no address that can be called");
+        if (url.protocol !== "https:") return wrong("over plain http the admin token and all data would be readable");
+        if (url.hostname === dns?.host) return wrong("regions.dns.host leads to any region, not to this one");
+        const twin = earlier.find((other) => other.endpoint === endpoint);
+        return twin !== undefined && wrong(`${twin.name} has the same endpoint`);
+      }),
+    counterexample: threeRegions("standby", [{ endpoint: "http://west.example.com" }]),
+  }),
+  withMode({
+    id: "voting-regions-have-domains",
+    description: "Each region with a member or witness that votes across regions has a domain.",
+    reads: ["regions.list"],
+    check: ({ regions }) => {
+      const voting = regions.mode === "stretched" ? regions.list : witnessesOf(regions);
+      const who = regions.mode === "stretched" ? "members" : "witness";
+      return inEachRegion(
+        regions.list,
+        (region) =>
+          voting.includes(region) &&
+          region.domain === undefined && {
+            path: "domain",
+            message: `names of Kubernetes end at its edge, and other regions have to find the ${who} of ${region.name}`,
+            want: `a domain that all regions resolve, for example ${region.name}.internal.example.com`,
+          },
+      );
+    },
+    counterexample: threeRegions("standby", [{ domain: undefined }]),
+  }),
+  withMode({
+    id: "networks-of-regions-are-apart",
+    description: "No two regions have an address in common.",
+    reads: ["regions.list"],
+    check: ({ regions: { list } }) =>
+      inEachRegion(list, ({ networks }, earlier) =>
+        networks.flatMap((network, index) =>
+          earlier.flatMap(({ name, networks: others }) =>
+            others
+              .filter((other) => holds(other, network) || holds(network, other))
+              .map((other) => ({
+                path: `networks.${index}`,
+                message: `it overlaps ${other} of ${name}, so packets between the two have no route`,
+                want: "a network that no other region has",
+              })),
+          ),
+        ),
+      ),
+    counterexample: threeRegions("standby", [{ networks: ["10.0.0.0/8"] }, { networks: ["10.2.0.0/16"] }]),
+  }),
+];
+
+/** Whether a network has the address by which another is written. Networks overlap only where one lies in the other. */
+function holds(network: string, other: string): boolean {
+  const [address = "", length] = network.split("/");
+  const [inner = ""] = other.split("/");
+  if (isIPv6(address) !== isIPv6(inner)) return false;
+  const family = isIPv6(address) ? "ipv6" : "ipv4";
+  const addresses = new BlockList();
+  addresses.addSubnet(address, Number(length), family);
+  return addresses.check(inner, family);
+}
+
+const times: readonly Rule<ClusterSpec>[] = [
+  withMode({
+    id: "lease-outlasts-an-election",
+    description: "The primary's lease is at least three election timeouts of the witnesses.",
+    reads: ["regions.list", "regions.disasterRecovery.lease"],
+    check: (spec) => {
+      const { election } = timingOf(spec);
+      return spec.regions.mode === "standby" && parseDuration(spec.regions.disasterRecovery.lease) < 3 * election
+        ? [
+            {
+              path: "regions.disasterRecovery.lease",
+              message: `an election among the witnesses takes up to ${inSeconds(2 * election)}, and the primary would stop writes in each`,
+              want: `at least ${formatDuration(3 * election)}`,
+            },
+          ]
+        : [];
+    },
+    counterexample: threeRegions("standby", [], { regions: { disaster_recovery: { lease: "5s" } } }),
+  }),
+  withMode({
+    id: "failover-within-rto",
+    description: "Taking over, the checks of DNS and its TTL together take no longer than rto_target.",
+    reads: ["regions.list", "regions.disasterRecovery", "regions.dns", "consensus.electionTimeout"],
+    check: (spec) => {
+      const { mode, dns, disasterRecovery } = spec.regions;
+      const { takeOver, detection, ttl, total } = failoverTimesOf(spec);
+      if (total <= parseDuration(disasterRecovery.rtoTarget)) return [];
+      const parts = ` (take-over ${inSeconds(takeOver)}, checks of DNS ${inSeconds(detection)}, TTL ${inSeconds(ttl)})`;
+      const shorter = mode === "standby" ? "regions.disaster_recovery.lease" : "consensus.election_timeout";
+      return [
+        {
+          path: "regions.disasterRecovery.rtoTarget",
+          message: `after the loss of a region writes take up to ${inSeconds(total)} to come back${dns === undefined ? "" : parts}`,
+          want: `at least that, or a shorter ${shorter}${dns === undefined ? "" : ", or shorter times in regions.dns"}`,
+        },
+      ];
+    },
+    counterexample: threeRegions("standby", [], { regions: { disaster_recovery: { rto_target: "10s" } } }),
+  }),
+];
+
+export const regionModeRules: readonly Rule<ClusterSpec>[] = [...places, ...reach, ...times];
