@@ -121,6 +121,8 @@ export interface RestoreRequest {
   readonly backupId: string;
   /** The state of this time instead. */
   readonly at?: Date;
+  /** The place is a copy, whose files arrive in any order: `latest` is the newest state that is whole. */
+  readonly copied?: boolean | undefined;
 }
 
 /** Where backups lie. */

@@ -56,6 +56,10 @@ const backupId = [
   "latest",
 ] as const;
 const from = ["--from <place>", "a folder or s3://bucket/prefix with backups, in place of backup.storage"] as const;
+const copied = [
+  "--copied",
+  "the place is a copy whose files arrive in any order: take the newest state that is whole, and name what is passed over",
+] as const;
 
 /** `restore-data` and `drill`. */
 export function addRestoreCommands(program: Command, output: Output): void {
@@ -73,6 +77,7 @@ export function addRestoreCommands(program: Command, output: Output): void {
     .option(...backupId)
     .option("--at <time>", "the state of this time instead, for example 2026-11-21T08:00:00Z", time)
     .option(...from)
+    .option(...copied)
     .option(...identity)
     .option("--force", "move data that is there aside, and take backups of other clusters", false)
     .action(async (options: RestoreDataCommand) => (await import("./restore.ts")).restoreDataCommand(options, output));
@@ -85,6 +90,7 @@ export function addRestoreCommands(program: Command, output: Output): void {
   })
     .option(...backupId)
     .option(...from)
+    .option(...copied)
     .option(...identity)
     .option("--dir <folder>", "where the throwaway node's folder is made; the recovery directory where left out")
     .option("--no-report", "don't tell the running cluster what came of it")

@@ -46,6 +46,7 @@ export interface RestoreDataCommand {
   backupId: string;
   at?: Date;
   from?: string;
+  copied?: boolean;
   identity?: string;
   force: boolean;
 }
@@ -54,7 +55,7 @@ const askMilliseconds = 2_000;
 
 /** @throws ConfigError, CommandError */
 export async function restoreDataCommand(options: RestoreDataCommand, output: Output): Promise<void> {
-  const { config: files, backupId, at, from, identity, force } = options;
+  const { config: files, backupId, at, from, copied, identity, force } = options;
   const { config, joinToken } = await loadConfig({ file: files, environment: process.env });
   const report = await tellingCodes(async () => {
     requireState(config);
@@ -63,7 +64,7 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
     try {
       return await abortable((signal) =>
         restoreData({
-          ...{ config, repository, joinToken, backupId, force, signal },
+          ...{ config, repository, joinToken, backupId, copied, force, signal },
           ...(at === undefined ? {} : { at }),
           onProgress: output.err,
         }),
@@ -137,6 +138,7 @@ export interface DrillCommand {
   config: readonly string[];
   backupId: string;
   from?: string;
+  copied?: boolean;
   identity?: string;
   dir?: string;
   report: boolean;
@@ -146,12 +148,21 @@ const reportMilliseconds = 10_000;
 
 /** @throws ConfigError, CommandError */
 export async function drillCommand(options: DrillCommand, output: Output): Promise<void> {
-  const { config: files, backupId, from, identity, dir } = options;
+  const { config: files, backupId, from, copied, identity, dir } = options;
   const { config } = await loadConfig({ file: files, environment: process.env });
   const coveredUntil = from === undefined ? await coveredUntilOf(config) : null;
   const report = await abortable((signal) =>
     runDrill({
-      ...{ config, backupId, coveredUntil, signal, directory: dir, environment: process.env, onProgress: output.err },
+      ...{
+        config,
+        backupId,
+        copied,
+        coveredUntil,
+        signal,
+        directory: dir,
+        environment: process.env,
+        onProgress: output.err,
+      },
       openRepository: async () => openRepository(await sourceSettings(config, from, identity)),
     }),
   );

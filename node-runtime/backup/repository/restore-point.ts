@@ -23,7 +23,7 @@ export function chooseChain(
   now: Date,
   coverage?: StoredCoverage,
 ): Chain {
-  const { at, backupId } = request;
+  const { at, backupId, copied } = request;
   if (at !== undefined && Number.isNaN(at.getTime())) {
     throw new BackupError("backup-config", "the time to restore is none: write it like 2026-11-21T02:00:00Z");
   }
@@ -38,9 +38,19 @@ export function chooseChain(
   const { deltas, rest } = follow(full, listing.backups);
   const wanted = at === undefined ? deltas : until(full, deltas, at);
   const chain = checked({ full, deltas: wanted }, now);
+  if (at === undefined && copied === true) return chain;
   if (at === undefined) refuseGap(chain, rest, listing);
   else if (coveredUntil(chain, listing.backups, coverage) < at) refuseShort(chain, rest, listing, at, coverage);
   return chain;
+}
+
+/** A sentence for each backup that goes further than a chain, and is of no use yet. */
+export function passedOver(chain: Chain, { backups, problems }: BackupListing): string[] {
+  const reached = reachedBy(chain);
+  return [
+    ...problems.filter(({ id }) => (parseRecordId(id)?.toRevision ?? 0) > reached).map(({ reason }) => reason),
+    ...follow(chain.full, backups).rest.map(({ id }) => `backup ${id} is whole, but changes before it are missing`),
+  ].map((reason) => `passed over: ${reason}`);
 }
 
 /** The newest full backup, of those up to a time. */

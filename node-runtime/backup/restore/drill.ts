@@ -15,6 +15,7 @@ import { buildState, type BuiltState } from "./build.ts";
 import { type Engine, inMebibytes, requireRoom, roomFor } from "./data-places.ts";
 import { freePorts } from "./private-etcd.ts";
 import { compareSamples, embeddedStateAt, etcdStateAt, Samples } from "./read-back.ts";
+import { passedOver } from "../repository/restore-point.ts";
 import { namesOf, requireKnown, requireOurs, revisionBeyond } from "./restore-data.ts";
 import { lowerPriority, startThrowaway, throwawayConfig } from "./throwaway-node.ts";
 
@@ -24,6 +25,8 @@ interface DrillOptions {
   readonly openRepository: () => Promise<BackupRepository>;
   /** Id of a full backup, or latest. */
   readonly backupId: string;
+  /** The place is a copy, whose files arrive in any order. */
+  readonly copied?: boolean | undefined;
   /** Until when the running cluster has stored all changes; null where nobody says. Idle clusters have no newer change. */
   readonly coveredUntil: Date | null;
   /** Where the throwaway node's folder is made; the recovery directory where none is given. */
@@ -107,10 +110,11 @@ class Drill {
   }
 
   async #try(repository: BackupRepository, directory: string): Promise<void> {
-    const { config, backupId, environment, onProgress, signal, now = Date.now } = this.#options;
+    const { config, backupId, copied, environment, onProgress, signal, now = Date.now } = this.#options;
     const listing = await repository.list();
     requireKnown(listing, backupId);
-    const point = await repository.find({ backupId });
+    const point = await repository.find({ backupId, copied });
+    if (copied === true) for (const reason of passedOver(point, listing)) onProgress(reason);
     this.#point = point;
     requireOurs(point, { cluster: config.cluster.name, system: config.system }, false);
     const [api = 0, client = 0, peer = 0] = await freePorts(3);

@@ -6,6 +6,7 @@ import { ForeignDataError } from "../../cluster/claim.ts";
 import { readBackupPassword, readIdentity } from "../repository/password.ts";
 import { BackupError } from "../errors.ts";
 import { parseRecordId } from "../repository/record.ts";
+import { passedOver } from "../repository/restore-point.ts";
 import { type BackupStorage, type RepositorySettings, storageDefaults } from "../repository/place.ts";
 import type {
   BackupListing,
@@ -139,8 +140,8 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
   requireOurs(point, { cluster: config.cluster.name, system: config.system }, force);
   const engine = engineOfNode(config);
   await requireRoom(places.dataDirectory, roomFor(engine, point), "set storage.data_dir to a larger disk");
-  for (const { id, code, reason } of listing.problems) {
-    if (code === "backup-unfinished" && (parseRecordId(id)?.toRevision ?? 0) > point.revision) onProgress(reason);
+  for (const reason of options.copied === true ? passedOver(point, listing) : unfinishedAfter(point, listing)) {
+    onProgress(reason);
   }
   onProgress(`restoring ${namesOf(point)}: the state of ${point.at.toISOString()}`);
 
@@ -182,6 +183,12 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     // The lock on the old store went with it, and its journal is looked for where it was.
     if (replaced !== null) await rm(join(replaced, "store", "lock.sqlite-journal"), { force: true });
   }
+}
+
+function unfinishedAfter({ revision }: RestorePoint, { problems }: BackupListing): string[] {
+  return problems
+    .filter(({ id, code }) => code === "backup-unfinished" && (parseRecordId(id)?.toRevision ?? 0) > revision)
+    .map(({ reason }) => reason);
 }
 
 async function* countingClaims(

@@ -1,0 +1,90 @@
+/** Backups in a place that they are copied to, file by file and in no order. TEST_SEED repeats the order. */
+import assert from "node:assert/strict";
+import { cp, readdir } from "node:fs/promises";
+import { join, relative } from "node:path";
+import { test } from "node:test";
+import { openRepository } from "../../node-runtime/backup/repository/open.ts";
+import { objectNames } from "../../node-runtime/backup/repository/record.ts";
+import { deltaOf, folderSettings, imageOf } from "../../node-runtime/backup/repository/test-support.ts";
+import type { BackupRecord } from "../../node-runtime/backup/types.ts";
+import { Random, testSeed } from "../support/random.ts";
+import { makePlace } from "../support/running-cluster.ts";
+import { folderFor } from "../support/temporary.ts";
+import { makerOf, run, runProcess } from "./restore-support.ts";
+
+const storage = { encryption: false, prefix: "" };
+
+/** Two full backups, each with changes after it. Each revision adds a key. */
+async function backUp(folder: string): Promise<BackupRecord[]> {
+  const repository = await openRepository(folderSettings(folder, { storage, password: undefined }));
+  const began = Date.now() - 3_600_000;
+  const timeOf = (revision: number) => new Date(began + revision * 1_000);
+  const entry = (revision: number) => [`kv/${revision}`, "1"] as const;
+  const full = (revision: number) => {
+    const state = new Map(Array.from({ length: revision }, (_, index) => entry(index + 1)));
+    return repository.writeFull(imageOf(state, revision, timeOf(revision)), makerOf());
+  };
+  const delta = (revision: number) =>
+    repository.writeDelta(deltaOf(revision, timeOf(revision - 1), [[entry(revision)]]), makerOf());
+  const records = [await full(1), await delta(2), await delta(3), await full(4), await delta(5), await delta(6)];
+  await repository.close();
+  return records;
+}
+
+test(`after each file the newest whole state is restored, and the rest is named (seed ${testSeed})`, async (t) => {
+  const source = folderFor(t);
+  const records = await backUp(source);
+  const files = (await readdir(source, { recursive: true, withFileTypes: true }))
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => relative(source, join(parentPath, name)))
+    .sort();
+  const node = await makePlace({ cluster: { name: "test" }, consensus: { engine: "embedded" } });
+  t.after(() => node.remove());
+  const random = new Random(testSeed);
+  for (let round = 0; round < 3; round += 1) {
+    const copy = folderFor(t);
+    const arrived = new Set<string>();
+    for (const file of random.shuffle(files)) {
+      await cp(join(source, file), join(copy, file));
+      arrived.add(file);
+      const partsOf = ({ id }: BackupRecord) =>
+        Object.values(objectNames(id)).filter((name) => arrived.has(name)).length;
+      const whole = records.filter((record) => partsOf(record) === 2);
+      let reached = whole.findLast(({ kind }) => kind === "full")?.toRevision ?? 0;
+      for (const { toRevision } of whole) if (reached > 0 && toRevision === reached + 1) reached = toRevision;
+
+      const words = ["--config", node.file, "--from", copy, "--copied", "--force", "--json"];
+      const { code, out, errors } = await run("restore-data", ...words);
+      const about = `with ${[...arrived].join(", ")}\n${errors}`;
+      assert.equal(code, reached === 0 ? 1 : 0, about);
+      if (reached === 0) continue;
+      assert.equal((JSON.parse(out) as { keys: number }).keys, reached, about);
+      const told = errors.split("\n").filter((line) => line.startsWith("passed over: "));
+      assert.deepEqual(
+        records.filter(({ id }) => told.some((line) => line.includes(id))),
+        records.filter((record) => record.toRevision > reached && partsOf(record) > 0),
+        about,
+      );
+    }
+  }
+});
+
+test("a drill fails on a copy that stays empty, and tells the age of one that has stopped", async (t) => {
+  const [source, copy] = [folderFor(t), folderFor(t)];
+  const [first, , third] = await backUp(source);
+  assert.ok(first !== undefined && third !== undefined);
+  const node = await makePlace({ cluster: { name: "test" }, consensus: { engine: "embedded" } });
+  t.after(() => node.remove());
+  const drill = async (...words: readonly string[]) => {
+    const { out } = await runProcess("drill", "--config", node.file, "--from", copy, "--json", ...words);
+    return (JSON.parse(out) as { result: { at: string; reason: string | null; rpo_seconds: number | null } }).result;
+  };
+  assert.match((await drill("--copied")).reason ?? "", /there is no full backup here/);
+
+  for (const name of [first, third].flatMap(({ id }) => Object.values(objectNames(id)))) {
+    await cp(join(source, name), join(copy, name));
+  }
+  assert.match((await drill()).reason ?? "", /the changes of revisions 2 to 2 are missing/);
+  const { at, reason, rpo_seconds: rpo } = await drill("--copied");
+  assert.deepEqual([reason, rpo], [null, (Date.parse(at) - first.toTime.getTime()) / 1000]);
+});
