@@ -33,9 +33,10 @@ test("regions change the rules only where they have a mode", () => {
     alertsOf({ mode: "standby", here: "west" }),
     alertsOf({ mode: "stretched", here: "eu" }),
   ];
-  const differing = (alerts: typeof standby) => [
-    ...usual.symmetricDifference(new Set(alerts.map(({ alert }) => alert))),
-  ];
+  const differing = (alerts: typeof standby) => {
+    const names = new Set(alerts.map(({ alert }) => alert));
+    return [...usual, ...names].filter((name) => usual.has(name) !== names.has(name));
+  };
 
   assert.deepEqual(alertsOf({ here: "west" }), alertsOf({}));
   assert.deepEqual(differing(stretched), ["NoLeader", "LoadBalancerNoLeader"]);

@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { DisruptionRecord } from "../disruption-budget.ts";
+import type { NodeEntry } from "../presence/node-table.ts";
+import type { PresenceRecord } from "../presence/records.ts";
+import { calmMilliseconds as calm, LeaderHome } from "./leader-home.ts";
+import { callOf, memberOf } from "./test-support.ts";
+
+const recoveryMilliseconds = 300_000;
+
+/** A ready follower, in the region that its id begins with. */
+function node(id: string, changes: Partial<NodeEntry> = {}, said: Partial<PresenceRecord> = {}): NodeEntry {
+  const presence = { region: id.split("-")[0], started_at: "first", ...said } as PresenceRecord;
+  const usual = { status: "ready", consensusRole: "follower", admission: null } as const;
+  return { nodeId: id, member: memberOf(id), presence, ...usual, ...changes };
+}
+
+const leader = node("west-1", { consensusRole: "leader" });
+
+/** As `west-1` sees it, after its first look. */
+async function scene(start: { nodes?: NodeEntry[]; region?: string } = {}) {
+  const world = {
+    time: 0,
+    region: "east",
+    nodes: [leader, node("east-1"), node("east-2")],
+    call: callOf({ "west-1": {}, "east-1": {}, "east-2": {} }),
+    disruption: null as DisruptionRecord | null,
+    transfer: (): Promise<void> => Promise.resolve(),
+    ...start,
+  };
+  const home = new LeaderHome({
+    nodeId: "west-1",
+    settings: () => ({ region: world.region, recoveryMilliseconds }),
+    nodes: () => world.nodes,
+    rollCall: () => Promise.resolve(world.call),
+    disruption: () => Promise.resolve(world.disruption),
+    transfer: () => world.transfer(),
+    elapsed: () => world.time,
+  });
+  await home.look();
+  return (milliseconds: number, changes: Partial<typeof world> = {}) => {
+    Object.assign(world, changes, { time: world.time + milliseconds });
+    return home.look();
+  };
+}
+
+test("hands over when the region has been calm for long enough", async () => {
+  const after = await scene();
+  assert.deepEqual([await after(calm - 1), await after(1)], [undefined, "east-1"]);
+});
+
+for (const [what, start] of Object.entries({
+  "a leader in its region": { region: "west", nodes: [node("west-2"), leader] },
+  "a follower": { nodes: [node("west-1"), node("east-1")] },
+  "a region without members": { nodes: [leader, node("east-1", { member: null })] },
+  "a region with a learner alone": { nodes: [leader, node("east-1", { status: "learner" })] },
+  "a region whose member isn't ready": { nodes: [leader, node("east-1", { status: "not-ready" })] },
+  "a region where a member is to be stopped": {
+    nodes: [leader, node("east-1"), node("east-2", {}, { stopping: true })],
+  },
+})) {
+  test(`nothing moves for ${what}`, async () => {
+    assert.equal(await (await scene(start))(10 * calm), undefined);
+  });
+}
+
+test("each step of a roll in the region begins the wait anew; what happens elsewhere doesn't", async () => {
+  const after = await scene();
+  const nodes = [leader, node("east-1"), node("east-2", {}, { started_at: "again" })];
+  assert.deepEqual([await after(calm, { nodes }), await after(calm - 1)], [undefined, undefined]);
+  assert.equal(await after(1, { nodes: [...nodes, node("eu-1", { status: "unreachable" })] }), "east-1");
+});
+
+test("passes over a member that is behind or has no leader", async () => {
+  for (const unfit of [{ appliedIndex: 3_999 }, { healthy: false }]) {
+    assert.equal(await (await scene())(calm, { call: callOf({ "east-1": unfit, "east-2": {} }) }), "east-2");
+  }
+});
+
+test("a node that gave the leadership away to heal gets it back only after recovery_timeout", async () => {
+  const after = await scene({ nodes: [leader, node("east-1")] });
+  await after(calm, { disruption: { state: "resting", node: "east-1", target: "leadership", since: "" } });
+  await after(0, { disruption: null });
+  assert.deepEqual([await after(recoveryMilliseconds - 1), await after(1)], [undefined, "east-1"]);
+});
+
+test("a move that failed is not tried again at once", async () => {
+  const after = await scene();
+  await assert.rejects(after(calm, { transfer: () => Promise.reject(new Error("refused")) }), /refused/);
+  assert.deepEqual([await after(1, { transfer: () => Promise.resolve() }), await after(calm)], [undefined, "east-1"]);
+});
