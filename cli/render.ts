@@ -36,6 +36,15 @@ const mainFile = "kustomization.yaml";
 /** What must not be committed as it is. */
 const ignoredFile = ".gitignore";
 
+/** Tokens and certificates that are drawn for one directory would fit no other region. */
+const regionsNeedPulumi = {
+  severity: "error",
+  path: "regions.mode",
+  message: "regions.mode must be left out for quorumkit render: a region is made by pulumi up",
+  want: "no value",
+  rule: "render-makes-no-region",
+} as const;
+
 /** Runs the command. */
 export async function renderCommand(options: RenderOptions, surroundings: Surroundings): Promise<void> {
   const report = await render(options, surroundings);
@@ -47,6 +56,7 @@ async function render({ stack, output, discover }: RenderOptions, surroundings: 
   const validation = planKubernetes(cluster, undefined, overrides);
   warnOf(validation.warnings);
   let plan = accept(validation);
+  if (plan.part !== undefined) accept({ value: undefined, errors: [regionsNeedPulumi] });
   if (discover) plan = accept(planKubernetes(cluster, await discoverKubernetes(connectionOf(plan)), overrides));
 
   const clusterName = plan.spec.name;

@@ -54,6 +54,8 @@ export interface Place {
    * web site that leads to this machine has another one.
    */
   names?: readonly string[] | undefined;
+  /** Where the nodes are what one region runs: of which cluster, with whom elsewhere, and what they know of the regions. */
+  region?: { cluster: string; elsewhere: readonly NodeIdentity[]; multiRegion?: NodeConfig["multiRegion"] };
   /** What differs from node to node; `position` counts from 0, members first. */
   of?: (identity: NodeIdentity, position: number) => NodePlace;
 }
@@ -112,11 +114,12 @@ export function deriveNodeConfig(
       ...placementOf(spec, position),
     },
     cluster: {
-      name: spec.name,
+      name: place.region?.cluster ?? spec.name,
       peers: all.flatMap((other, index) => (other.id === identity.id ? [] : [peerOf(spec, other, index, place)])),
       ...(own.joinTokenFile === undefined ? {} : { joinTokenFile: own.joinTokenFile }),
     },
     ...structuredClone(shared),
+    ...(place.region?.multiRegion === undefined ? {} : { multiRegion: structuredClone(place.region.multiRegion) }),
   };
   config.inference = withModelServer(spec, identity.role, config.inference, own.modelServer);
   const closed = withAdminToken(

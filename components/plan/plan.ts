@@ -50,8 +50,10 @@ export interface Plan {
 export function planCluster(spec: ClusterSpec, place: Place = {}): Plan {
   const members = Array.from({ length: spec.members }, (_, index) => identityOf(spec.name, "member", index + 1));
   const gateways = Array.from({ length: spec.gateways }, (_, index) => identityOf(spec.name, "gateway", index + 1));
-  const all = [...members, ...gateways];
-  return { name: spec.name, system: spec.system, nodes: all.map((identity) => planNode(spec, identity, all, place)) };
+  const own = [...members, ...gateways];
+  const all = [...own, ...(place.region?.elsewhere ?? [])];
+  const nodes = own.map((identity) => planNode(spec, identity, all, place));
+  return { name: place.region?.cluster ?? spec.name, system: spec.system, nodes };
 }
 
 function planNode(spec: ClusterSpec, identity: NodeIdentity, all: readonly NodeIdentity[], place: Place): PlannedNode {

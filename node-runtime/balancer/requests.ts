@@ -22,7 +22,7 @@ const kinds = ["read", "write", "search", "inference", "admin", "health", "other
 type Kind = (typeof kinds)[number];
 
 /** Routes whose requests last as long as somebody listens, or as there is something to send. */
-const streams: ReadonlySet<string> = new Set(["stream", "inference", "blobs"]);
+const streams: ReadonlySet<string> = new Set(["stream", "inference", "blobs", "regions"]);
 
 /** The tag of the lines. */
 const tag = "quorumkit_request: ";

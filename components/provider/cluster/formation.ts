@@ -11,12 +11,17 @@ export interface Sighting {
   view: ClusterView | string | undefined;
 }
 
-/** Looks at every node once. A lone node forms no cluster, so its view isn't asked for. */
-export function lookAround(api: NodeApi, nodes: readonly ClusterNode[], signal: AbortSignal): Promise<Sighting[]> {
+/** Looks at every node once. A lone node forms no cluster, so its view isn't asked for, unless it is one of `several`. */
+export function lookAround(
+  api: NodeApi,
+  nodes: readonly ClusterNode[],
+  signal: AbortSignal,
+  several = nodes.length > 1,
+): Promise<Sighting[]> {
   return Promise.all(
     nodes.map(async (node) => {
       const answer = await api.ready(node, signal);
-      const view = answer?.ready === true && nodes.length > 1 ? await api.view(node, signal) : undefined;
+      const view = answer?.ready === true && several ? await api.view(node, signal) : undefined;
       return { node, answer, view };
     }),
   );

@@ -33,6 +33,7 @@ import { checkInputs, durationInput, kindOf } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
 import { refuseMigrations } from "../node/decide.ts";
 import { configInputs, recordedConfig } from "../node/inputs.ts";
+import { elsewhereInput, neededForQuorum } from "./across-regions.ts";
 import { connectionInput, type Connect, type Kubernetes } from "./connection.ts";
 import { memberInput, type Member, type WithNodes } from "./members.ts";
 import { type Pod, readPod, readStatefulSet } from "./objects.ts";
@@ -47,6 +48,7 @@ const shape = z.object({
   cluster: z.string().min(1),
   /** By their numbers, lowest first. What config they run doesn't matter here. */
   nodes: z.array(memberInput.omit({ checksum: true })).min(1),
+  elsewhere: elsewhereInput,
   /** What the annotation `quorumkit.io/checksum` of the pods is to be. */
   rolls: z.string(),
   /** Signs what is asked of the nodes; it is never sent. */
@@ -88,6 +90,8 @@ interface Work {
   rolling: string[];
   /** Some of them have been: what keeps the others is told by those that wait for them (members-ready.ts). */
   begun: boolean;
+  /** Their cluster has members in other regions. */
+  across: boolean;
   /** The join token that they may still have. */
   formerToken: string | undefined;
 }
@@ -123,7 +127,16 @@ export function membersBefore({ connect, withNodes, api: apiOf, now }: MembersBe
     const standing = pods.map(({ metadata: { name } }) => name);
     const members = all.filter(({ id }) => standing.includes(id) || dropped.includes(id));
     const begun = pods.some(isNew);
-    return { kubernetes, members, dropped, rolling, begun, standing, formerToken: recordedToken(old) };
+    return {
+      kubernetes,
+      members,
+      dropped,
+      rolling,
+      begun,
+      standing,
+      across: inputs.elsewhere !== undefined,
+      formerToken: recordedToken(old),
+    };
   };
 
   const reach = <Result>(
@@ -139,7 +152,9 @@ export function membersBefore({ connect, withNodes, api: apiOf, now }: MembersBe
     const added = addedTo(old, inputs);
     if (work.standing.length === 0) return added;
     const manner = { log, signal, patience: parseDuration(inputs.patience) };
-    const sightings = await reach(inputs, work, (api, nodes) => settleChanges(api, nodes, work, manner));
+    const sightings = await reach(inputs, work, (api, nodes) =>
+      (work.across ? settleAcross : settleChanges)(api, nodes, work, manner),
+    );
     return [...added, ...strayed(sightings, inputs, work)];
   };
 
@@ -163,7 +178,9 @@ export function membersBefore({ connect, withNodes, api: apiOf, now }: MembersBe
       const changes = [...changesOf(old, inputs), ...listOnChange(news)];
       const work = await find(inputs, old, signal);
       if (work.standing.length === 0) return { changes, notes: [] };
-      const sightings = await reach(inputs, work, (api, nodes) => lookAround(api, nodes, signal));
+      const sightings = await reach(inputs, work, (api, nodes) =>
+        lookAround(api, nodes, signal, work.across || nodes.length > 1),
+      );
       const back = strayed(sightings, inputs, work).filter((id) => !addedTo(old, inputs).includes(id));
       if (changes.length === 0 && work.rolling.length > 0)
         changes.push({ path: "rolls", kind: "update", input: false });
@@ -245,12 +262,39 @@ async function settleChanges(
   return found.sightings;
 }
 
+/** The same for members that vote across regions, of which none leaves ({@link refuseOtherVoters}). */
+async function settleAcross(
+  api: NodeApi,
+  nodes: readonly ClusterNode[],
+  work: Work,
+  { patience, signal }: Manner,
+): Promise<readonly Sighting[]> {
+  const see = () => lookAround(api, nodes, signal, true);
+  const { seen } = await poll(see, (sightings) => refusalAcross(sightings, work) === undefined, patience, signal);
+  const refusal = refusalAcross(seen, work);
+  if (refusal === undefined) return seen;
+  throw new Error(
+    `${work.rolling.join(", ")} can't be restarted: ${refusal}. Fix: bring the other regions back first, or set the changed options back.`,
+  );
+}
+
+function refusalAcross(sightings: readonly Sighting[], { rolling, begun }: Work): string | undefined {
+  const stopping = begun ? [] : sightings.filter(({ node }) => rolling.includes(node.id));
+  return stopping.map((sighting) => neededForQuorum(sighting, rolling)).find((reason) => reason !== undefined);
+}
+
 function sceneOf(nodes: readonly ClusterNode[], { rolling, dropped }: Pick<Work, "rolling" | "dropped">): Scene {
   return { nodes, rolling, gone: dropped, unreadyFirst: true };
 }
 
 /** Lines for a preview: what will happen, in this order. */
-function describeWork(sightings: readonly Sighting[], { dropped, rolling, begun, standing }: Work): string[] {
+function describeWork(sightings: readonly Sighting[], work: Work): string[] {
+  const { dropped, rolling, begun, standing, across } = work;
+  if (across && rolling.length > 0) {
+    const refusal = refusalAcross(sightings, work);
+    const rolls = `rolls ${rolling.join(", ")}, each when the quorum of all regions can do without it`;
+    return [rolls, ...(refusal === undefined ? [] : [`${refusalNote}${refusal}`])];
+  }
   const nodes = sightings.map(({ node }) => node);
   const lines: string[] = [];
   if (dropped.length > 0) {
@@ -311,10 +355,25 @@ function nodesOf(old: Properties): Inputs["nodes"] {
   return parsed.success ? parsed.data.nodes : [];
 }
 
+/** No one update sees all regions, so none can add or remove a voter safely. */
+function refuseOtherVoters(olds: Properties, news: Properties): CheckFailure[] {
+  const [before, after] = [olds, news].map((properties) =>
+    nodesOf(properties)
+      .map(({ id }) => id)
+      .join(", "),
+  );
+  const across = olds["elsewhere"] !== undefined || news["elsewhere"] !== undefined;
+  if (!across || after === "" || before === after) return [];
+  const reason = `the members that vote across regions can't change from ${before ?? ""} to ${after ?? ""} in place: set members and regions back. ${makeAnother}`;
+  return [{ property: "nodes", reason }];
+}
+
 /** Changes that would leave the data behind: the members would start anew, with empty volumes or none that they can read. */
 function refuseMoves(olds: Properties, news: Properties): CheckFailure[] {
   const renamed = refuseOtherName(olds, news);
   if (renamed.length > 0) return renamed;
+  const others = refuseOtherVoters(olds, news);
+  if (others.length > 0) return others;
   const [from, to] = [olds["namespace"], news["namespace"]].map(String);
   if (to !== "undefined" && from !== to) {
     const reason = `target.kubernetes.namespace can't change from ${from ?? ""} to ${to ?? ""} in place (migrate): the volumes stay where they are. ${makeAnother}`;

@@ -9,6 +9,7 @@ import { z } from "zod";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { Context, Difference, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, durationInput, kindOf } from "../core/inputs.ts";
+import { elsewhereInput } from "./across-regions.ts";
 import { connectionInput, type Connect, type Kubernetes } from "./connection.ts";
 import { memberInput, type WithNodes } from "./members.ts";
 import { corePath } from "./objects.ts";
@@ -26,6 +27,7 @@ const shape = z.object({
   statefulSetUid: z.string().optional(),
   cluster: z.string().min(1),
   nodes: z.array(memberInput.required({ checksum: true })).min(1),
+  elsewhere: elsewhereInput,
   /** What the annotation `quorumkit.io/checksum` of the pods has to be. */
   rolls: z.string().optional(),
   /** What every member has a volume for. */
@@ -70,6 +72,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
           statefulSet: inputs.statefulSet,
           uid: inputs.statefulSetUid,
           nodes,
+          elsewhere: inputs.elsewhere,
           rolls: inputs.rolls,
           pace,
         }),
@@ -87,6 +90,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       let deadline = Date.now() + patience;
       let reported = Date.now();
       let done = 0;
+      let lastBusy = Date.now();
       for (;;) {
         signal.throwIfAborted();
         const seen = await watch.look(signal, { nudge: true });
@@ -94,6 +98,13 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
         if (seen.clusterId !== undefined && lines.length === 0) {
           await finish(kubernetes, inputs, seen, context);
           return { ...inputs, clusterId: seen.clusterId };
+        }
+        // Where the other regions are there, members find them within moments.
+        if (seen.waiting.length === 0) lastBusy = Date.now();
+        else if (Date.now() - lastBusy >= pace.report) {
+          for (const line of seen.waiting) await log("warning", line);
+          await finish(kubernetes, inputs, seen, context);
+          return { ...inputs, clusterId: "" };
         }
         if (seen.done > done) deadline = Date.now() + patience;
         ({ done } = seen);
@@ -137,19 +148,23 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       }
       const lines = await withWatch(inputs, async (watch) => {
         const { clusterId, lines } = await watch.look(signal, { nudge: false });
-        return clusterId === undefined ? lines : [];
+        if (clusterId === undefined) return lines;
+        // The other regions have come since the last update: there is an id to record.
+        const found = inputs.elsewhere !== undefined && old["clusterId"] !== clusterId;
+        return found ? [] : undefined;
       }).catch((error: unknown) => {
         if (error instanceof ForeignClusterError) return [error.message];
         throw error;
       });
-      if (lines.length === 0) return { changes, notes: [] };
+      if (lines === undefined) return { changes, notes: [] };
       return {
         changes: [{ path: "clusterId", kind: "update", input: false }],
         notes: lines.map((line) => `waits for the members, which are not well: ${line}`),
       };
     },
 
-    foresee: (old) => (typeof old["clusterId"] === "string" ? { clusterId: old["clusterId"] } : {}),
+    foresee: ({ clusterId, elsewhere }) =>
+      typeof clusterId === "string" && (clusterId !== "" || elsewhere === undefined) ? { clusterId } : {},
 
     async create(context, news) {
       const inputs = inputsOf(news);

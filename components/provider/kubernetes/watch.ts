@@ -2,6 +2,7 @@
 import { quorumOf } from "../../plan/clustered.ts";
 import { isReady, isView, leaderOf, lookAround, missing, type Sighting } from "../cluster/formation.ts";
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
+import { describeWaiting, type Elsewhere, neededForQuorum, waitsForOthers } from "./across-regions.ts";
 import type { Kubernetes } from "./connection.ts";
 import {
   corePath,
@@ -36,6 +37,8 @@ interface Watched {
   uid: string | undefined;
   /** Ids are names of pods, too. */
   nodes: readonly ClusterNode[];
+  /** Members in other regions. */
+  elsewhere?: Elsewhere | undefined;
   rolls: string | undefined;
   /** How often, and for how long, in milliseconds. */
   pace: Pace;
@@ -63,6 +66,8 @@ export interface Look {
   lines: string[];
   /** Lines about pods that can't become well without a change. */
   hopeless: string[];
+  /** Where all that is missing is in other regions: whom each member waits for. */
+  waiting: string[];
   /** Pods of before that are ready. */
   serving: string[];
   /** Pods that can be replaced now; none where Kubernetes does that by itself. */
@@ -99,18 +104,18 @@ export class MembersWatch {
 
   /** Looks once. `nudge`: kubelets are asked to bring changed config maps into pods at once. */
   async look(signal: AbortSignal, { nudge }: { nudge: boolean }): Promise<Look> {
-    const { kubernetes, namespace, nodes, api, rolls } = this.#watched;
+    const { kubernetes, namespace, nodes, api, rolls, elsewhere } = this.#watched;
     const set = await this.#statefulSet(signal);
     const { metadata, status } = set;
     const [pods, sightings] = await Promise.all([
       Promise.all(nodes.map(({ id }) => readPod(kubernetes, namespace, id, signal))),
-      lookAround(api, nodes, signal),
+      lookAround(api, nodes, signal, nodes.length > 1 || elsewhere !== undefined),
     ]);
     const wanted = { revision: status.updateRevision, rolls };
     const parts = await Promise.all(
       sightings.map(async (sighting, index) => {
         const pod = pods[index];
-        const memory = this.#remember(sighting.node.id, pod);
+        const memory = this.#remember(sighting, pod);
         const trouble = (await this.#machineTrouble(pod, signal)) ?? troubleOf(pod, wanted, memory.restarts);
         const text = trouble === undefined ? undefined : await this.#explain(sighting, trouble, signal);
         if (nudge && pod !== undefined && isNewest(pod, wanted)) await this.#nudge(sighting, memory, signal);
@@ -127,16 +132,29 @@ export class MembersWatch {
     const well = lines.length === 0;
     const gaps = well ? missing(sightings) : [];
     const view = sightings[0]?.view;
+    const current = status.observedGeneration >= metadata.generation;
+    const running = current && pods.every((pod) => pod !== undefined && isNewest(pod, wanted) && runs(pod));
+    const waiting =
+      elsewhere !== undefined && running && sightings.every(waitsForOthers)
+        ? sightings.map((sighting) => describeWaiting(sighting, elsewhere))
+        : [];
+    const next = this.#replaceable(set, { pods, sightings, wanted });
+    const held = sightings
+      .filter(({ node }) => elsewhere !== undefined && next.some((pod) => pod.metadata.name === node.id))
+      .flatMap((sighting) => neededForQuorum(sighting) ?? []);
+    const whole = well && gaps.length === 0 && waiting.length === 0;
     return {
-      clusterId: well && gaps.length === 0 ? (isView(view) ? view.clusterId : "") : undefined,
-      lines: [...lines, ...gaps.map(withoutAddress)],
+      clusterId: whole ? (isView(view) ? view.clusterId : "") : undefined,
+      lines: waiting.length > 0 ? waiting : [...held, ...lines, ...gaps.map(withoutAddress)],
+      waiting,
       hopeless: parts.filter(({ hopeless }) => hopeless).map(line),
       serving: pods.flatMap((pod) =>
         pod !== undefined && isPodReady(pod) && !isNewest(pod, wanted) ? [pod.metadata.name] : [],
       ),
-      outdated: this.#replaceable(set, { pods, sightings, wanted }),
+      outdated: held.length > 0 ? [] : next,
       done: pods.filter((pod) => pod !== undefined && isPodReady(pod) && isNewest(pod, wanted)).length,
-      crowded: crowdedMachines(pods),
+      // The quorum of all regions bears the loss of a whole one.
+      crowded: elsewhere === undefined ? crowdedMachines(pods) : [],
     };
   }
 
@@ -147,9 +165,10 @@ export class MembersWatch {
   ): Pod[] {
     if (spec.updateStrategy.type !== "OnDelete" || status.observedGeneration < metadata.generation) return [];
     const views = sightings.flatMap(({ view }) => (isView(view) ? view.members : []));
-    const members = sightings.map(({ node: { id } }, index) => {
+    const members = sightings.map((sighting, index) => {
+      const { id } = sighting.node;
       const pod = pods[index];
-      const ready = pod !== undefined && isPodReady(pod);
+      const ready = this.#serves(sighting, pod);
       const unreachable = views.some((seen) => seen.id === id && seen.unreachable === true);
       return {
         id,
@@ -162,9 +181,16 @@ export class MembersWatch {
     const next = nextReplaced(members, leaderOf(sightings));
     // A new pod that falls over right after its start holds the others: it has to be ready for a while (minReadySeconds).
     const settled = status.availableReplicas >= spec.replicas;
+    const serving = members.filter(({ ready }) => ready).map(({ id }) => id);
     return pods
       .filter((pod) => pod !== undefined)
-      .filter((pod) => next.includes(pod.metadata.name) && (settled || !isPodReady(pod)));
+      .filter(({ metadata: { name } }) => next.includes(name) && (settled || !serving.includes(name)));
+  }
+
+  /** A pod stays ready when the other regions are gone; the one that takes its place won't be. */
+  #serves(sighting: Sighting, pod: Pod | undefined): boolean {
+    const alone = this.#watched.elsewhere !== undefined && waitsForOthers(sighting);
+    return pod !== undefined && isPodReady(pod) && !alone;
   }
 
   /** A machine that is gone keeps its pods: they might still run. */
@@ -191,11 +217,12 @@ export class MembersWatch {
     );
   }
 
-  #remember(id: string, pod: Pod | undefined): Memory {
+  #remember(sighting: Sighting, pod: Pod | undefined): Memory {
+    const { id } = sighting.node;
     const uid = pod?.metadata.uid ?? "";
     const known = this.#memories.get(id);
     if (known?.uid === uid) {
-      if (pod !== undefined && isPodReady(pod)) known.lastReady = Date.now();
+      if (this.#serves(sighting, pod)) known.lastReady = Date.now();
       return known;
     }
     // A pod that came while it was watched has the fault of now; of others it isn't known.

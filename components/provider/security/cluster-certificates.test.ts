@@ -190,7 +190,7 @@ describe("an update", () => {
 });
 
 test("keys are secret", () => {
-  assert.deepEqual(handler.secrets, ["caKey", "certificates"]);
+  assert.deepEqual(handler.secrets, ["caKey", "certificates", "authorityKey"]);
 });
 
 test("bad inputs name the place", async () => {

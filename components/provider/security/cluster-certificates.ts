@@ -37,6 +37,8 @@ const shape = z.object({
     }, "must be between 1d and 1825d")
     .default("365d"),
   generation: generationInput,
+  /** In PEM; takes the place of a drawn one. */
+  authorityKey: z.string().includes("PRIVATE KEY").optional(),
 });
 
 type Inputs = z.output<typeof shape>;
@@ -70,7 +72,7 @@ interface Work {
 export function clusterCertificates(now: () => number): Handler {
   return {
     ...standard,
-    secrets: ["caKey", "certificates"],
+    secrets: ["caKey", "certificates", "authorityKey"],
     outputs: Object.keys(outputShape.shape),
 
     diff(_context, _id, old, news): Promise<Difference> {
@@ -79,7 +81,7 @@ export function clusterCertificates(now: () => number): Handler {
       if (changes.some(({ kind }) => kind === "replace")) {
         return Promise.resolve({ changes, notes: ["makes another authority: every node needs its new certificate"] });
       }
-      if (isNextGeneration(old, inputs)) {
+      if (isOtherAuthority(old, inputs)) {
         const note = "makes another authority: nodes take it over while they serve, and drop the old one last";
         return Promise.resolve({ changes, notes: [note] });
       }
@@ -90,7 +92,7 @@ export function clusterCertificates(now: () => number): Handler {
     },
 
     foresee(old, news) {
-      if (isNextGeneration(old, inputsOf(news))) return {};
+      if (isOtherAuthority(old, inputsOf(news))) return {};
       const outputs = readOutputs(old);
       const { renewAuthority, issue, drop } = compare(outputs, inputsOf(news), now());
       const later = Object.fromEntries(issue.map(({ node }) => [node.id, unknownValue]));
@@ -109,10 +111,15 @@ export function clusterCertificates(now: () => number): Handler {
 
     async update(_context, _id, old, news) {
       const inputs = inputsOf(news);
-      const next = isNextGeneration(old, inputs) ? begin(inputs, now()) : settle(readOutputs(old), inputs, now());
+      const next = isOtherAuthority(old, inputs) ? begin(inputs, now()) : settle(readOutputs(old), inputs, now());
       return { ...inputs, ...(await next) };
     },
   };
+}
+
+function isOtherAuthority(old: Properties, inputs: Inputs): boolean {
+  const { authorityKey } = inputs;
+  return isNextGeneration(old, inputs) || (authorityKey !== undefined && authorityKey !== old["authorityKey"]);
 }
 
 function readOutputs(old: Properties): Outputs {
@@ -162,7 +169,7 @@ function explain({ renewAuthority, issue, drop }: Work, { caCertificate, issued 
 
 /** A new authority, and certificates of it for all nodes. */
 async function begin(inputs: Inputs, now: number): Promise<Outputs> {
-  const { certificate, key } = await newAuthority(inputs, now);
+  const { certificate, key } = await newAuthority(inputs, now, inputs.authorityKey);
   return settle({ caCertificate: certificate, caKey: key, certificates: {}, issued: {} }, inputs, now);
 }
 

@@ -19,13 +19,15 @@ const shape = z.object({
   /** In characters. Another length is another token. */
   length: z.int().min(32).max(512).default(48),
   generation: generationInput,
+  /** Takes the place of a drawn one. */
+  given: z.string().min(32).optional(),
 });
 
 const { standard, inputsOf, changesOf } = kindOf(shape, ["length"]);
 
 export const randomToken: Handler = {
   ...standard,
-  secrets: ["token"],
+  secrets: ["token", "given"],
   outputs: ["token"],
 
   diff(_context, _id, old, news) {
@@ -33,16 +35,17 @@ export const randomToken: Handler = {
     const changes = changesOf(old, inputs);
     return Promise.resolve({
       changes,
-      notes:
-        isNextGeneration(old, inputs) || changes.some(({ kind }) => kind === "replace")
-          ? ["draws another token: everything that shares it has to be told"]
-          : [],
+      notes: notesOf(
+        old,
+        inputs,
+        changes.some(({ kind }) => kind === "replace"),
+      ),
     });
   },
 
   create(_context, news) {
     const inputs = inputsOf(news);
-    return Promise.resolve({ id: randomUUID(), state: { ...inputs, token: drawToken(inputs.length) } });
+    return Promise.resolve({ id: randomUUID(), state: { ...inputs, token: inputs.given ?? drawToken(inputs.length) } });
   },
 
   read(_context, _id, old) {
@@ -53,10 +56,16 @@ export const randomToken: Handler = {
 
   update(_context, _id, old, news) {
     const inputs = inputsOf(news);
-    const token = isNextGeneration(old, inputs) ? drawToken(inputs.length) : old["token"];
+    const token = inputs.given ?? (isNextGeneration(old, inputs) ? drawToken(inputs.length) : old["token"]);
     return Promise.resolve({ ...inputs, token });
   },
 };
+
+function notesOf(old: Properties, inputs: z.output<typeof shape>, replaced: boolean): string[] {
+  const told = "another token: everything that shares it has to be told";
+  if (inputs.given !== undefined) return inputs.given === old["token"] ? [] : [`takes ${told}`];
+  return replaced || isNextGeneration(old, inputs) ? [`draws ${told}`] : [];
+}
 
 /** Letters and digits, each drawn without bias. */
 function drawToken(length: number): string {

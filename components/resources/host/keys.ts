@@ -15,6 +15,8 @@ export interface ClusterCertificatesArgs {
   validity?: pulumi.Input<string>;
   /** Another number makes another authority, and certificates of it for all nodes. Default: none. */
   generation?: pulumi.Input<number>;
+  /** Key of the authority (ECDSA P-256, PEM); secret. Authorities of one name and key accept each other's. Default: drawn. */
+  authorityKey?: pulumi.Input<string>;
 }
 
 /** A certificate with its private key, both in PEM. */
@@ -64,6 +66,8 @@ export interface RandomTokenArgs {
   length?: pulumi.Input<number>;
   /** Another number draws another token in its place. Default: none. */
   generation?: pulumi.Input<number>;
+  /** The token, where others have to have the same: then none is drawn. Secret. Default: none. */
+  given?: pulumi.Input<string>;
 }
 
 /** Draws a token, which then stays in the (encrypted) state until another is asked for. */

@@ -20,6 +20,14 @@ interface KubernetesMember {
   secure: boolean;
 }
 
+/** A member of the same cluster in another region. */
+export interface MemberElsewhere {
+  id: string;
+  host: string;
+  /** Those that members here need of it. */
+  ports: number[];
+}
+
 /** An object that has to be there already. */
 export interface WantedObject {
   kind:
@@ -132,6 +140,8 @@ interface KubernetesMembersBeforeArgs {
   cluster: pulumi.Input<string>;
   /** The members by their numbers, lowest first. */
   nodes: pulumi.Input<KubernetesMember[]>;
+  /** Members in other regions: they count for the quorum. Default: none. */
+  elsewhere?: pulumi.Input<MemberElsewhere[]>;
   /** What the annotation `quorumkit.io/checksum` of the pods is to be. Another value means that they are replaced. */
   rolls: pulumi.Input<string>;
   /** The join token that the nodes share; it signs what is asked of them, and is not sent. */
@@ -190,6 +200,8 @@ interface KubernetesMembersReadyArgs {
   cluster: pulumi.Input<string>;
   /** The members, and checksums of the configs that they have to run. */
   nodes: pulumi.Input<(KubernetesMember & { checksum: string })[]>;
+  /** Members in other regions: they count for the quorum, and aren't waited for. Default: none. */
+  elsewhere?: pulumi.Input<MemberElsewhere[]>;
   /** What the pods are made from. Another value means that they are replaced, and waited for. Default: not looked at. */
   rolls?: pulumi.Input<string>;
   /** The volumes of each member. Those that are there grow to the size that is given. Default: they aren't looked at. */

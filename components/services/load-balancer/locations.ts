@@ -14,10 +14,11 @@ import {
   requestHeaders,
   withoutBasicAuth,
 } from "./proxying.ts";
+import { isStandby } from "./regions.ts";
 import { modelPaths, servesModels, type Route } from "./routes.ts";
 import { block, bytes, milliseconds, quotePath } from "./text.ts";
 
-type Spec = Pick<ClusterSpec, "system" | "loadBalancer" | "security" | "inference" | "storage">;
+type Spec = Pick<ClusterSpec, "system" | "loadBalancer" | "security" | "inference" | "storage" | "regions">;
 
 /** How long a stream may be silent. */
 const streamSilence = "1h";
@@ -55,6 +56,7 @@ export function locations(spec: Spec, nodes: readonly BalancedNode[], place: Bal
     ...route(spec, "write", [...repeatWrites(spec), leader]),
     ...route(spec, "once", [...onceLines(), leader]),
     ...route(spec, "admin", [...adminLines(spec), ...onceLines(), leader]),
+    ...regionLocations(spec, readers, leader),
     ...block("location @other", [...limitLines(spec, "other"), "return 405;"]),
     ...unsentLocation(spec, nodes),
     ...problemLocations(answerHeaders(spec), spec),
@@ -81,6 +83,24 @@ function route(spec: Spec, name: Route, lines: readonly string[]): string[] {
     ...answerHeaders(spec),
     ...lines,
   ]);
+}
+
+/** Neither asks for a network or a password: checkers of DNS have none, and the node asks regions for the admin token. */
+function regionLocations(spec: Spec, readers: string, leader: string): string[] {
+  if (!isStandby(spec)) return [];
+  const silence = milliseconds(streamSilence);
+  return [
+    // Never limited, as /health; and 503 is the answer of a node that is well.
+    ...block("location @check", [...hiddenHeaders(spec), ...answerHeaders(spec), ...repeatUnsent(spec), readers]),
+    // A switch is done once, and says for minutes how it goes; the stream never ends.
+    ...route(spec, "regions", [
+      ...neverRepeat(),
+      "proxy_buffering off;",
+      `proxy_send_timeout ${silence};`,
+      `proxy_read_timeout ${silence};`,
+      leader,
+    ]),
+  ];
 }
 
 function searchLines(spec: Spec, readers: string): string[] {

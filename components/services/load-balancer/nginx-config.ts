@@ -5,6 +5,7 @@ import { type BalancedNode, type BalancerPlace, placeOf } from "./load-balancer.
 import { pageMaps, pageServers, pageUsers } from "./pages.ts";
 import { errorPages, problemMaps } from "./problems.ts";
 import { proxyDefaults } from "./proxying.ts";
+import { keptConnections } from "./regions.ts";
 import { routeMaps } from "./routes.ts";
 import { servers } from "./servers.ts";
 import { block, bytes, milliseconds, quotePath } from "./text.ts";
@@ -58,7 +59,7 @@ function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, place: Ba
   ];
 }
 
-type Spec = Pick<ClusterSpec, "system" | "loadBalancer" | "security" | "inference" | "storage">;
+type Spec = Pick<ClusterSpec, "system" | "loadBalancer" | "security" | "inference" | "storage" | "regions">;
 
 /** Worker processes: as many as a container of ours may use cores, which nginx can't see. */
 export const workers = 2;
@@ -86,6 +87,7 @@ export function nginxConfig(spec: Spec, nodes: readonly BalancedNode[], given: P
 function httpLines(spec: Spec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
   return [
     ...basics(spec, place),
+    ...keptConnections(spec),
     ...clientAddress(spec),
     ...requestIdMap(),
     ...credentialMaps(spec),

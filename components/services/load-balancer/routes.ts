@@ -1,9 +1,11 @@
 /** Which way a request goes, by its method and path. */
 import { systems, type ClusterSpec } from "@quorumkit/schema";
+import { isStandby, regionRoutes } from "./regions.ts";
 import { block } from "./text.ts";
 
 /** The ways: each is a location of its own. */
-export type Route = "read" | "stream" | "search" | "inference" | "blobs" | "write" | "once" | "admin" | "other";
+export type Route =
+  "read" | "stream" | "search" | "inference" | "blobs" | "write" | "once" | "admin" | "check" | "regions" | "other";
 
 /** Paths that only administrators use, whatever the method. */
 const adminPaths = ["/admin", "/api/debug", "/api/maintenance", "/api/v1/maintenance"];
@@ -49,7 +51,7 @@ const conditions = "$http_if_match$http_if_none_match$http_if_unmodified_since$a
  * Defines `$request_path` (as it came, without the query), `$request_route` and `$request_kind` (the metric's label).
  * Paths are compared as nginx reads them: decoded, and without dots and double slashes.
  */
-export function routeMaps(spec: Pick<ClusterSpec, "system">): string[] {
+export function routeMaps(spec: Pick<ClusterSpec, "system" | "regions">): string[] {
   const { paths } = systems[spec.system];
   const ownAdmin = [...adminPaths, paths.admin].filter((path) => !adminChangePaths.includes(path));
   const health = anyOf([...healthPaths, paths.health]);
@@ -63,6 +65,7 @@ export function routeMaps(spec: Pick<ClusterSpec, "system">): string[] {
       `default "";`,
     ]),
     ...block(`map "$request_method $conditional $wants_stream $uri"  $request_route`, [
+      ...regionRoutes(spec),
       `"~^[A-Z]+ \\w* \\w* ${anyOf(ownAdmin)}(?:/|$)" admin;`,
       `"~^(?!${safe} )[A-Z]+ \\w* \\w* ${anyOf(adminChangePaths)}(?:/|$)" admin;`,
       ...(models
@@ -88,6 +91,7 @@ export function routeMaps(spec: Pick<ClusterSpec, "system">): string[] {
       `"~^search " search;`,
       ...(models ? [`"~^(?:inference|blobs) " inference;`] : []),
       `"~^admin " admin;`,
+      ...(isStandby(spec) ? [`"~^check " health;`, `"~^regions " admin;`] : []),
       "default other;",
     ]),
   ];

@@ -1,5 +1,6 @@
 /** What listens: HTTP, HTTPS, and nginx's figures. */
 import type { ClusterSpec } from "@quorumkit/schema";
+import { regionHosts } from "../../plan/regions/hosts.ts";
 import type { BalancedNode, BalancerPlace } from "./load-balancer.ts";
 import { healthLocation, locations } from "./locations.ts";
 import { problemLocations } from "./problems.ts";
@@ -52,7 +53,7 @@ export function tlsLines({
   ];
 }
 
-type Spec = Pick<ClusterSpec, "system" | "loadBalancer" | "security" | "inference" | "storage">;
+type Spec = Pick<ClusterSpec, "system" | "loadBalancer" | "security" | "inference" | "storage" | "regions">;
 
 /** All servers. */
 export function servers(spec: Spec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
@@ -80,6 +81,7 @@ function hostServers(spec: Spec, nodes: readonly BalancedNode[], { listen, tls, 
   if (serverName === undefined) {
     return block("server", [`listen ${listen} default_server;`, ...tls, "server_name _;", ...locations]);
   }
+  const names = new Set([serverName, ...regionHosts(spec.regions)]);
   return [
     ...block("server", [
       `listen ${listen} default_server;`,
@@ -89,7 +91,12 @@ function hostServers(spec: Spec, nodes: readonly BalancedNode[], { listen, tls, 
       ...healthLocation(spec, passTo("readers", nodes)),
       ...problemLocations(answerHeaders(spec), spec),
     ]),
-    ...block("server", [`listen ${listen};`, ...tls, `server_name ${hostText(serverName)};`, ...locations]),
+    ...block("server", [
+      `listen ${listen};`,
+      ...tls,
+      `server_name ${[...names].map(hostText).join(" ")};`,
+      ...locations,
+    ]),
   ];
 }
 

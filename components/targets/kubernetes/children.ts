@@ -3,6 +3,8 @@ import { isDeepStrictEqual } from "node:util";
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
+import { authorityKey, type SharedToken, sharedToken } from "../../plan/regions/keys.ts";
+import type { Part } from "../../plan/regions/parts.ts";
 import { drawToken, issueCertificates, override, type Parent } from "../../resources/children.ts";
 import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
 import {
@@ -15,8 +17,8 @@ import {
 import { type LateValues, withLateValues } from "./late-values.ts";
 import { type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
 import { nodeSet } from "./nodes/index.ts";
-import { type KubernetesPlan, materialsOf, nameOfSecret, type OtherChild, rollsOf } from "./plan.ts";
-import { certificateSubjects, connectionOf, membersOf, preflightOf, volumesOf } from "./preflight.ts";
+import { type KubernetesPlan, materialsOf, nameOfSecret, type OtherChild, rollsOf, witnessPrefix } from "./plan.ts";
+import { certificateSubjects, connectionOf, elsewhereOf, membersOf, preflightOf, volumesOf } from "./preflight.ts";
 
 /** An object whose values may be Outputs. */
 type ObjectArgs = pulumi.Inputs & { apiVersion: string; kind: string };
@@ -73,6 +75,8 @@ export interface Children {
   address?: KubernetesAddress;
   /** Every object, by its key: `nodes`, `config`, `public`, … */
   objects: Record<string, pulumi.CustomResource>;
+  /** The same of the witness that stands beside the nodes of a region. */
+  witness?: Children;
 }
 
 /** What children are made from. */
@@ -88,23 +92,56 @@ interface Job extends Parent<OtherChild> {
 
 /** Makes the children. */
 export function createChildren(job: Job): Children {
+  const { component, name, plan, shape, known, overrides } = job;
+  const preflight = new KubernetesPreflight(`${name}-preflight`, override(job, "preflight", preflightArgs(plan), []), {
+    parent: component,
+  });
+  const children = createPart(job, preflight, []);
+  if (shape.witness === undefined) return children;
+  const own = Object.entries(overrides).filter(([key]) => key.startsWith(witnessPrefix));
+  const beside: Job = {
+    ...job,
+    name: `${name}-witness`,
+    overrides: Object.fromEntries(own.map(([key, value]) => [key.slice(witnessPrefix.length), value])),
+    shape: shape.witness,
+    known: known?.witness,
+    plan: plan.apply(({ witness }) => present(witness, "witness")),
+  };
+  const namespace = children.objects["namespace"];
+  return { ...children, witness: createPart(beside, preflight, namespace === undefined ? [] : [namespace]) };
+}
+
+function present<Value>(value: Value | undefined, what: string): Value {
+  if (value === undefined) throw new Error(`a plan without ${what}`);
+  return value;
+}
+
+/** Makes what one StatefulSet of members has. `first` is what another part makes for it. */
+function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pulumi.Resource[]): Children {
   const { component, name, plan, shape, lateValues } = job;
   const parent = { parent: component };
   const materials = materialsOf(shape);
+  // Regions derive what a cluster in one place draws.
+  const derived = (derive: (part: Part) => string) =>
+    pulumi.secret(plan.apply(({ part }) => derive(present(part, "region"))));
+  const given = (purpose: SharedToken | undefined) =>
+    purpose === undefined ? {} : { given: derived(({ keys }) => sharedToken(keys, purpose)) };
+  const { part } = shape;
 
-  const preflight = new KubernetesPreflight(
-    `${name}-preflight`,
-    override(job, "preflight", preflightArgs(plan), []),
-    parent,
-  );
-  const token = materials.drawn.includes("join-token") ? drawToken(job, "token", parent) : undefined;
+  const token = materials.drawn.includes("join-token")
+    ? drawToken(job, "token", parent, given(part?.tokens.join))
+    : undefined;
   const joinToken = token?.token ?? adoptedToken(job, preflight);
-  const adminToken = drawToken(job, "admin-token", parent);
-  const backupPassword = drawToken(job, "backup-password", parent);
+  const adminToken = drawToken(job, "admin-token", parent, given(part?.tokens.admin));
+  const backupPassword = drawToken(job, "backup-password", parent, given(part && "backup-password"));
   const certificates = materials.certificates
     ? issueCertificates(
         job,
-        { clusterName: plan.apply((planned) => planned.spec.name), nodes: plan.apply(certificateSubjects) },
+        {
+          clusterName: plan.apply((planned) => planned.part?.keys.name ?? planned.spec.name),
+          nodes: plan.apply(certificateSubjects),
+          ...(part === undefined ? {} : { authorityKey: derived(({ keys }) => authorityKey(keys)) }),
+        },
         parent,
       )
     : undefined;
@@ -119,11 +156,12 @@ export function createChildren(job: Job): Children {
   const rolls = pulumi.all([complete, secretName]).apply(([planned, named]) => rollsOf(planned, named));
   // What says which cluster it is, is known beforehand.
   const identity = {
-    cluster: shape.spec.name,
+    cluster: shape.plan.name,
     namespace: namespaceOf(shape.spec),
     statefulSet: objectName(shape.spec),
   };
-  const members = { ...membersOf(plan), ...identity, joinToken: pulumi.secret(joinToken) };
+  const elsewhere = elsewhereOf(shape) && { elsewhere: plan.apply((planned) => elsewhereOf(planned) ?? []) };
+  const members = { ...membersOf(plan), ...identity, ...elsewhere, joinToken: pulumi.secret(joinToken) };
   const config = plan.apply(({ plan: { nodes } }) => nodes[0]?.content.config ?? {});
   const valueOf = (wanted: DeferredName): unknown => {
     const [kind = "", id = ""] = wanted.split("/");
@@ -160,6 +198,7 @@ export function createChildren(job: Job): Children {
   const objects: Children["objects"] = {};
   const make = (planned: PlannedObject, needed: pulumi.Resource[]) => {
     objects[planned.key] = declareObject(job, planned, valueOf, [
+      ...first,
       ...needed,
       ...planned.after.flatMap((key) => objects[key] ?? []),
     ]);
@@ -170,7 +209,7 @@ export function createChildren(job: Job): Children {
   const before = new KubernetesMembersBefore(
     `${name}-before`,
     override(job, "before", { ...members, rolls, config }, ["cluster", "nodes", "joinToken", "rolls"]),
-    { ...parent, dependsOn: [preflight, ...Object.values(objects)] },
+    { ...parent, dependsOn: [preflight, ...first, ...Object.values(objects)] },
   );
   for (const planned of shape.objects.filter((planned) => !isNamespace(planned))) {
     make(planned, planned.key === "nodes" ? [preflight, before] : [preflight]);
@@ -305,9 +344,10 @@ function secretFields(fields: Readonly<Record<string, unknown>>): Record<string,
 }
 
 function manifestOf({ objects }: KubernetesPlan, key: string): PlannedObject["manifest"] {
-  const found = objects.find((object) => object.key === key);
-  if (found === undefined) throw new Error(`a plan without ${key}`);
-  return found.manifest;
+  return present(
+    objects.find((object) => object.key === key),
+    key,
+  ).manifest;
 }
 
 /** The token in a Secret that the spec names. It is read by the provider that everything else goes through. */

@@ -173,6 +173,16 @@ export function portName({ purpose }: Pick<Endpoint, "purpose">): string {
   return portNames[purpose];
 }
 
+/** What nodes use of each other. */
+export const betweenNodes: readonly Endpoint["purpose"][] = [
+  "api",
+  "api-tls",
+  "p2p",
+  "p2p-discovery",
+  "consensus-client",
+  "consensus-peer",
+];
+
 /** Ports of the nodes of a component that serve one of these purposes, each once. */
 export function nodePorts(
   { plan }: Layout,

@@ -8,7 +8,7 @@ import type { Override } from "../../plan/args/overrides.ts";
 import { decidingEverywhere, findOutputs, isOutput, mustBePlain } from "../../plan/args/problems.ts";
 import { mapOverrides } from "../../plan/args/secrets.ts";
 import { deferred, type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
-import { type Discovered, type KubernetesPlan, planKubernetes } from "./plan.ts";
+import { type Discovered, type KubernetesPlan, planKubernetes, witnessPrefix } from "./plan.ts";
 
 /** Overrides as plain data, and the values that are put in later, by the names that stand for them. */
 export interface LateValues {
@@ -47,6 +47,8 @@ const deciding = [
   "backup.enabled",
   "backup.storage.type",
   "p2p.tls.enabled",
+  "regions.mode",
+  "regions.here",
   "target",
 ] as const;
 
@@ -69,9 +71,14 @@ export function planShape(
   return planKubernetes(replaced(args, []) as Record<string, unknown>, discovered, overrides);
 }
 
+function keysOf({ objects, witness }: KubernetesPlan): string[] {
+  const ofWitness = witness === undefined ? [] : keysOf(witness).map((key) => `${witnessPrefix}${key}`);
+  return [...objects.map(({ key }) => key), ...ofWitness];
+}
+
 /** Throws where the real plan has other objects than were counted beforehand. */
 export function sameShape(shape: KubernetesPlan, plan: KubernetesPlan, outputs: readonly string[]): void {
-  const [before, after] = [shape, plan].map(({ objects }) => objects.map(({ key }) => key)) as [string[], string[]];
+  const [before, after] = [keysOf(shape), keysOf(plan)];
   const differing = [...before.filter((key) => !after.includes(key)), ...after.filter((key) => !before.includes(key))];
   if (differing.length === 0) return;
   throw new Error(

@@ -1,6 +1,7 @@
 /** Objects of Kubernetes as plain data: what `pulumi up` makes and what `quorumkit render` writes are the same. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import type { Plan } from "../../plan/plan.ts";
+import type { Part } from "../../plan/regions/parts.ts";
 import type { CertificateSource } from "./place.ts";
 
 /** An object as the API of Kubernetes has it. */
@@ -85,4 +86,6 @@ export interface Layout {
   certificates: CertificateSource;
   /** Who watches it. */
   monitoring: "operator" | "bundled";
+  /** Where it is what one region runs; `spec` is the part's then. */
+  part?: Part;
 }

@@ -7,6 +7,7 @@ import { backupPasswordFile, defaultBackupFolder } from "../../plan/backups.ts";
 import type { Place } from "../../plan/derive.ts";
 import { modelsDirectory, modelServerPort } from "../../plan/model-servers.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
+import { type Part, votersElsewhere } from "../../plan/regions/parts.ts";
 import { joinSecrets, splitSecrets, type WireMap } from "../../plan/secrets.ts";
 import { balancerName } from "../../plan/service.ts";
 import { headlessName, namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
@@ -57,14 +58,34 @@ export function namesOfNode(spec: ClusterSpec, id: string): string[] {
   return [short, `${short}.${namespaceOf(spec)}.svc`, host, commonHostOf(host)];
 }
 
-/** Pods have an address each, so that all nodes listen on the same ports. */
-export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSource): Place {
+/**
+ * The further names of a member that votes across regions. Its etcd can't tell callers by their addresses, which are those
+ * of load balancers, and asks for the common name of its own domain: so each has that of every region.
+ */
+export function namesOfVoter(part: Part | undefined, id: string): string[] {
+  const { voters = [] } = part ?? {};
+  const own = voters.find((voter) => voter.id === id);
+  return own === undefined ? [] : [own.host, ...new Set(voters.map(({ host }) => commonHostOf(host)))];
+}
+
+function regionOf(part: Part): NonNullable<Place["region"]> {
+  const { cluster, multiRegion } = part;
   return {
+    cluster,
+    elsewhere: votersElsewhere(part).map(({ id }) => ({ id, role: "member" })),
+    multiRegion: multiRegion && { ...multiRegion, caFile: `${directories.tls}/${fileNames.caFile}` },
+  };
+}
+
+/** Pods have an address each, so that all nodes listen on the same ports. */
+export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSource, part?: Part): Place {
+  return {
+    ...(part === undefined ? {} : { region: regionOf(part) }),
     listenAddress: "0.0.0.0",
     loadBalancer: spec.loadBalancer.enabled ? balancerHost(spec) : undefined,
     of: ({ id }) => {
       const own = {
-        address: hostOfNode(spec, id),
+        address: part?.voters.find((voter) => voter.id === id)?.host ?? hostOfNode(spec, id),
         dataDirectory: directories.data,
         // Taken over while the node runs, as all that is said about backups.
         backups: { passwordFile: `${directories.credentials}/${backupPasswordFile}` },

@@ -12,6 +12,9 @@ import {
 import { applyOverride, checkOverrides, type Override, overrideProblem } from "../../plan/args/overrides.ts";
 import { configProblems, mostGateways } from "../../plan/clustered.ts";
 import { planCluster } from "../../plan/plan.ts";
+import { regionHere } from "../../plan/regions/hosts.ts";
+import { type Part, partsOf } from "../../plan/regions/parts.ts";
+import { regionProblems } from "../../plan/regions/problems.ts";
 import { aroundProblems, planAround, policyProblems } from "./around/index.ts";
 import {
   deferred,
@@ -38,7 +41,12 @@ export interface Discovered {
 export interface KubernetesPlan extends Layout {
   /** In an order in which they can be made. */
   objects: PlannedObject[];
+  /** The witness that stands beside the nodes of a region. */
+  witness?: KubernetesPlan;
 }
+
+/** Stands before the keys of that witness's objects and children, in overrides and in the names of resources. */
+export const witnessPrefix = "witness-";
 
 /** Checks args (names of the schema, every Output resolved) and plans every object. */
 export function planKubernetes(
@@ -48,27 +56,42 @@ export function planKubernetes(
 ): Validation<KubernetesPlan> {
   const { value: spec, errors, warnings } = readClusterArgs(args);
   if (spec === undefined) return { value: undefined, errors, warnings };
-  const layout = layoutOf(spec, discovered);
-  const problems = [
-    ...errors,
-    ...certificateProblems(spec, discovered),
-    ...nodeProblems(spec),
-    ...aroundProblems(layout),
-  ];
-  if (problems.length > 0) return { value: undefined, errors: problems, warnings };
-  const planned = [...planAdmission(layout), ...planNodes(layout), ...planAround(layout)].map(markRolls);
-  const { objects, problems: overriding } = overrideAll(planned, overrides);
-  const further = [...configProblems(layout.plan), ...overriding, ...policyProblems({ ...layout, objects })];
-  if (further.length > 0) return { value: undefined, errors: further, warnings };
-  return { value: { ...layout, objects }, errors: [], warnings };
+  const refused = (problems: Problem[]) => ({ value: undefined, errors: problems, warnings });
+  const ofRegions = regionProblems(spec);
+  if (ofRegions.length > 0) return refused(ofRegions);
+  const region = regionHere(spec.regions);
+  const [part, beside] = region === undefined ? [] : partsOf(spec, region);
+  const layout = layoutOf(part?.spec ?? spec, discovered, part);
+  const witness = beside && layoutOf(beside.spec, discovered, beside);
+  const problems = [layout, ...(witness === undefined ? [] : [witness])].flatMap((each) => [
+    ...certificateProblems(each.spec, discovered),
+    ...nodeProblems(each.spec),
+    ...aroundProblems(each),
+  ]);
+  if (problems.length > 0) return refused(problems);
+  const planned: KubernetesPlan = { ...withObjects(layout), ...(witness && { witness: withObjects(witness) }) };
+  const unknown = checkOverrides(overrides, childrenOf(planned));
+  if (unknown.length > 0) {
+    return refused([
+      ...configProblems(layout.plan),
+      ...unknown.map(({ path, message }) => overrideProblem(path, message)),
+    ]);
+  }
+  const { plan, problems: further } = overrideAll(planned, overrides);
+  return further.length > 0 ? refused(further) : { value: plan, errors: [], warnings };
 }
 
-function layoutOf(spec: ClusterSpec, discovered: Discovered): Layout {
+function withObjects(layout: Layout): KubernetesPlan {
+  return { ...layout, objects: [...planAdmission(layout), ...planNodes(layout), ...planAround(layout)].map(markRolls) };
+}
+
+function layoutOf(spec: ClusterSpec, discovered: Discovered, part: Part | undefined): Layout {
   const { by } = spec.target.kubernetes.monitoring;
   const certificates = certificatesOf(spec, discovered);
   return {
     spec,
-    plan: planCluster({ ...spec, gateways: mostGateways(spec) }, kubernetesPlace(spec, certificates)),
+    plan: planCluster({ ...spec, gateways: mostGateways(spec) }, kubernetesPlace(spec, certificates, part)),
+    ...(part === undefined ? {} : { part }),
     certificates,
     monitoring: by === "operator" || (by === "auto" && discovered.operator) ? "operator" : "bundled",
   };
@@ -110,21 +133,28 @@ export function rollsOf({ objects }: Pick<KubernetesPlan, "objects">, secretName
   });
 }
 
+/** What overrides may name. */
+function childrenOf({ objects, witness }: KubernetesPlan): string[] {
+  const ofWitness = witness === undefined ? [] : [...witness.objects.map(({ key }) => key), "before", "ready"];
+  return [...objects.map(({ key }) => key), ...otherChildren, ...ofWitness.map((key) => `${witnessPrefix}${key}`)];
+}
+
+/** The plan with its overrides, and what is wrong with it then. */
 function overrideAll(
-  objects: readonly PlannedObject[],
+  planned: KubernetesPlan,
   overrides: Readonly<Record<string, Override>>,
-): { objects: PlannedObject[]; problems: Problem[] } {
-  const keys = objects.map(({ key }) => key);
-  const problems = checkOverrides(overrides, [...keys, ...otherChildren]).map(({ path, message }) =>
-    overrideProblem(path, message),
-  );
-  if (problems.length > 0) return { objects: [...objects], problems };
-  const results = objects.map((object) => {
-    const { args, problems: wrong } = applyOverride(object.manifest, overrides[object.key], []);
-    problems.push(...wrong.map((message) => overrideProblem(`overrides.${object.key}`, message)));
+  prefix = "",
+): { plan: KubernetesPlan; problems: Problem[] } {
+  const problems = configProblems(planned.plan);
+  const objects = planned.objects.map((object) => {
+    const key = `${prefix}${object.key}`;
+    const { args, problems: wrong } = applyOverride(object.manifest, overrides[key], []);
+    problems.push(...wrong.map((message) => overrideProblem(`overrides.${key}`, message)));
     return { ...object, manifest: args };
   });
-  return { objects: results, problems };
+  const beside = planned.witness && overrideAll(planned.witness, overrides, witnessPrefix);
+  const plan = { ...planned, objects, ...(beside && { witness: beside.plan }) };
+  return { plan, problems: [...problems, ...policyProblems(plan), ...(beside?.problems ?? [])] };
 }
 
 /** Children that are no objects of Kubernetes. */

@@ -5,9 +5,15 @@ import { isIssued } from "../../plan/clustered.ts";
 import { balancerSubject, type CertificateSubject, clientNames, issuesForClients } from "../../plan/credentials.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
 import { namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
-import type { KubernetesConnection, WantedDefinition, WantedObject } from "../../resources/host/kubernetes.ts";
+import { votersElsewhere } from "../../plan/regions/parts.ts";
+import type {
+  KubernetesConnection,
+  MemberElsewhere,
+  WantedDefinition,
+  WantedObject,
+} from "../../resources/host/kubernetes.ts";
 import { deferredName, type KubernetesObject } from "./object.ts";
-import { namesOfNode } from "./place.ts";
+import { namesOfNode, namesOfVoter } from "./place.ts";
 import type { KubernetesPlan } from "./plan.ts";
 
 /** The name of the clients' Service inside of Kubernetes. */
@@ -16,13 +22,20 @@ export function publicName(spec: ClusterSpec): string {
 }
 
 /** Who gets a certificate of the kit's authority: members and gateways, and what clients reach them through. */
-export function certificateSubjects({ spec, plan, certificates }: KubernetesPlan): CertificateSubject[] {
+export function certificateSubjects({ spec, plan, certificates, part }: KubernetesPlan): CertificateSubject[] {
   const nodes = certificates === "kit" && isIssued(spec, false) ? plan.nodes : [];
   const balanced = clientTlsOf(spec) === "loadBalancer" && issuesForClients(spec);
   return [
     ...nodes.map(({ id }) => ({
       id,
-      hosts: [...namesOfNode(spec, id), ...clientNames(spec), "localhost", "127.0.0.1", "::1"],
+      hosts: [
+        ...namesOfNode(spec, id),
+        ...namesOfVoter(part, id),
+        ...clientNames(spec),
+        "localhost",
+        "127.0.0.1",
+        "::1",
+      ],
     })),
     ...(balanced
       ? [
@@ -46,7 +59,7 @@ export function connectionOf({ spec }: KubernetesPlan): { kubeconfig?: string; c
 export function membersOf(plan: pulumi.Output<KubernetesPlan>) {
   return {
     connection: plan.apply(connectionOf),
-    cluster: plan.apply(({ spec }) => spec.name),
+    cluster: plan.apply(({ plan: { name } }) => name),
     namespace: plan.apply(({ spec }) => namespaceOf(spec)),
     statefulSet: plan.apply(({ spec }) => objectName(spec)),
     nodes: plan.apply(({ plan: { nodes } }) =>
@@ -58,6 +71,18 @@ export function membersOf(plan: pulumi.Output<KubernetesPlan>) {
         }),
     ),
   };
+}
+
+/** The members in other regions, with the ports that these need of them; undefined where all stand here. */
+export function elsewhereOf({ plan: { nodes }, part }: KubernetesPlan): MemberElsewhere[] | undefined {
+  const others = votersElsewhere(part);
+  const peers = nodes[0]?.config.cluster.peers.filter((peer) => others.some(({ id }) => id === peer.id)) ?? [];
+  if (peers.length === 0) return undefined;
+  return peers.map(({ id, host, port, peerPort }) => ({
+    id,
+    host,
+    ports: [port, peerPort].filter((number) => number !== undefined),
+  }));
 }
 
 /** Options that say how large the volumes of members are, by the names of their claims. */
@@ -93,8 +118,9 @@ interface PreflightInputs {
 
 /** Takes them from a plan. */
 export function preflightOf(plan: KubernetesPlan): PreflightInputs {
-  const { spec, objects } = plan;
+  const { spec, witness } = plan;
   const { kubernetes } = spec.target;
+  const objects = [...plan.objects, ...(witness?.objects ?? [])];
   const pods = objects.flatMap(({ manifest }) => podOf(manifest));
   return {
     connection: connectionOf(plan),

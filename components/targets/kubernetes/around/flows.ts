@@ -3,18 +3,21 @@ import { isIP } from "node:net";
 import { metricsPorts } from "../../../services/prometheus/service.ts";
 import { presenceOf } from "../../../services/watcher.ts";
 import { grafanaPort } from "../../../services/grafana.ts";
-import { apiEndpoint, type Endpoint } from "../../../plan/endpoints.ts";
+import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { Layout } from "../object.ts";
 import type { PodComponent } from "../../../plan/kubernetes-names.ts";
 import { balancerPorts } from "./load-balancer.ts";
-import { nodeComponents, nodePorts } from "../common.ts";
+import { betweenNodes, nodeComponents, nodePorts } from "../common.ts";
 import { watchedSpec } from "./bundled.ts";
 import { publicPorts } from "./public-service.ts";
+import { regionFlows, witnessClients } from "./region-flows.ts";
 
 /** One side of a flow. */
 export type Party =
   /** Pods of the cluster; every pod of it where none are named. */
   | { pods: readonly PodComponent[] }
+  /** The nodes of another cluster in the same namespace, by its name. */
+  | { nodesOf: string }
   /** Pods of namespaces, this one among them only where it is named. */
   | { namespaces: readonly string[] }
   /** Pods of every namespace. */
@@ -42,20 +45,13 @@ export interface Flow {
 }
 
 const dnsPort = 53;
-const betweenNodes: readonly Endpoint["purpose"][] = [
-  "api",
-  "api-tls",
-  "p2p",
-  "p2p-discovery",
-  "consensus-client",
-  "consensus-peer",
-];
 
 /** All flows of a cluster. */
 export function listFlows(layout: Layout): Flow[] {
   return [
     ...nodeFlows(layout),
-    ...clientFlows(layout),
+    ...(witnessClients(layout) ?? clientFlows(layout)),
+    ...regionFlows(layout),
     ...metricsFlows(layout),
     ...watcherFlows(layout),
     ...outward(layout),

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { types } from "@pulumi/kubernetes";
 import type { Layout, PlannedObject } from "../object.ts";
 import { selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
+import { nodeSelector } from "../nodes/index.ts";
 import { listFlows, type Flow, type Party } from "./flows.ts";
 import { makeObject } from "../common.ts";
 
@@ -55,6 +56,7 @@ function policy(layout: Layout, name: string, description: string, spec: Spec): 
 
 function peersOf(layout: Layout, party: Party): Peer[] {
   if ("pods" in party) return [{ podSelector: selectorOf(layout, party.pods) }];
+  if ("nodesOf" in party) return [{ podSelector: { matchLabels: nodeSelector({ name: party.nodesOf }) } }];
   if ("networks" in party) return party.networks.map((cidr) => ({ ipBlock: { cidr } }));
   if ("everyNamespace" in party) return [{ namespaceSelector: {} }];
   if ("everybody" in party) return [];

@@ -4,7 +4,9 @@ import type { types } from "@pulumi/kubernetes";
 import { type ClusterSpec, type Problem, show } from "@quorumkit/schema";
 import { apiNeeds, type Opening, ofService } from "../../../plan/access.ts";
 import { objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { nodeSelector } from "../nodes/index.ts";
+import { type Balancer, cloudOf } from "../../../plan/regions/clouds.ts";
+import { endpointHost } from "../../../plan/regions/hosts.ts";
+import { hostnameAnnotation, nodeSelector } from "../nodes/index.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { makeObject, nodePorts } from "../common.ts";
 
@@ -47,7 +49,9 @@ function answeringPort(layout: Layout): PublicPort {
 /** Plans the Service. */
 export function planPublic(layout: Layout): PlannedObject {
   const { spec } = layout;
-  const { annotations, nodePort } = spec.target.kubernetes;
+  const { nodePort } = spec.target.kubernetes;
+  const { className, annotations: ofCloud } = balancerOf(layout);
+  const annotations = { ...ofCloud, ...spec.target.kubernetes.annotations };
   const { serviceType, enabled } = spec.loadBalancer;
   const answering = answeringPort(layout);
   return makeObject(
@@ -56,6 +60,7 @@ export function planPublic(layout: Layout): PlannedObject {
     {
       spec: {
         type: serviceType,
+        ...(className === undefined ? {} : { loadBalancerClass: className }),
         selector: enabled ? selectorLabels(spec, "load-balancer") : nodeSelector(spec),
         ports: publicPorts(layout).map(({ name, port, target }) => ({
           name,
@@ -68,6 +73,15 @@ export function planPublic(layout: Layout): PlannedObject {
       } satisfies types.input.core.v1.ServiceSpec,
     },
   );
+}
+
+/** What the cloud of a region needs, and the name of its endpoint where that isn't the way in by an Ingress or a route. */
+function balancerOf({ spec, part }: Layout): Balancer {
+  if (part === undefined || spec.loadBalancer.serviceType !== "LoadBalancer") return { annotations: {} };
+  const balancer = cloudOf(part.region).balancers[part.region.exposure];
+  const host = endpointHost(part.region);
+  if (host === undefined || isIP(host) !== 0 || host === spec.target.kubernetes.ingress.host) return balancer;
+  return { ...balancer, annotations: { ...balancer.annotations, [hostnameAnnotation]: host } };
 }
 
 /**

@@ -14,6 +14,7 @@ import {
   wirePath,
 } from "@quorumkit/schema";
 import { labelsOf, namespaceOf, selectorLabels } from "../../../plan/kubernetes-names.ts";
+import { votersElsewhere } from "../../../plan/regions/parts.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { mountedNames, ownSections, sharedHeading } from "./config.ts";
 
@@ -33,6 +34,8 @@ interface OptionCheck {
 export function listChecks(): OptionCheck[] {
   return listOptions(nodeConfigSchema)
     .filter(({ path, details }) => details.apply === "hot" && details.secret !== true && isPlain(path))
+    // Most clusters have none, and each check counts against what a policy may cost.
+    .filter(({ path }) => path[0] !== "multiRegion")
     .flatMap((option): OptionCheck[] => {
       const check = checkOf(option);
       return check === undefined ? [] : [{ path: wirePath(option.path), ...check }];
@@ -244,8 +247,15 @@ function validationOf(check: OptionCheck) {
   };
 }
 
+/** Peers in other regions have their keys there. */
+function withoutOthers({ part }: Layout): string {
+  const ids = votersElsewhere(part).map(({ id }) => `'${id}'`);
+  return ids.length === 0 ? "" : `.filter(f, !(f.substring(f.lastIndexOf(' ') + 1) in [${ids.join(", ")}]))`;
+}
+
 /** What the files have to be for the nodes to read them. */
-function structure({ spec }: Layout) {
+function structure(layout: Layout) {
+  const { spec } = layout;
   const labels = selectorLabels(spec);
   const [[label, value] = ["", ""]] = Object.entries(labels);
   return [
@@ -269,6 +279,7 @@ function structure({ spec }: Layout) {
     {
       expression:
         "variables.parts.all(p, p[0].findAll(r'\\n    [- ] id: [a-z0-9-]+')" +
+        withoutOthers(layout) +
         ".all(f, (f.substring(f.lastIndexOf(' ') + 1) + '.yaml') in object.data))",
       message:
         "each node that is in cluster.peers of another must have its own key <node id>.yaml: a node without one can't start",

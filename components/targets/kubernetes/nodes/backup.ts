@@ -40,7 +40,7 @@ export function planBackup(layout: Layout): PlannedObject[] {
           metadata: { labels: podLabels(spec, "backup") },
           spec: {
             restartPolicy: "Never",
-            serviceAccountName: accountName(spec),
+            serviceAccountName: accountName(layout),
             ...confinedPod(),
             ...pullSecrets(spec),
             containers: [

@@ -9,6 +9,7 @@ import { objectName } from "../../../plan/kubernetes-names.ts";
 import type { WireMap } from "../../../plan/secrets.ts";
 import { certificateFiles, splitConfigs, type ConfigFiles } from "../place.ts";
 import { makeObject, nodesOf, type ObjectHead } from "../common.ts";
+import { hostsFiles } from "./voters.ts";
 
 /** Name of the file with options, in each directory that is the same for all nodes. */
 export const configFile = "node.yaml";
@@ -86,7 +87,7 @@ function hotData(layout: Layout, files: ConfigFiles): Record<string, string> {
   const admissions = isClustered(layout.spec)
     ? nodesOf(layout, "member").map(({ id }) => [admissionFile(id), deferred(`admission/${id}`)])
     : [];
-  return Object.fromEntries([...options, ...admissions]) as Record<string, string>;
+  return Object.fromEntries([...options, ...admissions, ...hostsFiles(layout)]) as Record<string, string>;
 }
 
 /** Certificates of the kit's authority: a key for each node, so that another node changes nothing of a running pod. */

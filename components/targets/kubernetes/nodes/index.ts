@@ -5,17 +5,20 @@ import { planBackup } from "./backup.ts";
 import { planConfig } from "./config.ts";
 import { planGateways } from "./gateways.ts";
 import { planMembers } from "./members.ts";
+import { planVoters } from "./voters.ts";
 
 export { planAdmission } from "./admission.ts";
 export { nodeSet } from "./members.ts";
 export { nodeSelector } from "./pod.ts";
 export { nodeProblems } from "./problems.ts";
+export { hostnameAnnotation } from "./voters.ts";
 
 const planners = [
   planNamespace,
   planAccount,
   planConfig,
   planCertificate,
+  planVoters,
   planMembers,
   planGateways,
   planVertical,

@@ -7,6 +7,7 @@ import { claimSpec, makeObject, nodesOf, portName } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { hasModelServer, modelsVolume } from "./container.ts";
 import { backupsVolume, dataVolume, hasBackupsVolume, nodeSelector, podTemplate } from "./pod.ts";
+import { ownVoters } from "./voters.ts";
 
 /** Everything that pods of nodes need before they start. */
 export function afterFiles({ spec, certificates }: Layout): string[] {
@@ -64,7 +65,7 @@ export function planMembers(layout: Layout): PlannedObject[] {
           // A lone member has no quorum to keep: a budget that never let it go would keep its machine from being drained.
           // It is the same field for every size, since a budget with both is refused, and whoever applies it may own one
           // alone.
-          minAvailable: spec.members === 1 ? 0 : quorumOf(spec.members),
+          minAvailable: spec.members === 1 ? 0 : leastMembers(layout),
           selector,
           // AlwaysAllow could cost the quorum: a member that isn't ready votes all the same, and while a leader is elected
           // none of them is ready. A member that is broken can be evicted anyway as long as the others are enough.
@@ -123,6 +124,12 @@ export function planMembers(layout: Layout): PlannedObject[] {
       },
     ),
   ];
+}
+
+/** A budget sees no other regions: of members that vote across them one may be away, and its own stop minds the quorum. */
+function leastMembers(layout: Layout): number {
+  const { members } = layout.spec;
+  return ownVoters(layout).length > 0 ? members - 1 : quorumOf(members);
 }
 
 /** How the pods of nodes are numbered and replaced, members and gateways alike. */

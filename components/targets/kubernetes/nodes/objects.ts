@@ -1,6 +1,6 @@
 /** What the nodes need around them: a namespace, an account, certificates, and what recommends their size. Pure. */
 import type { types } from "@pulumi/kubernetes";
-import { type ClusterSpec, clusterSpecSchema, formatDuration, parseDuration, rangeOf } from "@quorumkit/schema";
+import { clusterSpecSchema, formatDuration, parseDuration, rangeOf } from "@quorumkit/schema";
 import { isIssued } from "../../../plan/clustered.ts";
 import { labelsOf, namespaceOf, objectName } from "../../../plan/kubernetes-names.ts";
 import { nodeIdOf } from "../../../plan/plan.ts";
@@ -28,15 +28,16 @@ export function planNamespace({ spec }: Layout): PlannedObject[] {
 }
 
 /** The name of the nodes' service account: one that exists, or the cluster's own. */
-export function accountName(spec: ClusterSpec): string {
-  return spec.target.kubernetes.serviceAccount ?? objectName(spec);
+export function accountName({ spec, part }: Pick<Layout, "spec" | "part">): string {
+  // That of the whole cluster in every region: roles of a cloud are given to it by its name.
+  return spec.target.kubernetes.serviceAccount ?? part?.cluster ?? objectName(spec);
 }
 
 /** Nodes ask nothing of the API of Kubernetes: the account has no role, and its pods no token. */
 export function planAccount(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   if (spec.target.kubernetes.serviceAccount !== undefined) return [];
-  const head = { key: "account", kind: "ServiceAccount", name: accountName(spec) } as const;
+  const head = { key: "account", kind: "ServiceAccount", name: accountName(layout) } as const;
   return [makeObject(layout, head, { automountServiceAccountToken: false })];
 }
 

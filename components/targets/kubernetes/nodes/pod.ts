@@ -11,6 +11,7 @@ import { componentOf, confinedPod, fileMode, podLabels, pullSecrets, secondsOf }
 import { configFile, mountedNames, ownJoinToken } from "./config.ts";
 import { hasModelServer, modelServerContainer, modelServerTemporary, nodeContainer } from "./container.ts";
 import { accountName } from "./objects.ts";
+import { hostsFile, ownVoters } from "./voters.ts";
 
 /** Name of the volume at the data directory: a claim's for members. */
 export const dataVolume = "data";
@@ -120,7 +121,7 @@ export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: read
       annotations: annotationsOf(layout),
     },
     spec: {
-      serviceAccountName: accountName(spec),
+      serviceAccountName: accountName(layout),
       ...confinedPod(),
       terminationGracePeriodSeconds: secondsOf(stopTimeout),
       ...placementOf(spec, node.role),
@@ -129,7 +130,10 @@ export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: read
       ...(tolerations.length === 0 ? {} : { tolerations: tolerations.map(tolerationOf) }),
       ...(priorityClass === undefined ? {} : { priorityClassName: priorityClass }),
       ...(withModelServer && runtimeClass !== undefined ? { runtimeClassName: runtimeClass } : {}),
-      containers: [nodeContainer(spec, node, mounted), ...(withModelServer ? [modelServerContainer(spec)] : [])],
+      containers: [
+        withOwnName(layout, nodeContainer(spec, node, mounted)),
+        ...(withModelServer ? [modelServerContainer(spec)] : []),
+      ],
       volumes: [
         ...mounted.map(({ volume }) => volume),
         ...(withModelServer ? [modelServerTemporary] : []),
@@ -137,6 +141,13 @@ export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: read
       ],
     },
   } satisfies types.input.core.v1.PodTemplateSpec;
+}
+
+/** A member that votes across regions finds its name in a hosts file of its own. */
+function withOwnName(layout: Layout, container: types.input.core.v1.Container): types.input.core.v1.Container {
+  if (ownVoters(layout).length === 0) return container;
+  const hosts = { name: "hot", mountPath: "/etc/hosts", subPathExpr: hostsFile("$(POD_NAME)"), readOnly: true };
+  return { ...container, volumeMounts: [...(container.volumeMounts as types.input.core.v1.VolumeMount[]), hosts] };
 }
 
 function tolerationOf({ key, operator, value, effect }: Toleration): types.input.core.v1.Toleration {
@@ -149,12 +160,14 @@ function tolerationOf({ key, operator, value, effect }: Toleration): types.input
 }
 
 /** Options that a restart applies though a node's hot file has them, since they differ from node to node. */
-function annotationsOf({ spec, certificates }: Layout): Record<string, string> {
+function annotationsOf(layout: Layout): Record<string, string> {
+  const { spec, certificates, part } = layout;
   const { certFile, keyFile } = spec.p2p.tls;
   const files = certificates === "own" ? checksumOf({ certFile, keyFile }) : certificates;
   return {
     "quorumkit.io/placement": checksumOf(spec.placement),
     ...(isClustered(spec) ? { "quorumkit.io/certificates": files } : {}),
+    ...(ownVoters(layout).length > 0 ? { "quorumkit.io/domain": part?.region.domain ?? "" } : {}),
   };
 }
 

@@ -1,0 +1,221 @@
+/** From the spec of all regions to what one of them runs. Pure. */
+import {
+  type ClusterSpec,
+  firstPrimaryOf,
+  formatDuration,
+  type NodeConfig,
+  readClusterArgs,
+  type Region,
+  regionsWithData,
+  roundTripBetween,
+  timingOf,
+  tlsPortOf,
+  votersOf,
+  witnessesOf,
+} from "@quorumkit/schema";
+import { nodeIdOf } from "../plan.ts";
+import { cloudOf } from "./clouds.ts";
+import { regionHosts } from "./hosts.ts";
+import { type KeySource, type SharedToken, sharedToken } from "./keys.ts";
+
+/** A member that votes across regions. */
+export interface Voter {
+  id: string;
+  region: string;
+  /** By which all regions reach it. */
+  host: string;
+}
+
+/** Nodes that one region runs of one cluster. */
+export interface Part {
+  /** Of these nodes alone: `members` are those that stand here, and ids and objects begin with `name`. */
+  spec: ClusterSpec;
+  region: Region;
+  /** Name of the cluster, as its nodes have it. */
+  cluster: string;
+  /** Its members in all regions; empty where they all stand here. */
+  voters: Voter[];
+  /** But for the authority's file, which the target places. */
+  multiRegion?: NonNullable<NodeConfig["multiRegion"]>;
+  /** Where the nodes ask the witnesses; `name` is that of the part of this region's own. */
+  witnesses?: { port: number; name?: string };
+  keys: KeySource;
+  /** What its join token and its admin token are derived as. */
+  tokens: { join: SharedToken; admin: SharedToken };
+}
+
+/** The parts of a region: its nodes with data first, then its witness. The spec has no `regionProblems`. */
+export function partsOf(spec: ClusterSpec, region: Region): Part[] {
+  if (spec.regions.mode === "stretched") return [stretchedPart(spec, region)];
+  return [
+    ...(region.role === "witness" ? [] : [standbyPart(spec, region)]),
+    ...(witnessesOf(spec.regions).includes(region) ? [witnessPart(spec, region)] : []),
+  ];
+}
+
+function standbyPart(spec: ClusterSpec, region: Region): Part {
+  const { regions } = spec;
+  const data = dataPart(spec, region, "standby");
+  const places = witnessesOf(regions);
+  const distance = (place: Region) => roundTripBetween(region, place) ?? Number.MAX_SAFE_INTEGER;
+  const { cluster, spec: witness } = witnessPart(spec, region);
+  const port = tlsPortOf(witness.api) ?? witness.api.port;
+  const urlOf = (place: Region) => `https://${voterOf(cluster, place, 1).host}:${port}`;
+  const consensus = data.spec.consensus;
+  return {
+    ...data,
+    spec: {
+      ...data.spec,
+      members: region.members,
+      consensus: consensus.clusterSize === undefined ? consensus : { ...consensus, clusterSize: region.members },
+    },
+    multiRegion: {
+      ...data.multiRegion,
+      regions: regionsWithData(regions).map(({ name, endpoint = "" }) => ({ name, url: endpoint })),
+      witnesses: places.toSorted((a, b) => distance(a) - distance(b)).map(urlOf),
+      witnessToken: sharedToken(data.keys, "witness-token"),
+    },
+    witnesses: { port, ...(places.includes(region) ? { name: witness.name } : {}) },
+  };
+}
+
+function stretchedPart(spec: ClusterSpec, region: Region): Part {
+  const data = dataPart(spec, region, "stretched");
+  const counts = votersOf(spec.regions, spec.members);
+  const voters = spec.regions.list.flatMap((place) =>
+    Array.from({ length: counts.get(place.name) ?? 0 }, (_, index) => voterOf(spec.name, place, index + 1)),
+  );
+  return {
+    ...data,
+    spec: {
+      ...data.spec,
+      name: partName(spec.name, region),
+      members: counts.get(region.name) ?? 0,
+      consensus: { ...data.spec.consensus, ...limitsOf(spec) },
+    },
+    voters,
+  };
+}
+
+/** What both modes make of a region with data. */
+function dataPart(spec: ClusterSpec, region: Region, mode: "stretched" | "standby"): Required<Omit<Part, "witnesses">> {
+  const { backup, consensus, placement, regions, security } = spec;
+  const { bucket } = region.backups;
+  const storage = bucket === undefined ? {} : { bucket, region: region.machines.region ?? region.name };
+  return {
+    spec: {
+      ...spec,
+      // A lone member, too: it needs the authority and the tokens of a cluster.
+      consensus: { ...consensus, engine: "etcd" },
+      placement: { ...placement, region: region.name, zones: region.zones.length > 0 ? region.zones : placement.zones },
+      backup: { ...backup, storage: { ...backup.storage, ...storage } },
+      security: {
+        ...security,
+        tls: { ...security.tls, names: [...new Set([...security.tls.names, ...regionHosts(regions)])] },
+      },
+      target: { ...spec.target, kubernetes: kubernetesOf(spec, region) },
+    },
+    region,
+    cluster: spec.name,
+    voters: [],
+    multiRegion: {
+      mode,
+      region: region.name,
+      primary: firstPrimaryOf(regions)?.name ?? "",
+      regions: [],
+      witnesses: [],
+      disasterRecovery: regions.disasterRecovery,
+    },
+    keys: keysOf(spec),
+    tokens: { join: "join-token", admin: "admin-token" },
+  };
+}
+
+/** A witness keeps one record. */
+const witnessResources = {
+  requests: { cpu: "100m", memory: "192Mi", storage: "1Gi" },
+  limits: { cpu: "1", memory: "512Mi" },
+};
+
+/** A plain coordinator, whatever the system is, with nothing around it. */
+function witnessPart(spec: ClusterSpec, region: Region): Part {
+  const cluster = `${spec.name}-witness`;
+  const { value: plain, errors } = readClusterArgs({
+    name: "witness",
+    system: "coordinator",
+    consensus: { engine: "etcd", quota: "256Mi" },
+    api: { tls: { enabled: true }, plainHttp: "off" },
+    security: { auth: { enabled: true } },
+    resources: witnessResources,
+    loadBalancer: { enabled: false, serviceType: "ClusterIP" },
+    observability: { prometheus: { enabled: false } },
+    target: { kind: "kubernetes" },
+  });
+  if (plain === undefined) throw new Error(`the spec of a witness is refused: ${JSON.stringify(errors)}`);
+  const shared = kubernetesOf(spec, region);
+  const own = plain.target.kubernetes;
+  const kubernetes = {
+    ...shared,
+    // Beside nodes with data it stands in their namespace.
+    createNamespace: shared.createNamespace && region.role === "witness",
+    serviceAccount: undefined,
+    joinTokenSecret: undefined,
+    nodePort: undefined,
+    annotations: {},
+    mounts: [],
+    ingress: own.ingress,
+    admissionPolicy: false,
+    networkPolicies: { ...shared.networkPolicies, clientNamespaces: [], clientNetworks: [], egressNetworks: [] },
+  };
+  return {
+    spec: {
+      ...plain,
+      name: partName(cluster, region),
+      consensus: { ...plain.consensus, ...limitsOf(spec) },
+      placement: { ...plain.placement, region: region.name },
+      regions: { ...plain.regions, list: spec.regions.list },
+      target: { ...plain.target, kubernetes },
+    },
+    region,
+    cluster,
+    voters: witnessesOf(spec.regions).map((place) => voterOf(cluster, place, 1)),
+    keys: keysOf(spec),
+    tokens: { join: "witness-join-token", admin: "witness-token" },
+  };
+}
+
+/** The namespace is that of the cluster, whatever a part is called. */
+function kubernetesOf({ name, target: { kubernetes } }: ClusterSpec, region: Region) {
+  const storageClass = kubernetes.storageClass ?? cloudOf(region).storageClass;
+  return {
+    ...kubernetes,
+    namespace: kubernetes.namespace ?? name,
+    ...(storageClass === undefined ? {} : { storageClass }),
+    certificates: { ...kubernetes.certificates, from: "kit" as const },
+  };
+}
+
+function limitsOf(spec: ClusterSpec) {
+  const { heartbeat, election } = timingOf(spec);
+  return { heartbeatInterval: formatDuration(heartbeat), electionTimeout: formatDuration(election) };
+}
+
+function keysOf({ name, regions: { secret } }: ClusterSpec): KeySource {
+  if (secret === undefined) throw new Error("a region without regions.secret");
+  return { name, secret };
+}
+
+/** Ids name the region, so that those of one stay as they are whatever the others have. */
+function partName(cluster: string, { name }: Region): string {
+  return `${cluster}-${name}`;
+}
+
+function voterOf(cluster: string, region: Region, number: number): Voter {
+  const id = nodeIdOf(partName(cluster, region), "member", number);
+  return { id, region: region.name, host: `${id}.${region.domain ?? ""}` };
+}
+
+/** The voters of a part's cluster that stand in other regions. */
+export function votersElsewhere(part: Part | undefined): Voter[] {
+  return part?.voters.filter(({ region }) => region !== part.region.name) ?? [];
+}

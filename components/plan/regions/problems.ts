@@ -1,0 +1,84 @@
+/** What keeps a target from making the part of a region. Pure. */
+import { type ClusterSpec, type Problem, type Region, show, witnessesOf } from "@quorumkit/schema";
+import { backsUpToFolder } from "../backups.ts";
+import { mostGateways } from "../clustered.ts";
+import { regionHere } from "./hosts.ts";
+
+function problem(rule: string, path: string, got: unknown, want: string, because: string): Problem {
+  const message = `${path} must be ${want}, got ${show(got)}: ${because}`;
+  return { severity: "error", path, message, ...(got === undefined ? {} : { got }), want, rule };
+}
+
+/** Of the targets that make no regions. */
+export function modeProblems({ regions: { mode }, target: { kind } }: ClusterSpec): Problem[] {
+  if (mode === undefined) return [];
+  const because = "regions are made on Kubernetes alone; set target.kind to kubernetes";
+  return [problem("regions-are-on-kubernetes", "regions.mode", mode, `left out where target.kind is ${kind}`, because)];
+}
+
+/** Of Kubernetes. */
+export function regionProblems(spec: ClusterSpec): Problem[] {
+  const { mode, here, list, secret } = spec.regions;
+  if (mode === undefined) return [];
+  if (regionHere(spec.regions) === undefined) {
+    const want = `one of ${list.map(({ name }) => name).join(", ")}`;
+    return [problem("kubernetes-makes-one-region", "regions.here", here, want, "a KubernetesCluster is one region")];
+  }
+  const drawn = "tokens and the authority are derived from it; draw it with openssl rand -hex 32";
+  return [
+    ...(secret === undefined
+      ? [problem("regions-share-a-secret", "regions.secret", secret, "the same in the stack of each region", drawn)]
+      : []),
+    ...authorityProblems(spec),
+    ...list.flatMap((region, index) => placeProblems(spec, region, `regions.list.${index}`)),
+    ...(mode === "stretched" ? stretchedProblems(spec) : standbyProblems(spec)),
+  ];
+}
+
+function authorityProblems({ consensus, p2p, target }: ClusterSpec): Problem[] {
+  const { from } = target.kubernetes.certificates;
+  const rule = "regions-share-an-authority";
+  const because = "regions trust each other by the authority that is derived from regions.secret";
+  return [
+    ...(from === "cert-manager" ? [problem(rule, "target.kubernetes.certificates.from", from, "kit", because)] : []),
+    ...(p2p.tls.enabled ? [problem(rule, "p2p.tls.enabled", true, "left out", because)] : []),
+    ...(consensus.engine === "embedded" ? [problem(rule, "consensus.engine", "embedded", "etcd", because)] : []),
+  ];
+}
+
+function placeProblems({ regions, target }: ClusterSpec, region: Region, path: string): Problem[] {
+  const { domain, networks } = region;
+  const votes = regions.mode === "stretched" || witnessesOf(regions).includes(region);
+  const named = "its members are reached at <node id>.<domain>";
+  const policed = "network policies let regions in by them; or set target.kubernetes.network_policies.enabled to false";
+  return [
+    ...(votes && domain === undefined
+      ? [problem("voters-have-names", `${path}.domain`, domain, "a domain that all regions resolve", named)]
+      : []),
+    ...(target.kubernetes.networkPolicies.enabled && networks.length === 0
+      ? [problem("policies-know-regions", `${path}.networks`, networks, `those of ${region.name}`, policed)]
+      : []),
+  ];
+}
+
+function standbyProblems({ loadBalancer }: ClusterSpec): Problem[] {
+  const because = "other regions and health checks reach a region through it";
+  return loadBalancer.enabled
+    ? []
+    : [problem("standby-has-a-load-balancer", "load_balancer.enabled", false, "true in mode standby", because)];
+}
+
+function stretchedProblems(spec: ClusterSpec): Problem[] {
+  const { autoscaling, backup, gateways } = spec;
+  const [path, got, want] = autoscaling.enabled ? ["autoscaling.enabled", true, "false"] : ["gateways", gateways, "0"];
+  const unknown = "members of other regions don't know the gateways of this one";
+  const anywhere = "a member of any region may lead and make backups";
+  return [
+    ...(mostGateways(spec) > 0
+      ? [problem("stretched-has-members", path, got, `${want} in mode stretched`, unknown)]
+      : []),
+    ...(backsUpToFolder(spec)
+      ? [problem("kubernetes-backups-go-to-a-bucket", "backup.storage.type", backup.storage.type, "s3", anywhere)]
+      : []),
+  ];
+}

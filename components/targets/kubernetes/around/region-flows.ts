@@ -1,0 +1,77 @@
+/** Who of a region talks to whom in the others. Pure. */
+import { regionsWithData, witnessesOf } from "@quorumkit/schema";
+import { betweenNodes, nodeComponents, nodePorts } from "../common.ts";
+import type { Layout } from "../object.ts";
+import type { Flow, Party } from "./flows.ts";
+import { publicPorts } from "./public-service.ts";
+
+/** None without a mode. A region's own networks count too: its pods may be led to each other through a load balancer. */
+export function regionFlows(layout: Layout): Flow[] {
+  return [...voterFlows(layout), ...standbyFlows(layout)];
+}
+
+function networksOf(regions: readonly { networks: readonly string[] }[]): Party {
+  return { networks: regions.flatMap(({ networks }) => networks) };
+}
+
+function voterFlows(layout: Layout): Flow[] {
+  const { spec, part } = layout;
+  if (part === undefined || part.voters.length === 0) return [];
+  const { list } = spec.regions;
+  const places = networksOf(list.filter(({ name }) => part.voters.some(({ region }) => region === name)));
+  const members: Party = { pods: ["node"] };
+  const ports = nodePorts(layout, "node", betweenNodes).map((port) => ({ port }));
+  return [
+    { name: "voters-in", description: "members of other regions reach these", from: [places], to: members, ports },
+    { name: "voters-out", description: "members reach those of other regions", from: [members], to: places, ports },
+  ];
+}
+
+/** In the place of the flows of clients, where a part is a witness: only nodes with data ask it. */
+export function witnessClients(layout: Layout): Flow[] | undefined {
+  const { spec, part } = layout;
+  if (part === undefined || part.multiRegion !== undefined) return undefined;
+  return [
+    {
+      name: "clients",
+      description: "nodes of all regions ask the witness who the primary is",
+      from: [networksOf(regionsWithData(spec.regions)), { nodesOf: part.keys.name }],
+      to: { pods: ["node"] },
+      ports: nodePorts(layout, "node", ["api-tls"]).map((port) => ({ port })),
+    },
+  ];
+}
+
+function standbyFlows(layout: Layout): Flow[] {
+  const { spec, part } = layout;
+  if (part?.witnesses === undefined) return [];
+  const from: Party[] = [{ pods: nodeComponents(layout) }];
+  const { port, name } = part.witnesses;
+  const withData = regionsWithData(spec.regions);
+  const endpointPorts = new Set(withData.flatMap(({ endpoint }) => (endpoint === undefined ? [] : portOf(endpoint))));
+  const asking = { description: "nodes ask witnesses who the primary is", from, ports: [{ port }] };
+  return [
+    { ...asking, name: "witnesses", to: networksOf(witnessesOf(spec.regions)) },
+    ...(name === undefined ? [] : [{ ...asking, name: "own-witness", to: { nodesOf: name } }]),
+    {
+      name: "regions-out",
+      description: "nodes reach the endpoints of regions",
+      from,
+      // Policies know no names of hosts, and a public endpoint may have any address.
+      to: withData.some(({ exposure }) => exposure === "public") ? { everybody: true } : networksOf(withData),
+      ports: [...endpointPorts].map((number) => ({ port: number })),
+    },
+    {
+      name: "regions-in",
+      description: "other regions reach the load balancer, whoever its clients may be",
+      from: [networksOf(withData)],
+      to: { pods: ["load-balancer"] },
+      ports: publicPorts(layout).map(({ number }) => ({ port: number })),
+    },
+  ];
+}
+
+function portOf(url: string): number {
+  const { port, protocol } = new URL(url);
+  return port === "" ? (protocol === "https:" ? 443 : 80) : Number(port);
+}
