@@ -1,4 +1,5 @@
 /** All policies. Pure. */
+import { awsPolicies } from "./aws.ts";
 import { deniedByDefault, noSecretsInConfigMaps, restrictedPods } from "./kubernetes/security.ts";
 import { memberPolicies } from "./kubernetes/quorum.ts";
 import type { Policy } from "./policy.ts";
@@ -11,4 +12,5 @@ export const policies: readonly Policy[] = [
   restrictedPods,
   deniedByDefault,
   noSecretsInConfigMaps,
+  ...awsPolicies,
 ];

@@ -36,7 +36,7 @@ test("a finding is reported with the resource that it is about", () => {
   const props = unknownCheckingProxy({
     config: { system: "coordinator", node: { id: "a" }, storage: { max_size: "none" } },
   });
-  const args = { type: "quorumkit:host:NodeUnit", name: "a", urn: "urn:a", props, getConfig: () => ({}) };
+  const args = { type: "quorumkit:host:NodeUnit", name: "a", urn: "urn:a", props, opts: {}, getConfig: () => ({}) };
   const [validate] = [range.validateResource].flat();
   void validate?.(args as never, report);
   assert.equal(reported.length, 1);

@@ -35,8 +35,9 @@ function adapt(policy: Policy): Policies[number] {
       ? {}
       : {
           validateResource: (args: ResourceValidationArgs, report: ReportViolation) => {
-            const { type, name: resource, urn, props } = args;
-            tell(each({ type, name: resource, urn, props: readProps(props) }, args.getConfig<PolicyOptions>()), report);
+            const { type, name: resource, urn, props, opts } = args;
+            const judged = { type, name: resource, urn, props: readProps(props), protect: opts.protect };
+            tell(each(judged, args.getConfig<PolicyOptions>()), report);
           },
         }),
     ...(all === undefined

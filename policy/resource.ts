@@ -14,6 +14,8 @@ export interface Resource {
   urn: string;
   /** URN of the resource that it is a child of. */
   parent?: string;
+  /** Its option `protect`; known where it is judged by itself. */
+  protect?: boolean;
   /** Plain data; {@link unknownValue} where a value isn't known yet. Secrets stand there in the clear. */
   props: Values;
 }

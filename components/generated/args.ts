@@ -1603,6 +1603,8 @@ export interface RegionsDnsArgs {
   host: Input<string>;
   /** Public hosted zone that gets the records. Without it one is made for the domain above host. A change is applied: hot. Since 0.1.0. */
   zoneId?: Input<string>;
+  /** For regions of the list that aren't on AWS, by their names: the region of AWS that is nearest. Default: {}. A change is applied: hot. Since 0.1.0. */
+  nearest?: Input<Record<string, Input<string>>>;
   /** How long resolvers keep an answer, in whole seconds. Default: "30s". Range: 1s to 60s. A change is applied: hot. Since 0.1.0. */
   ttl?: Input<string>;
   /** How often each checker asks a region. A change makes new checks. Default: "10s". A change is applied: hot. Since 0.1.0. */

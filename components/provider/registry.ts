@@ -1,4 +1,5 @@
 /** The resources of the provider, by type token. */
+import { fixedOptions } from "./cloud/fixed-options.ts";
 import { clusterMembers } from "./cluster/cluster-members.ts";
 import { leaderApi, leaderLast, lookAtNode } from "./cluster/leader-last.ts";
 import { nodeApi } from "./cluster/node-api.ts";
@@ -35,6 +36,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:docker:ServiceReady", serviceReady(containers)],
   ["quorumkit:security:RandomToken", randomToken],
   ["quorumkit:security:ClusterCertificates", clusterCertificates(Date.now)],
+  ["quorumkit:cloud:FixedOptions", fixedOptions],
   ["quorumkit:cluster:ClusterMembers", clusterMembers(nodeApi)],
   ["quorumkit:cluster:LeaderLast", leaderLast({ connect: leaderApi, lookAt: lookAtNode, patience })],
   ["quorumkit:kubernetes:ClusterPreflight", preflight(connectKubernetes)],

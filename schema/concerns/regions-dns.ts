@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
+import { dnsLabel } from "../kit/text.ts";
 
 const domainName = () =>
   z
@@ -35,6 +36,11 @@ export const regionsDns = section(
         example: "Z0123456789ABCDEFGHIJ",
       },
     ),
+    nearest: option(z.record(dnsLabel(), dnsLabel()).default({}), {
+      description: "For regions of the list that aren't on AWS, by their names: the region of AWS that is nearest.",
+      apply: "hot",
+      example: { frankfurt: "eu-central-1" },
+    }),
     ttl: option(duration({ min: "1s", max: "60s" }).default("30s"), {
       description: "How long resolvers keep an answer, in whole seconds.",
       apply: "hot",

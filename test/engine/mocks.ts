@@ -9,7 +9,7 @@ export interface Registered {
 }
 
 /** Installs mocks; returns the list that fills with registered resources. */
-export async function recordResources(preview = false): Promise<Registered[]> {
+export async function recordResources(preview = false, outputs = outputsOf): Promise<Registered[]> {
   const resources: Registered[] = [];
   // An earlier component may still be telling its outputs, which are known when its children are there.
   await pulumi.runtime.disconnect();
@@ -17,7 +17,7 @@ export async function recordResources(preview = false): Promise<Registered[]> {
     {
       newResource: ({ type, name, inputs }) => {
         resources.push({ type, name, inputs: inputs as Record<string, unknown> });
-        return { id: `${name}-id`, state: { ...(inputs as Record<string, unknown>), ...outputsOf(type, inputs) } };
+        return { id: `${name}-id`, state: { ...(inputs as Record<string, unknown>), ...outputs(type, inputs, name) } };
       },
       call: () => ({}),
     },
@@ -29,7 +29,7 @@ export async function recordResources(preview = false): Promise<Registered[]> {
 }
 
 /** What a provider would add. */
-function outputsOf(type: string, inputs: unknown): Record<string, unknown> {
+function outputsOf(type: string, inputs: unknown, _name: string): Record<string, unknown> {
   switch (type) {
     case "quorumkit:security:RandomToken":
       return { token: "the-token" };

@@ -7,7 +7,7 @@ import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { join, posix, sep } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { publishedManifest } from "./manifest.ts";
-import { copyToKit, kit, kubernetesClient, libraries, root } from "./places.ts";
+import { copyToKit, entries, kit, kubernetesClient, libraries, root } from "./places.ts";
 import { finishTypes, placeOfTypes } from "./types.ts";
 
 /** Writes JavaScript and types of all libraries. */
@@ -17,7 +17,7 @@ export async function buildLibraries(): Promise<void> {
     const path = join(kit, file);
     writeFileSync(path, withPlaces(file.split(sep).join("/"), readFileSync(path, "utf8")));
   }
-  finishTypes(Object.keys(libraries).map((name) => `${name}/index.d.ts`));
+  finishTypes(entries.map((name) => `${name}/index.d.ts`));
   writeFileSync(join(kit, "package.json"), '{ "type": "commonjs" }\n');
   // Editors complete and check stack files by it.
   copyToKit(["schema/generated/stack.schema.json"]);
@@ -60,7 +60,7 @@ function compile(): void {
       outDir: kit,
       typeRoots: [join(root, "node_modules", "@types")],
     },
-    files: Object.keys(libraries).map((name) => join(root, name, "index.ts")),
+    files: entries.map((name) => join(root, name, "index.ts")),
     include: [],
   };
   mkdirSync(kit, { recursive: true });

@@ -22,6 +22,9 @@ export const libraries = {
   policy: "policy",
 } as const;
 
+/** The folders whose index.ts the package exports. `quorumkit/aws` is apart, so that only its users need @pulumi/aws. */
+export const entries = [...Object.keys(libraries), "components/aws"];
+
 /** What the kit uses of Kubernetes' client, bundled once for programs, the provider and the command line. */
 export const kubernetesClient = {
   name: "@kubernetes/client-node",

@@ -1,0 +1,215 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { ours, refusalOf, run, Taker } from "../test-support.ts";
+import { BackupBucket, type BackupBucketArgs } from "./backup-bucket.ts";
+
+const writer = { namespace: "shop", serviceAccount: "orders" };
+const alone = { bucket: "west", region: "us-west-2", prefix: "orders", writer };
+const copy = { bucket: "east", region: "us-east-1" };
+const keyIn = (region: string) => `arn:aws:kms:${region}:111122223333:key/1`;
+const make = (changes: Partial<BackupBucketArgs> = {}) =>
+  run(() => new Taker(new BackupBucket("b", { ...alone, ...changes }).bucket));
+const allow = (Action: string[], resource: string, Condition?: object) => ({
+  Effect: "Allow",
+  Action,
+  Resource: [resource],
+  ...(Condition && { Condition }),
+});
+const reads = (bucket: string) => [
+  allow(["s3:GetObject"], `arn:aws:s3:::${bucket}/orders/*`),
+  allow(["s3:ListBucket"], `arn:aws:s3:::${bucket}`, { StringLikeIfExists: { "s3:prefix": "orders/*" } }),
+];
+
+test("without a copy there is one bucket and the role of the nodes", async () => {
+  assert.deepEqual((await make()).list, [
+    "b BackupBucket",
+    "b-bucket Bucket",
+    "b-bucket-policy BucketPolicy",
+    "b-encryption BucketServerSideEncryptionConfiguration",
+    "b-fixed FixedOptions",
+    "b-lifecycle BucketLifecycleConfiguration",
+    "b-lock BucketObjectLockConfiguration",
+    "b-private BucketPublicAccessBlock",
+    "b-versioning BucketVersioning",
+    "b-writer-policy RolePolicy",
+    "b-writer-role Role",
+    "taker Taker",
+  ]);
+});
+
+test("both buckets are protected, locked, private and tidied alike, each in its own region", async () => {
+  const { of, comesAfter, statements } = await make({ copy, lockDays: 14 });
+  for (const [name, at] of [
+    ["b", { bucket: "west", region: "us-west-2" }],
+    ["b-copy", copy],
+  ] as const) {
+    const parts = {
+      bucket: { objectLockEnabled: true, tags: ours },
+      versioning: { versioningConfiguration: { status: "Enabled" } },
+      lock: { rule: { defaultRetention: { mode: "GOVERNANCE", days: 14 } } },
+      encryption: { rules: [{ applyServerSideEncryptionByDefault: { sseAlgorithm: "AES256" } }] },
+      private: { blockPublicAcls: true, blockPublicPolicy: true, ignorePublicAcls: true, restrictPublicBuckets: true },
+      lifecycle: {
+        rules: [
+          {
+            id: "hidden-versions",
+            status: "Enabled",
+            filter: {},
+            noncurrentVersionExpiration: { noncurrentDays: 14 },
+            expiration: { expiredObjectDeleteMarker: true },
+            abortIncompleteMultipartUpload: { daysAfterInitiation: 7 },
+          },
+        ],
+      },
+    };
+    for (const [part, inputs] of Object.entries(parts)) {
+      assert.deepEqual(of(`${name}-${part}`).inputs, { ...at, ...inputs });
+    }
+    assert.deepEqual(statements(`${name}-bucket-policy`), [
+      {
+        Effect: "Deny",
+        Principal: "*",
+        Action: ["s3:*"],
+        Resource: [`arn:aws:s3:::${at.bucket}`, `arn:aws:s3:::${at.bucket}/*`],
+        Condition: { Bool: { "aws:SecureTransport": "false" } },
+      },
+    ]);
+    assert.equal(of(`${name}-bucket`).protect, true);
+    comesAfter(`${name}-bucket`, [`${name}-fixed`]);
+    comesAfter(`${name}-lock`, [`${name}-versioning`]);
+  }
+  assert.deepEqual(of("b-copy-fixed").inputs["values"], { "copy.bucket": "east", "copy.region": "us-east-1" });
+});
+
+test("the rule is in the source's region, waits for both buckets, and is there before the first backup", async () => {
+  const { of, comesAfter, statements } = await make({ copy });
+  assert.deepEqual(of("b-replication").inputs, {
+    bucket: "west",
+    region: "us-west-2",
+    role: "b-replication-role-arn",
+    rules: [
+      {
+        id: "copy",
+        status: "Enabled",
+        filter: {},
+        deleteMarkerReplication: { status: "Enabled" },
+        destination: { bucket: "arn:aws:s3:::east" },
+      },
+    ],
+  });
+  comesAfter("b-replication", ["b-versioning", "b-copy-versioning", "b-copy-lock", "b-replication-policy"]);
+  comesAfter("b-writer-policy", ["b-replication", "b-lock", "b-encryption"]);
+  comesAfter("taker", ["b-writer-policy"]);
+  assert.deepEqual(statements("b-replication-role", "assumeRolePolicy"), [
+    { Effect: "Allow", Principal: { Service: "s3.amazonaws.com" }, Action: ["sts:AssumeRole"] },
+  ]);
+  const ofObjects = ["VersionForReplication", "VersionAcl", "VersionTagging", "Retention", "LegalHold"];
+  assert.deepEqual(statements("b-replication-policy"), [
+    allow(["s3:GetReplicationConfiguration", "s3:ListBucket"], "arn:aws:s3:::west"),
+    allow(
+      ofObjects.map((what) => `s3:GetObject${what}`),
+      "arn:aws:s3:::west/*",
+    ),
+    allow(["s3:ReplicateObject", "s3:ReplicateDelete", "s3:ReplicateTags"], "arn:aws:s3:::east/*"),
+  ]);
+});
+
+test("with keys the rule has both settings, and each role its use of them", async () => {
+  const [west, east] = [keyIn("us-west-2"), keyIn("us-east-1")];
+  const { of, statements } = await make({ kmsKeyArn: west, copy: { ...copy, kmsKeyArn: pulumi.output(east) } });
+  const [rule] = of("b-replication").inputs["rules"] as Record<string, unknown>[];
+  assert.deepEqual(rule?.["sourceSelectionCriteria"], { sseKmsEncryptedObjects: { status: "Enabled" } });
+  assert.deepEqual(rule["destination"], {
+    bucket: "arn:aws:s3:::east",
+    encryptionConfiguration: { replicaKmsKeyId: east },
+  });
+  assert.deepEqual(of("b-copy-encryption").inputs["rules"], [
+    { applyServerSideEncryptionByDefault: { sseAlgorithm: "aws:kms", kmsMasterKeyId: east } },
+  ]);
+  const use = (action: string, region: string) =>
+    allow([action], keyIn(region), { StringEquals: { "kms:ViaService": `s3.${region}.amazonaws.com` } });
+  const ofKeys = (name: string) => statements(name).filter((statement) => JSON.stringify(statement).includes("kms:"));
+  assert.deepEqual(ofKeys("b-replication-policy"), [use("kms:Decrypt", "us-west-2"), use("kms:Encrypt", "us-east-1")]);
+  assert.deepEqual(ofKeys("b-writer-policy"), [
+    use("kms:Decrypt", "us-west-2"),
+    use("kms:GenerateDataKey", "us-west-2"),
+    use("kms:Decrypt", "us-east-1"),
+  ]);
+});
+
+test("the pods of one service account write below their prefix, and only read the copy", async () => {
+  const clusterName = pulumi.output("prod");
+  const { of, statements, comesAfter } = await make({ copy, prefix: "/orders//", writer: { ...writer, clusterName } });
+  assert.deepEqual(statements("b-writer-policy"), [
+    ...reads("west"),
+    allow(["s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"], "arn:aws:s3:::west/orders/*"),
+    allow(["s3:ListBucketMultipartUploads"], "arn:aws:s3:::west"),
+    ...reads("east"),
+  ]);
+  assert.deepEqual(statements("b-writer-role", "assumeRolePolicy"), [
+    {
+      Effect: "Allow",
+      Principal: { Service: "pods.eks.amazonaws.com" },
+      Action: ["sts:AssumeRole", "sts:TagSession"],
+      Condition: {
+        StringEquals: {
+          "aws:RequestTag/kubernetes-namespace": "shop",
+          "aws:RequestTag/kubernetes-service-account": "orders",
+        },
+      },
+    },
+  ]);
+  const identity = { ...writer, region: "us-west-2", clusterName: "prod", roleArn: "b-writer-role-arn", tags: ours };
+  assert.deepEqual(of("b-pod-identity").inputs, identity);
+  comesAfter("taker", ["b-pod-identity"]);
+});
+
+test("the role allows what nodes call, and nothing else", async () => {
+  const permissionOf: Record<string, string> = {
+    CreateMultipartUpload: "PutObject",
+    UploadPart: "PutObject",
+    CompleteMultipartUpload: "PutObject",
+    ListObjectsV2: "ListBucket",
+    ListMultipartUploads: "ListBucketMultipartUploads",
+  };
+  const source = readFileSync(new URL("../../../node-runtime/backup/repository/bucket.ts", import.meta.url), "utf8");
+  const called = [...source.matchAll(/new (\w+)Command\(/g)].map(([, call = ""]) => `s3:${permissionOf[call] ?? call}`);
+  const allowed = ((await make()).statements("b-writer-policy") as { Action: string[] }[]).flatMap(
+    ({ Action }) => Action,
+  );
+  assert.deepEqual(new Set(allowed), new Set(called));
+});
+
+test("the longest name of a bucket gives a prefix that IAM takes", async () => {
+  const { of } = await make({ bucket: "a.".repeat(31) + "a" });
+  assert.match(String(of("b-writer-role").inputs["namePrefix"]), /^[\w-]{30}-writer-$/);
+});
+
+test("an override of a part holds for both buckets", async () => {
+  const { of } = await make({
+    copy,
+    overrides: { lock: { merge: { rule: { defaultRetention: { mode: "COMPLIANCE" } } } } },
+  });
+  for (const name of ["b-lock", "b-copy-lock"]) {
+    assert.deepEqual(of(name).inputs["rule"], { defaultRetention: { mode: "COMPLIANCE", days: 30 } });
+  }
+});
+
+test("bad args are named with their fix", async () => {
+  const refused = (changes: object) => refusalOf(() => new BackupBucket("b", { ...alone, ...changes }));
+  assert.deepEqual(await refused({ kmsKeyArn: keyIn("us-east-1"), copy: { bucket: "west", region: "us-west-2" } }), [
+    `kmsKeyArn: ${keyIn("us-east-1")} is no key of the bucket's region; want arn:aws:kms:us-west-2:<account>:key/<id>`,
+    "copy.bucket: the copy has the name of the bucket; want another name",
+    "copy.region: a copy in us-west-2 is lost with the bucket; want another region",
+    "copy.kmsKeyArn: only one of the two buckets has a key; want a key for each, or for neither",
+  ]);
+  assert.deepEqual(await refused({ region: "west", prefix: "*", lockDays: 0 }), [
+    'region: region must be a commercial region of AWS, for example us-west-2, got "west"',
+    'prefix: prefix must be a prefix without *, ? and $, got "*"',
+    "lockDays: lock_days must be between 1 and 3650, got 0",
+  ]);
+  assert.match((await refused({ region: pulumi.output("us-west-2") })).join(), /^region: .* known beforehand/);
+  assert.match((await refused({ overrides: { locks: {} } })).join(), /did you mean lock\?/);
+});

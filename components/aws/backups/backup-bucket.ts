@@ -1,0 +1,117 @@
+/** The bucket of a cluster's backups, its copy in another region, and the role of the nodes. */
+import { PodIdentityAssociation } from "@pulumi/aws/eks/podIdentityAssociation.js";
+import { Role } from "@pulumi/aws/iam/role.js";
+import { RolePolicy } from "@pulumi/aws/iam/rolePolicy.js";
+import * as pulumi from "@pulumi/pulumi";
+import { hideSecrets } from "../../plan/args/secrets.ts";
+import type { Parent } from "../../resources/children.ts";
+import { instancesOf } from "../../resources/host/resource-class.ts";
+import { requireOverrides } from "../../resources/planning.ts";
+import { requireArgs } from "../args.ts";
+import { child, onceMade } from "../children.ts";
+import { podTrustOf, policyOf, rolePrefixOf } from "../iam.ts";
+import { tags } from "../tags.ts";
+import { createBucket, createReplication } from "./buckets.ts";
+import { reading, type Store, writing } from "./permissions.ts";
+import { type BackupBucketArgs, type ChildName, childNames, model, withCheckedKey } from "./spec.ts";
+
+export type { BackupBucketArgs };
+
+const type = "quorumkit:aws:BackupBucket";
+
+/**
+ * A protected bucket with locked versions, a copy of it in another region, and a role for the pods that write to it. Tried
+ * with mocks only.
+ *
+ * ```typescript
+ * const backups = new BackupBucket("orders", {
+ *   bucket: "orders-backups",
+ *   region: "us-west-2",
+ *   prefix: "orders",
+ *   copy: { bucket: "orders-backups-copy", region: "us-east-1" },
+ *   writer: { clusterName: "prod-us-west", namespace: "orders", serviceAccount: "orders" },
+ * });
+ * ```
+ *
+ * Cost: each backup in both buckets, for `lockDays` longer than the cluster keeps it, and its way between the regions.
+ */
+export class BackupBucket extends pulumi.ComponentResource {
+  static override readonly isInstance = instancesOf<BackupBucket>(type);
+
+  /** For `backup.storage.bucket`. A cluster that takes it comes after the lock, the copying and its own permissions. */
+  readonly bucket: pulumi.Output<string>;
+  readonly copyBucket: pulumi.Output<string | undefined>;
+  /** The role of the nodes: it writes to the bucket, and reads both. */
+  readonly roleArn: pulumi.Output<string>;
+  readonly roleName: pulumi.Output<string>;
+
+  readonly #parent: Parent<ChildName>;
+  readonly #copy: Store | undefined;
+  readonly #folder: string;
+
+  /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
+  constructor(name: string, args: BackupBucketArgs, opts?: pulumi.ComponentResourceOptions) {
+    const { overrides = {}, ...given } = args;
+    const subject = `${name} (${type})`;
+    requireOverrides(subject, overrides, childNames);
+    requireArgs(subject, model, given);
+    super(type, name, given, opts);
+    const { prefix, lockDays = 30, writer } = given;
+    const parent = { component: this, name, overrides: hideSecrets(overrides) };
+    const source = withCheckedKey(subject, "kms_key_arn", given);
+    const copy = given.copy && withCheckedKey(subject, "copy.kms_key_arn", given.copy);
+    // As the nodes read it.
+    const folder = prefix
+      .split("/")
+      .map((part) => (part === "" ? "" : `${part}/`))
+      .join("");
+    this.#parent = parent;
+    this.#copy = copy;
+    this.#folder = folder;
+
+    const ready = createBucket(parent, undefined, source, lockDays);
+    if (copy !== undefined) {
+      ready.push(createReplication(parent, source, copy, [...ready, ...createBucket(parent, "copy", copy, lockDays)]));
+    }
+    const role = child(parent, Role, ["writer-role"], {
+      namePrefix: rolePrefixOf(source.bucket, "writer"),
+      assumeRolePolicy: podTrustOf(writer.namespace, writer.serviceAccount),
+      tags,
+    });
+    const allowed = [...reading(source, folder), ...writing(source, folder), ...(copy ? reading(copy, folder) : [])];
+    // Last, since what is written before the lock and the rule is neither locked nor ever copied.
+    const policy = child(
+      parent,
+      RolePolicy,
+      ["writer-policy"],
+      { role: role.name, policy: policyOf(allowed) },
+      { dependsOn: ready },
+    );
+    const last: pulumi.CustomResource[] = [policy];
+    const { clusterName, namespace, serviceAccount } = writer;
+    if (clusterName !== undefined) {
+      const identity = { region: source.region, clusterName, namespace, serviceAccount, roleArn: role.arn, tags };
+      // A service account has one at most.
+      const options = { dependsOn: [policy], deleteBeforeReplace: true };
+      last.push(child(parent, PodIdentityAssociation, ["pod-identity"], identity, options));
+    }
+
+    this.bucket = onceMade(last, source.bucket);
+    this.copyBucket = onceMade(last, copy?.bucket);
+    this.roleArn = role.arn;
+    this.roleName = role.name;
+    this.registerOutputs({
+      bucket: this.bucket,
+      copyBucket: this.copyBucket,
+      roleArn: this.roleArn,
+      roleName: this.roleName,
+    });
+  }
+
+  /** Lets a role read the copy: that of the nodes where it lies, which restore from it. `reader` names the child. */
+  letReadCopy(reader: string, roleName: pulumi.Input<string>): void {
+    if (this.#copy === undefined) throw new Error(`${this.#parent.name} has no copy to read: give it the arg copy`);
+    const policy = policyOf(reading(this.#copy, this.#folder));
+    child(this.#parent, RolePolicy, ["reader-policy", reader], { role: roleName, policy });
+  }
+}

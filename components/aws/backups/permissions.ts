@@ -1,0 +1,74 @@
+/** Who may do what with the buckets of backups. Nobody may remove a version, lift a lock or change a bucket. */
+import type * as pulumi from "@pulumi/pulumi";
+import type { Statement } from "../iam.ts";
+
+/** A bucket, and the key that it is encrypted with where that isn't S3's own. */
+export interface Store {
+  bucket: string;
+  region: string;
+  kmsKeyArn?: pulumi.Input<string> | undefined;
+}
+
+export const arnOf = ({ bucket }: Store): string => `arn:aws:s3:::${bucket}`;
+
+/** `folder` is empty, or ends with a slash. */
+const objectsOf = (store: Store, folder = ""): string[] => [`${arnOf(store)}/${folder}*`];
+
+function withKey({ kmsKeyArn, region }: Store, ...actions: string[]): Statement[] {
+  if (kmsKeyArn === undefined) return [];
+  const Condition = { StringEquals: { "kms:ViaService": `s3.${region}.amazonaws.com` } };
+  return [{ Action: actions, Resource: [kmsKeyArn], Condition }];
+}
+
+/** What a restore needs. */
+export function reading(store: Store, folder: string): Statement[] {
+  return [
+    { Action: ["s3:GetObject"], Resource: objectsOf(store, folder) },
+    // IfExists: S3 says that an object is missing only to who may list, and a read names no prefix. Nodes have to tell a
+    // missing key of backups from a refusal.
+    {
+      Action: ["s3:ListBucket"],
+      Resource: [arnOf(store)],
+      Condition: { StringLikeIfExists: { "s3:prefix": `${folder}*` } },
+    },
+    ...withKey(store, "kms:Decrypt"),
+  ];
+}
+
+/** What nodes call beside that (node-runtime/backup/repository/bucket.ts). DeleteObject only hides a version. */
+export function writing(store: Store, folder: string): Statement[] {
+  return [
+    { Action: ["s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"], Resource: objectsOf(store, folder) },
+    { Action: ["s3:ListBucketMultipartUploads"], Resource: [arnOf(store)] },
+    ...withKey(store, "kms:GenerateDataKey"),
+  ];
+}
+
+/** What S3 needs to copy locked objects. */
+export function copying(source: Store, copy: Store): Statement[] {
+  return [
+    { Action: ["s3:GetReplicationConfiguration", "s3:ListBucket"], Resource: [arnOf(source)] },
+    {
+      Action: [
+        ...["s3:GetObjectVersionForReplication", "s3:GetObjectVersionAcl", "s3:GetObjectVersionTagging"],
+        ...["s3:GetObjectRetention", "s3:GetObjectLegalHold"],
+      ],
+      Resource: objectsOf(source),
+    },
+    { Action: ["s3:ReplicateObject", "s3:ReplicateDelete", "s3:ReplicateTags"], Resource: objectsOf(copy) },
+    ...withKey(source, "kms:Decrypt"),
+    ...withKey(copy, "kms:Encrypt"),
+  ];
+}
+
+export function tlsOnly(store: Store): Statement[] {
+  return [
+    {
+      Effect: "Deny",
+      Principal: "*",
+      Action: ["s3:*"],
+      Resource: [arnOf(store), ...objectsOf(store)],
+      Condition: { Bool: { "aws:SecureTransport": "false" } },
+    },
+  ];
+}

@@ -1,0 +1,192 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { ours, refusalOf, run, Taker } from "../test-support.ts";
+import { EksCluster, type EksClusterArgs } from "./eks-cluster.ts";
+import { subnetsOf } from "./spec.ts";
+
+const region = "us-west-2";
+const zones = ["us-west-2a", "us-west-2b", "us-west-2c"];
+const roleOf = (name: string) => `arn:aws:iam::111122223333:role/${name}`;
+const access = { deployRoleArn: roleOf("deploy"), emergencyRoleArn: pulumi.output(roleOf("emergency")) };
+const args: EksClusterArgs = { name: "prod", region, zones, network: "10.1.0.0/16", access };
+const make = (changes: Partial<EksClusterArgs> = {}) =>
+  run(() => new Taker(new EksCluster("e", { ...args, ...changes }).kubeconfig));
+const inZones = (kind: string) => zones.map((zone) => `e-${zone}-${kind}`);
+const { of, comesAfter, resources, statements } = await make();
+
+test("it has these resources, each with its region where it has one", () => {
+  const counts = Object.entries(Object.groupBy(resources, ({ type }) => type.split(":").at(-1) ?? ""));
+  assert.deepEqual(Object.fromEntries(counts.map(([type, all]) => [type, all?.length])), {
+    ...{ EksCluster: 1, FixedOptions: 1, Taker: 1, Vpc: 1, InternetGateway: 1, VpcEndpoint: 1 },
+    ...{ Subnet: 6, RouteTable: 4, Route: 4, RouteTableAssociation: 6, Eip: 3, NatGateway: 3 },
+    ...{ Role: 3, RolePolicyAttachment: 5, Cluster: 1, AccessEntry: 2, AccessPolicyAssociation: 2 },
+    ...{ Addon: 5, LaunchTemplate: 1, NodeGroup: 3 },
+  });
+  for (const { type, name, inputs } of resources) {
+    if (/^aws:(?!iam)/.test(type)) assert.equal(inputs["region"], region, name);
+  }
+});
+
+test("each zone has its subnets and its own way out, and S3 is reached without it", () => {
+  assert.partialDeepStrictEqual(of("e-vpc").inputs, { cidrBlock: "10.1.0.0/16", enableDnsHostnames: true });
+  const ranges = [
+    ["10.1.0.0/18", "10.1.192.0/20"],
+    ["10.1.64.0/18", "10.1.208.0/20"],
+    ["10.1.128.0/18", "10.1.224.0/20"],
+  ];
+  for (const [index, zone] of zones.entries()) {
+    const [inner, outer] = ranges[index] ?? [];
+    const subnet = (kind: string, cidrBlock: string | undefined, role: string, routes: string) => {
+      const tags = { ...ours, Name: `prod-${zone}-${kind}`, [`kubernetes.io/role/${role}`]: "1" };
+      const name = `e-${zone}-${kind}`;
+      const inputs = { region, vpcId: "e-vpc-id", availabilityZone: zone, cidrBlock, tags };
+      assert.deepEqual(of(`${name}-subnet`).inputs, inputs);
+      assert.deepEqual(of(`${name}-routing`).inputs, { region, subnetId: `${name}-subnet-id`, routeTableId: routes });
+    };
+    subnet("private", inner, "internal-elb", `e-${zone}-routes-id`);
+    subnet("public", outer, "elb", "e-public-routes-id");
+    assert.equal(of(`e-${zone}-nat`).inputs["subnetId"], `e-${zone}-public-subnet-id`);
+    assert.deepEqual(of(`e-${zone}-route`).inputs, {
+      region,
+      routeTableId: `e-${zone}-routes-id`,
+      destinationCidrBlock: "0.0.0.0/0",
+      natGatewayId: `e-${zone}-nat-id`,
+    });
+  }
+  assert.equal(of("e-public-route").inputs["gatewayId"], "e-gateway-id");
+  assert.partialDeepStrictEqual(of("e-s3").inputs, {
+    serviceName: "com.amazonaws.us-west-2.s3",
+    vpcEndpointType: "Gateway",
+    routeTableIds: inZones("routes-id"),
+  });
+  assert.deepEqual(subnetsOf("192.168.16.0/20", 2), { private: "192.168.24.0/22", public: "192.168.30.0/24" });
+});
+
+test("the cluster is closed and protected, and what would replace it is ignored or refused", () => {
+  const { inputs, protect, ignoreChanges } = of("e-cluster");
+  assert.deepEqual(inputs, {
+    region,
+    name: "prod",
+    roleArn: "e-cluster-role-arn",
+    vpcConfig: { subnetIds: inZones("private-subnet-id"), endpointPrivateAccess: true, endpointPublicAccess: false },
+    accessConfig: { authenticationMode: "API", bootstrapClusterCreatorAdminPermissions: false },
+    bootstrapSelfManagedAddons: false,
+    deletionProtection: true,
+    tags: ours,
+  });
+  assert.equal(protect, true);
+  assert.deepEqual(ignoreChanges, [
+    "roleArn",
+    "bootstrapSelfManagedAddons",
+    "accessConfig.bootstrapClusterCreatorAdminPermissions",
+    "kubernetesNetworkConfig",
+  ]);
+  assert.deepEqual(of("e-fixed").inputs["values"], {
+    name: "prod",
+    region,
+    zones: zones.join(", "),
+    network: args.network,
+  });
+  comesAfter("e-vpc", ["e-fixed"]);
+});
+
+test("machines have their type from a template, whose new version rolls them zone by zone", () => {
+  assert.partialDeepStrictEqual(of("e-machines").inputs, {
+    instanceType: "m6i.large",
+    metadataOptions: { httpTokens: "required", httpPutResponseHopLimit: 1 },
+    blockDeviceMappings: [{ ebs: { encrypted: "true" } }],
+  });
+  for (const [index, zone] of zones.entries()) {
+    assert.deepEqual(of(`e-${zone}-nodes`).inputs, {
+      region,
+      clusterName: "prod",
+      nodeGroupNamePrefix: `${zone}-`,
+      version: "1.35",
+      nodeRoleArn: "e-nodes-role-arn",
+      subnetIds: [`e-${zone}-private-subnet-id`],
+      amiType: "AL2023_x86_64_STANDARD",
+      launchTemplate: { id: "e-machines-id", version: "2" },
+      scalingConfig: { minSize: 1, desiredSize: 1, maxSize: 1 },
+      updateConfig: { maxUnavailable: 1 },
+      tags: ours,
+    });
+    comesAfter(`e-${zone}-nodes`, inZones("nodes").slice(0, index));
+  }
+});
+
+test("roles have the policies of their job", () => {
+  const attached = resources.filter(({ type }) => type.endsWith(":RolePolicyAttachment"));
+  assert.deepEqual(attached.map(({ inputs }) => `${String(inputs["role"])} ${String(inputs["policyArn"])}`).sort(), [
+    "e-cluster-role arn:aws:iam::aws:policy/AmazonEKSClusterPolicy",
+    "e-nodes-role arn:aws:iam::aws:policy/AmazonEC2ContainerRegistryPullOnly",
+    "e-nodes-role arn:aws:iam::aws:policy/AmazonEKSWorkerNodePolicy",
+    "e-nodes-role arn:aws:iam::aws:policy/AmazonEKS_CNI_Policy",
+    "e-volumes-role arn:aws:iam::aws:policy/AmazonEBSCSIDriverPolicyV2",
+  ]);
+  for (const [role, service] of Object.entries({ cluster: "eks", nodes: "ec2", volumes: "pods.eks" })) {
+    const trusted = [{ Principal: { Service: `${service}.amazonaws.com` } }];
+    assert.partialDeepStrictEqual(statements(`e-${role}-role`, "assumeRolePolicy"), trusted);
+  }
+  assert.deepEqual(of("e-aws-ebs-csi-driver-addon").inputs["podIdentityAssociations"], [
+    { roleArn: "e-volumes-role-arn", serviceAccount: "ebs-csi-controller-sa" },
+  ]);
+  for (const who of ["deploy", "emergency"]) {
+    assert.deepEqual(of(`e-${who}-access-policy`).inputs, {
+      region,
+      clusterName: "prod",
+      principalArn: roleOf(who),
+      policyArn: "arn:aws:eks::aws:cluster-access-policy/AmazonEKSClusterAdminPolicy",
+      accessScope: { type: "cluster" },
+    });
+  }
+});
+
+test("network, cluster, access, first add-ons, machines, other add-ons, then what a program puts inside", () => {
+  const addons = (...names: string[]) => names.map((name) => `e-${name}-addon`);
+  const order = [
+    ["e-s3", "e-public-route", ...inZones("route"), ...inZones("private-routing"), ...inZones("public-routing")],
+    ["e-cluster"],
+    ["e-deploy-access-policy", "e-emergency-access-policy"],
+    addons("vpc-cni", "kube-proxy", "eks-pod-identity-agent"),
+    inZones("nodes"),
+    addons("coredns", "aws-ebs-csi-driver"),
+    ["taker"],
+  ];
+  for (const [index, names] of order.entries()) for (const name of names) comesAfter(name, order[index - 1] ?? []);
+  comesAfter(
+    "taker",
+    resources.filter(({ type }) => type.startsWith("aws:")).map(({ name }) => name),
+  );
+  assert.partialDeepStrictEqual(JSON.parse(String(of("taker").inputs["value"])), {
+    clusters: [{ cluster: { server: "https://eks.example", "certificate-authority-data": "ca" } }],
+    users: [{ user: { exec: { command: "aws" } } }],
+  });
+});
+
+test("it is opened to named networks, and can be given up", async () => {
+  const made = await make({ publicAccessCidrs: ["203.0.113.0/24"], deletionProtection: false });
+  assert.partialDeepStrictEqual(made.of("e-cluster"), {
+    protect: false,
+    inputs: {
+      deletionProtection: false,
+      vpcConfig: { endpointPublicAccess: true, publicAccessCidrs: ["203.0.113.0/24"] },
+    },
+  });
+});
+
+test("bad args are named with their fix", async () => {
+  const changes = {
+    zones: ["us-west-2a", "us-west-2a", "us-east-1c"],
+    network: "10.1.0.0/24",
+    access: { deployRoleArn: roleOf("one"), emergencyRoleArn: roleOf("one") },
+  };
+  assert.deepEqual(await refusalOf(() => new EksCluster("e", { ...args, ...changes })), [
+    "zones: got us-west-2a, us-west-2a, us-east-1c; want three different zones of the region, like us-west-2a",
+    "network: got 10.1.0.0/24; want a network of /16 to /20 by its first address, like 10.1.0.0/16",
+    "access.emergencyRoleArn: it is the role that runs Pulumi, and is lost with it; want another role",
+  ]);
+  assert.deepEqual(await refusalOf(() => new EksCluster("e", { ...args, zones: zones.slice(1) })), [
+    "zones: zones must be a list of string with at least 3 items, got a list of 2",
+  ]);
+});

@@ -1,0 +1,126 @@
+/** A Kubernetes cluster of EKS, for those who have none. */
+import { Cluster } from "@pulumi/aws/eks/cluster.js";
+import * as pulumi from "@pulumi/pulumi";
+import { hideSecrets } from "../../plan/args/secrets.ts";
+import { FixedOptions } from "../../resources/host/cloud.ts";
+import { instancesOf } from "../../resources/host/resource-class.ts";
+import { requireOverrides } from "../../resources/planning.ts";
+import { requireArgs } from "../args.ts";
+import { child, onceMade } from "../children.ts";
+import { tags } from "../tags.ts";
+import { createInside } from "./inside.ts";
+import { createNetwork } from "./network.ts";
+import { createRole } from "./roles.ts";
+import { childNames, type EksClusterArgs, model } from "./spec.ts";
+
+export type { EksClusterArgs };
+
+const type = "quorumkit:aws:EksCluster";
+
+/** Inputs for which AWS makes a new cluster. Name and region are refused instead. */
+const replacing = [
+  "roleArn",
+  "bootstrapSelfManagedAddons",
+  "accessConfig.bootstrapClusterCreatorAdminPermissions",
+  "kubernetesNetworkConfig",
+];
+
+/**
+ * A protected cluster of EKS in a VPC of its own, with machines in three zones. **Tried with mocks only**: it has never met AWS.
+ *
+ * ```typescript
+ * const eks = new EksCluster("west", {
+ *   name: "prod-us-west",
+ *   region: "us-west-2",
+ *   zones: ["us-west-2a", "us-west-2b", "us-west-2c"],
+ *   network: "10.1.0.0/16",
+ *   access: { deployRoleArn, emergencyRoleArn },
+ *   publicAccessCidrs: ["203.0.113.0/24"],
+ * });
+ * ```
+ *
+ * Cost: the cluster, three NAT gateways with their addresses and traffic, and the machines with their disks.
+ */
+export class EksCluster extends pulumi.ComponentResource {
+  static override readonly isInstance = instancesOf<EksCluster>(type);
+
+  /** Known when pods can run: a resource that takes it comes after access entries, machines and add-ons, and goes before them. */
+  readonly clusterName: pulumi.Output<string>;
+  /** For a provider of Kubernetes, known at the same time. It has no secret: the command `aws` fetches tokens. */
+  readonly kubeconfig: pulumi.Output<string>;
+  readonly vpcId: pulumi.Output<string>;
+  readonly privateSubnetIds: pulumi.Output<string[]>;
+
+  /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
+  constructor(name: string, args: EksClusterArgs, opts?: pulumi.ComponentResourceOptions) {
+    const { overrides = {}, ...given } = args;
+    const subject = `${name} (${type})`;
+    requireOverrides(subject, overrides, childNames);
+    requireArgs(subject, model, given);
+    super(type, name, given, opts);
+    const parent = { component: this, name, overrides: hideSecrets(overrides) };
+    const { region, version, publicAccessCidrs = [], deletionProtection = true } = given;
+    const fixed = new FixedOptions(
+      `${name}-fixed`,
+      {
+        values: { name: given.name, region, zones: given.zones.join(", "), network: given.network },
+        way: "For another cluster make a new stack, switch over to it, and destroy the old one.",
+      },
+      { parent: this },
+    );
+    const network = createNetwork(parent, given, fixed);
+    const subnetIds = network.zones.map(({ subnetId }) => subnetId);
+    const role = createRole(parent, given.name, "cluster");
+    const cluster = child(
+      parent,
+      Cluster,
+      ["cluster"],
+      {
+        region,
+        name: given.name,
+        ...(version === undefined ? {} : { version }),
+        roleArn: role.arn,
+        vpcConfig: {
+          subnetIds,
+          endpointPrivateAccess: true,
+          // Without a list AWS would open it to everybody.
+          endpointPublicAccess: publicAccessCidrs.length > 0,
+          ...(publicAccessCidrs.length > 0 ? { publicAccessCidrs } : {}),
+        },
+        accessConfig: { authenticationMode: "API", bootstrapClusterCreatorAdminPermissions: false },
+        bootstrapSelfManagedAddons: false,
+        deletionProtection,
+        tags,
+      },
+      { protect: deletionProtection, ignoreChanges: replacing, dependsOn: [...role.policies, ...network.ways] },
+    );
+    const last = createInside(parent, given, cluster, network);
+
+    this.clusterName = onceMade(last, cluster.name);
+    this.kubeconfig = onceMade(last, kubeconfigOf(cluster, given));
+    this.vpcId = network.vpcId;
+    this.privateSubnetIds = pulumi.all(subnetIds);
+    this.registerOutputs({
+      clusterName: this.clusterName,
+      kubeconfig: this.kubeconfig,
+      vpcId: this.vpcId,
+      privateSubnetIds: this.privateSubnetIds,
+    });
+  }
+}
+
+function kubeconfigOf({ endpoint, certificateAuthority }: Cluster, { name, region }: EksClusterArgs) {
+  const exec = {
+    apiVersion: "client.authentication.k8s.io/v1beta1",
+    command: "aws",
+    args: ["eks", "get-token", "--region", region, "--cluster-name", name, "--output", "json"],
+  };
+  return pulumi.jsonStringify({
+    apiVersion: "v1",
+    kind: "Config",
+    clusters: [{ name, cluster: { server: endpoint, "certificate-authority-data": certificateAuthority.data } }],
+    users: [{ name, user: { exec } }],
+    contexts: [{ name, context: { cluster: name, user: name } }],
+    "current-context": name,
+  });
+}

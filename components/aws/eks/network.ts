@@ -1,0 +1,85 @@
+/** A VPC over three zones, none of which needs another to get out. */
+import { Eip } from "@pulumi/aws/ec2/eip.js";
+import { InternetGateway } from "@pulumi/aws/ec2/internetGateway.js";
+import { NatGateway } from "@pulumi/aws/ec2/natGateway.js";
+import { Route } from "@pulumi/aws/ec2/route.js";
+import { RouteTable } from "@pulumi/aws/ec2/routeTable.js";
+import { RouteTableAssociation } from "@pulumi/aws/ec2/routeTableAssociation.js";
+import { Subnet } from "@pulumi/aws/ec2/subnet.js";
+import { Vpc } from "@pulumi/aws/ec2/vpc.js";
+import { VpcEndpoint } from "@pulumi/aws/ec2/vpcEndpoint.js";
+import type * as pulumi from "@pulumi/pulumi";
+import type { Parent } from "../../resources/children.ts";
+import { child } from "../children.ts";
+import { tags } from "../tags.ts";
+import { type ChildName, type EksClusterArgs, subnetsOf } from "./spec.ts";
+
+export interface Network {
+  vpcId: pulumi.Output<string>;
+  /** With their private subnets. */
+  zones: { zone: string; subnetId: pulumi.Output<string> }[];
+  /** The ways out. Machines need them to join, and controllers to remove what they made. */
+  ways: pulumi.Resource[];
+}
+
+export function createNetwork(
+  parent: Parent<ChildName>,
+  { name, region, zones, network }: EksClusterArgs,
+  after: pulumi.Resource,
+): Network {
+  const named = (which?: string) => ({ ...tags, Name: which === undefined ? name : `${name}-${which}` });
+  const { id: vpcId } = child(
+    parent,
+    Vpc,
+    ["vpc"],
+    { region, cidrBlock: network, enableDnsHostnames: true, enableDnsSupport: true, tags: named() },
+    { dependsOn: [after] },
+  );
+  const gateway = child(parent, InternetGateway, ["gateway"], { region, vpcId, tags: named() });
+  const ways: pulumi.Resource[] = [];
+  const createRoutes = (which: string, out: Partial<Record<"gatewayId" | "natGatewayId", pulumi.Output<string>>>) => {
+    const { id: routeTableId } = child(parent, RouteTable, ["routes", which], { region, vpcId, tags: named(which) });
+    ways.push(
+      child(parent, Route, ["route", which], { region, routeTableId, destinationCidrBlock: "0.0.0.0/0", ...out }),
+    );
+    return routeTableId;
+  };
+  const publicRoutes = createRoutes("public", { gatewayId: gateway.id });
+
+  const made = zones.map((zone, index) => {
+    const createSubnet = (kind: "public" | "private", routeTableId: pulumi.Output<string>) => {
+      const which = `${zone}-${kind}`;
+      const { id: subnetId } = child(parent, Subnet, ["subnet", which], {
+        region,
+        vpcId,
+        availabilityZone: zone,
+        cidrBlock: subnetsOf(network, index)[kind],
+        tags: { ...named(which), [`kubernetes.io/role/${kind === "public" ? "elb" : "internal-elb"}`]: "1" },
+      });
+      ways.push(child(parent, RouteTableAssociation, ["routing", which], { region, subnetId, routeTableId }));
+      return subnetId;
+    };
+    const subnetId = createSubnet("public", publicRoutes);
+    const address = child(parent, Eip, ["address", zone], { region, domain: "vpc", tags: named(zone) });
+    const nat = child(
+      parent,
+      NatGateway,
+      ["nat", zone],
+      { region, subnetId, allocationId: address.allocationId, tags: named(zone) },
+      { dependsOn: [gateway] },
+    );
+    const routes = createRoutes(zone, { natGatewayId: nat.id });
+    return { zone, routes, subnetId: createSubnet("private", routes) };
+  });
+
+  // Backups would else pass the NAT gateways, where each byte is billed.
+  const s3 = child(parent, VpcEndpoint, ["s3"], {
+    region,
+    vpcId,
+    serviceName: `com.amazonaws.${region}.s3`,
+    vpcEndpointType: "Gateway",
+    routeTableIds: made.map(({ routes }) => routes),
+    tags: named("s3"),
+  });
+  return { vpcId, zones: made, ways: [...ways, s3] };
+}

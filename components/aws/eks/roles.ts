@@ -1,0 +1,37 @@
+/** The roles of a cluster, of its machines, and of the driver of its volumes. */
+import { Role } from "@pulumi/aws/iam/role.js";
+import { RolePolicyAttachment } from "@pulumi/aws/iam/rolePolicyAttachment.js";
+import type * as pulumi from "@pulumi/pulumi";
+import type { Parent } from "../../resources/children.ts";
+import { child } from "../children.ts";
+import { podTrustOf, rolePrefixOf, trustOf } from "../iam.ts";
+import { tags } from "../tags.ts";
+import type { ChildName } from "./spec.ts";
+
+export const volumesAccount = "ebs-csi-controller-sa";
+
+const roles = {
+  cluster: { trust: () => trustOf("eks"), policies: ["AmazonEKSClusterPolicy"] },
+  nodes: {
+    trust: () => trustOf("ec2"),
+    policies: ["AmazonEKSWorkerNodePolicy", "AmazonEKS_CNI_Policy", "AmazonEC2ContainerRegistryPullOnly"],
+  },
+  volumes: { trust: () => podTrustOf("kube-system", volumesAccount), policies: ["AmazonEBSCSIDriverPolicyV2"] },
+};
+
+/** Who takes the role has to depend on `policies`: without them it can neither start nor clean up. */
+export function createRole(
+  parent: Parent<ChildName>,
+  cluster: string,
+  purpose: keyof typeof roles,
+): { arn: pulumi.Output<string>; policies: pulumi.Resource[] } {
+  const { trust, policies } = roles[purpose];
+  const namePrefix = rolePrefixOf(cluster, purpose);
+  const role = child(parent, Role, ["role", purpose], { namePrefix, assumeRolePolicy: trust(), tags });
+  const attach = (policy: string) =>
+    child(parent, RolePolicyAttachment, ["role-policy", policy], {
+      role: role.name,
+      policyArn: `arn:aws:iam::aws:policy/${policy}`,
+    });
+  return { arn: role.arn, policies: policies.map(attach) };
+}

@@ -1,0 +1,97 @@
+/** What an {@link EksCluster} takes. */
+import type * as pulumi from "@pulumi/pulumi";
+import { z } from "zod";
+import type { Override } from "../../plan/args/overrides.ts";
+import { type ArgsModel, awsRegion, problem } from "../args.ts";
+
+export const childNames = [
+  ...["vpc", "gateway", "subnet", "routes", "route", "routing", "address", "nat", "s3"],
+  ...["role", "role-policy", "cluster", "access", "access-policy", "addon", "machines", "nodes"],
+] as const;
+
+export type ChildName = (typeof childNames)[number];
+
+/** A Kubernetes cluster of EKS with a network of its own. */
+export interface EksClusterArgs {
+  /** Its name at AWS. */
+  name: string;
+  /** The region of AWS, whatever that of the provider is. */
+  region: string;
+  /** Three availability zones. Their order decides their subnets. */
+  zones: string[];
+  /** Addresses of the VPC, /16 to /20. Regions that are to be joined need different ones. */
+  network: string;
+  /** Of Kubernetes, for example `1.35`. Default: the one that EKS chooses when it makes the cluster, which then stays. */
+  version?: pulumi.Input<string>;
+  /** Roles of IAM that administer it: the one that runs Pulumi, and another for emergencies. Nobody else gets in. */
+  access: { deployRoleArn: pulumi.Input<string>; emergencyRoleArn: pulumi.Input<string> };
+  /** Who reaches the API of Kubernetes from the internet. Default: nobody, it is reached from the VPC. */
+  publicAccessCidrs?: pulumi.Input<string>[];
+  /** An x86 type; another one replaces the machines of each zone one by one. Default: `m6i.large`. */
+  machineType?: pulumi.Input<string>;
+  /** Default: 1. */
+  machinesPerZone?: number;
+  /** Has Pulumi and AWS refuse to delete or replace the cluster. Default: true. */
+  deletionProtection?: boolean;
+  /** Changes of the children's arguments; each holds for all children of its kind. */
+  overrides?: Partial<Record<ChildName, Override>>;
+}
+
+const roleArn = z.string().regex(/^arn:aws:iam::\d{12}:role\/.+$/, "the ARN of a role of IAM, not of a session");
+
+const schema = z.strictObject({
+  name: z.string().regex(/^[A-Za-z0-9][\w-]{0,99}$/, "up to 100 letters, digits, hyphens and underscores"),
+  region: awsRegion,
+  zones: z.array(z.string()).length(3),
+  network: z.cidrv4(),
+  version: z
+    .string()
+    .regex(/^1\.\d+$/, "a minor version, for example 1.35")
+    .optional(),
+  access: z.strictObject({ deployRoleArn: roleArn, emergencyRoleArn: roleArn }),
+  publicAccessCidrs: z.array(z.cidrv4()).max(40).optional(),
+  machineType: z.string().min(1).optional(),
+  machinesPerZone: z.int().min(1).max(100).optional(),
+  deletionProtection: z.boolean().optional(),
+});
+
+export const model: ArgsModel<z.output<typeof schema>> = {
+  schema,
+  late: {
+    version: "1.0",
+    "access.deployRoleArn": "arn:aws:iam::000000000000:role/deploy",
+    "access.emergencyRoleArn": "arn:aws:iam::000000000000:role/emergency",
+    publicAccessCidrs: "192.0.2.0/24",
+    machineType: "a",
+  },
+  between: ({ region, zones, network, access }) => {
+    const { first, length } = rangeOf(network);
+    const ownZones = new Set(zones.filter((zone) => new RegExp(`^${region}[a-z]$`).test(zone)));
+    return [
+      ...(ownZones.size === zones.length
+        ? []
+        : [problem("zones", `got ${zones.join(", ")}`, `three different zones of the region, like ${region}a`)]),
+      ...(length >= 16 && length <= 20 && first % 2 ** (32 - length) === 0
+        ? []
+        : [problem("network", `got ${network}`, "a network of /16 to /20 by its first address, like 10.1.0.0/16")]),
+      ...(access.deployRoleArn === access.emergencyRoleArn
+        ? [problem("access.emergency_role_arn", "it is the role that runs Pulumi, and is lost with it", "another role")]
+        : []),
+    ];
+  },
+};
+
+function rangeOf(network: string): { first: number; length: number } {
+  const [address = "", length] = network.split("/");
+  return { first: address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0), length: Number(length) };
+}
+
+/** The subnets of a zone. Each pod has an address, so a quarter is private; balancers and NAT share the last quarter. */
+export function subnetsOf(network: string, zone: number): Record<"private" | "public", string> {
+  const { first, length } = rangeOf(network);
+  const part = (bits: number, index: number) => {
+    const start = first + index * 2 ** (32 - length - bits);
+    return `${[24, 16, 8, 0].map((shift) => (start >>> shift) & 255).join(".")}/${length + bits}`;
+  };
+  return { private: part(2, zone), public: part(4, 12 + zone) };
+}

@@ -1,0 +1,183 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { readClusterArgs } from "@quorumkit/schema";
+import { valueOf } from "../../../test/engine/mocks.ts";
+import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
+import { refusalOf, run } from "../test-support.ts";
+import { accountProblems } from "./account.ts";
+import { joinRegions } from "./join-regions.ts";
+import { planGlobal } from "./plan.ts";
+
+const home = mkdtempSync(join(tmpdir(), "quorumkit-home-"));
+after(() => {
+  rmSync(home, { recursive: true });
+});
+const config = { "aws:region": "ap-south-1" };
+const account = { config, env: { AWS_ACCESS_KEY_ID: "none" }, home };
+
+const regionOf = (name: string, region: string, copyTo: string) => ({
+  name,
+  provider: "aws",
+  machines: { region },
+  exposure: "public",
+  endpoint: `https://${name}.example.com`,
+  domain: `${name}.internal.example.com`,
+  backups: { bucket: `orders-${name}`, copyTo },
+});
+const list = [
+  { ...regionOf("west", "us-west-2", "east"), role: "primary" },
+  regionOf("east", "us-east-1", "west"),
+  { ...regionOf("eu", "eu-west-1", "east"), backups: { bucket: "orders-eu" } },
+];
+
+/** `changes` are those of the regions, in their order. */
+function argsOf(changes: object[] = [], regions: object = {}): StackArgs {
+  return {
+    name: "orders",
+    system: "coordinator",
+    preset: "production",
+    members: 3,
+    backup: { storage: { type: "s3", bucket: "orders" } },
+    target: { kind: "kubernetes" },
+    regions: {
+      mode: "standby",
+      dns: { host: "orders.example.com", zoneId: "Z1" },
+      list: list.map((region, index) => ({ ...region, ...changes[index] })),
+      ...regions,
+    },
+  } as StackArgs;
+}
+
+const make = (args: StackArgs) => run(() => joinRegions("g", args, account));
+
+function problemsOf(args: StackArgs): string[] {
+  const { value, errors } = readClusterArgs(args);
+  assert.ok(value, JSON.stringify(errors));
+  const planned = planGlobal(value);
+  return [...planned.errors, ...planned.warnings].map(({ severity, path }) => `${severity} ${path}`);
+}
+
+test("buckets, copies and records follow from the spec: no stack is read, nothing is in a cluster", async () => {
+  const secret = "0123456789abcdef".repeat(4);
+  const { resources, of, result, comesAfter } = await make(argsOf([], { secret: pulumi.secret(secret) }));
+  const pick = (type: string, ...keys: string[]) =>
+    resources
+      .filter((resource) => resource.type.endsWith(`:${type}`))
+      .map(({ inputs }) => keys.map((key) => JSON.stringify(inputs[key]).replaceAll('"', "")).join(" "))
+      .sort();
+  assert.deepEqual(pick("Bucket", "bucket", "region"), [
+    "orders-east us-east-1",
+    "orders-east-copy us-west-2",
+    "orders-eu eu-west-1",
+    "orders-west us-west-2",
+    "orders-west-copy us-east-1",
+  ]);
+  assert.deepEqual(pick("BucketReplicationConfig", "bucket", "region"), [
+    "orders-east us-east-1",
+    "orders-west us-west-2",
+  ]);
+  assert.deepEqual(pick("Record", "setIdentifier", "latencyRoutingPolicies", "healthCheckId"), [
+    "east [{region:us-east-1}] g-east-check-id",
+    "eu [{region:eu-west-1}] g-eu-check-id",
+    "west [{region:us-west-2}] g-west-check-id",
+  ]);
+  assert.deepEqual(
+    new Set(resources.map(({ type }) => type.split(/[:/]/, 2).join(":"))),
+    new Set(["quorumkit:aws", "quorumkit:cloud", "aws:s3", "aws:iam", "aws:route53"]),
+  );
+  assert.ok(!JSON.stringify(resources).includes(secret));
+  assert.equal(of("g-west-east-reader-policy").inputs["role"], "g-east-writer-role");
+  assert.match(String(of("g-west-east-reader-policy").inputs["policy"]), /orders-west-copy\/orders\/\*/);
+  assert.deepEqual(of("g-fixed").inputs["values"], {
+    "aws:region": "ap-south-1",
+    "machines.region of west": "us-west-2",
+    "machines.region of east": "us-east-1",
+    "machines.region of eu": "eu-west-1",
+  });
+  comesAfter("g-west", ["g-fixed"]);
+  assert.deepEqual(await valueOf(pulumi.output(result.backups["west"])), {
+    bucket: "orders-west",
+    copy: "orders-west-copy",
+    roleArn: "g-west-writer-role-arn",
+    podIdentity:
+      'aws eks create-pod-identity-association --region us-west-2 --namespace orders --service-account orders --role-arn g-west-writer-role-arn --cluster-name "$CLUSTER"',
+  });
+});
+
+test("a witness has no record; a region elsewhere has that of the nearest, and no bucket", async () => {
+  const witness = await make(argsOf([{}, {}, { role: "witness", backups: {} }]));
+  assert.deepEqual(
+    witness.list.filter((line) => line.startsWith("g-eu")),
+    [],
+  );
+  const dns = { host: "orders.example.com", nearest: { eu: "eu-central-1" } };
+  const elsewhere = await make(argsOf([{}, {}, { provider: "gcp", machines: {} }], { dns }));
+  assert.deepEqual(
+    elsewhere.list.filter((line) => line.startsWith("g-eu")),
+    ["g-eu-check HealthCheck", "g-eu-record Record"],
+  );
+  assert.deepEqual(elsewhere.of("g-eu-record").inputs["latencyRoutingPolicies"], [{ region: "eu-central-1" }]);
+});
+
+test("overrides reach the component that has the child", async () => {
+  const tagged = { merge: { tags: { team: "shop" } } };
+  const { of } = await make({ ...argsOf(), overrides: { check: tagged, bucket: tagged } });
+  for (const name of ["g-eu-check", "g-eu-bucket"]) {
+    assert.partialDeepStrictEqual(of(name).inputs["tags"], { team: "shop" });
+  }
+});
+
+test("with nothing on AWS nothing is made, and no account is needed", async () => {
+  const own = list.map(({ name }) => ({ provider: "on_premises", backups: { bucket: `orders-${name}` } }));
+  const { list: made } = await run(() =>
+    joinRegions("g", argsOf(own, { dns: undefined }), { config: {}, env: {}, home }),
+  );
+  assert.deepEqual(made, []);
+});
+
+test("what can't be made is named by its option", () => {
+  assert.deepEqual(problemsOf(argsOf()), []);
+  const cases: [changes: object[], problems: string[]][] = [
+    [[{ machines: {} }], ["error regions.list[0].machines.region"]],
+    [[{ backups: { copyTo: "east" } }], ["error regions.list[0].backups.bucket"]],
+    [[{ backups: { bucket: "a".repeat(59), copyTo: "east" } }], ["error regions.list[0].backups.bucket"]],
+    [[{}, {}, { backups: { bucket: "orders-west-copy" } }], ["error regions.list[0].backups.bucket"]],
+    [[{}, { endpoint: "https://east.internal" }], ["error regions.list[1].endpoint"]],
+    [[{}, { exposure: "private" }], ["warning regions.list[1].exposure"]],
+    [[{}, {}, { machines: { region: "us-east-1" } }], ["error regions.dns.nearest.eu"]],
+    [
+      [{}, {}, { provider: "azure", backups: { bucket: "orders-eu", copyTo: "east" } }],
+      ["error regions.dns.nearest.eu", "warning regions.list[2].backups.copy_to"],
+    ],
+  ];
+  for (const [changes, problems] of cases) assert.deepEqual(problemsOf(argsOf(changes)), problems);
+});
+
+test("an encrypted value is not put into a record in the open", async () => {
+  const args = argsOf([{ endpoint: pulumi.secret("https://west.example.com") }]);
+  assert.match(
+    (await refusalOf(() => joinRegions("g", args, account))).join(),
+    /^regions.list.0.endpoint: .*plain value$/,
+  );
+});
+
+test("without an account the settings are named, before anything is made", async () => {
+  const [region, credentials] = await refusalOf(() => joinRegions("g", argsOf(), { config: {}, env: {}, home }));
+  assert.match(region ?? "", /^aws:region: .*pulumi config set aws:region us-west-2$/);
+  assert.match(credentials ?? "", /^aws:profile: there are no credentials for AWS.*AWS_ACCESS_KEY_ID/);
+});
+
+test("credentials are found in variables, settings and files", () => {
+  const other = join(home, "other");
+  mkdirSync(join(other, ".aws"), { recursive: true });
+  writeFileSync(join(other, ".aws", "config"), "");
+  const count = (changes: object) => accountProblems({ config, env: {}, home, ...changes }).length;
+  assert.equal(count({ env: { AWS_ACCESS_KEY_ID: "", AWS_PROFILE: "in-no-file" } }), 1);
+  assert.equal(count({ env: { AWS_WEB_IDENTITY_TOKEN_FILE: "/token" } }), 0);
+  assert.equal(count({ config: { ...config, "aws:skipMetadataApiCheck": "false" } }), 0);
+  assert.equal(count({ home: other }), 0);
+});

@@ -1,0 +1,94 @@
+/** Makes what the global stack has at AWS. */
+import { homedir } from "node:os";
+import * as pulumi from "@pulumi/pulumi";
+import { describeProblem, type Problem, readClusterArgs } from "@quorumkit/schema";
+import { findOutputs, mustBePlain, problemsError } from "../../plan/args/problems.ts";
+import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
+import { FixedOptions } from "../../resources/host/cloud.ts";
+import { requireOverrides } from "../../resources/planning.ts";
+import { BackupBucket } from "../backups/backup-bucket.ts";
+import { childNames as bucketChildren } from "../backups/spec.ts";
+import { RegionRecords } from "../records/region-records.ts";
+import { childNames as recordChildren } from "../records/spec.ts";
+import { accountProblems, type Surroundings } from "./account.ts";
+import { type GlobalPlan, planGlobal } from "./plan.ts";
+
+/** What people need of the global stack. */
+export interface GlobalOutputs {
+  /** Where clients reach the cluster, with `regions.dns`. */
+  address?: pulumi.Output<string>;
+  /** What the domain has to be delegated to, where its zone is made here. */
+  nameServers?: pulumi.Output<string[]>;
+  /** By the names of regions. `podIdentity` is the command that gives the role to the region's pods. */
+  backups: Record<string, Record<string, pulumi.Input<string>>>;
+}
+
+/** What becomes a name or an input of a resource, in the open. */
+const shown =
+  /^(?:name|regions|regions\.(?:mode|list|dns).*|backup\.storage\.prefix|target\.kubernetes\.(?:namespace|serviceAccount))$/;
+
+/**
+ * Makes the buckets of `regions.list[].backups` that are on AWS and the records of `regions.dns`, with the stack's default
+ * provider. Rejects with one `pulumi.InputPropertiesError` that has every problem, before anything is made.
+ */
+export async function joinRegions(
+  name: string,
+  { overrides = {}, ...cluster }: StackArgs,
+  surroundings: Surroundings = { config: pulumi.runtime.allConfig(), env: process.env, home: homedir() },
+): Promise<GlobalOutputs> {
+  const subject = `the global stack ${pulumi.getStack()}`;
+  requireOverrides(subject, overrides, [...bucketChildren, ...recordChildren]);
+  const { buckets, records, places } = await planOf(subject, cluster);
+  if (buckets.length === 0 && records === undefined) return { backups: {} };
+  refuse(subject, accountProblems(surroundings));
+
+  const fixed = new FixedOptions(`${name}-fixed`, {
+    values: { "aws:region": surroundings.config["aws:region"] ?? "", ...places },
+    way: "To move, add a region under a new name with a stack of its own, switch over to it, and destroy the old one.",
+  });
+  const options = { dependsOn: [fixed] };
+  const overridesOf = (children: readonly string[]) =>
+    Object.fromEntries(Object.entries(overrides).filter(([child]) => children.includes(child)));
+  const made = buckets.map((planned) => {
+    const args = { ...planned.args, overrides: overridesOf(bucketChildren) };
+    return { ...planned, component: new BackupBucket(`${name}-${planned.of}`, args, options) };
+  });
+  for (const { copyTo, component } of made) {
+    const there = made.find(({ of }) => of === copyTo);
+    if (there !== undefined) component.letReadCopy(there.of, there.component.roleName);
+  }
+  const backups = Object.fromEntries(
+    made.map(({ of, args: { region, writer, copy }, component: { bucket, roleArn } }) => {
+      const podIdentity = pulumi.interpolate`aws eks create-pod-identity-association --region ${region} --namespace ${writer.namespace} --service-account ${writer.serviceAccount} --role-arn ${roleArn} --cluster-name "$CLUSTER"`;
+      return [of, { bucket, ...(copy === undefined ? {} : { copy: copy.bucket }), roleArn, podIdentity }];
+    }),
+  );
+  if (records === undefined) return { backups };
+  const { address, nameServers } = new RegionRecords(
+    name,
+    { ...records, overrides: overridesOf(recordChildren) },
+    options,
+  );
+  return { address, nameServers, backups };
+}
+
+async function planOf(subject: string, cluster: object): Promise<GlobalPlan> {
+  const late = findOutputs(cluster).map(({ path }) => path.join("."));
+  refuse(subject, late.filter((path) => shown.test(path)).map(mustBePlain));
+  // The secrets of a stack file are Outputs, known at once. The spec is checked with them; none reaches the plan.
+  const resolved = await new Promise((resolve) => pulumi.output(cluster).apply(resolve));
+  const read = readClusterArgs(resolved);
+  const { value, errors, warnings } = read.value === undefined ? { ...read, value: undefined } : planGlobal(read.value);
+  for (const warning of warnings) void pulumi.log.warn(`${warning.path}: ${describeProblem(warning)}`);
+  if (value === undefined) throw errorOf(subject, errors);
+  return value;
+}
+
+function refuse(subject: string, problems: readonly Problem[]): void {
+  if (problems.length > 0) throw errorOf(subject, problems);
+}
+
+function errorOf(subject: string, problems: readonly Problem[]): Error {
+  const own = ({ path }: Problem) => path;
+  return problemsError(subject, problems, own, own);
+}

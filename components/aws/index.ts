@@ -1,0 +1,5 @@
+/** `quorumkit/aws`: components on AWS. Nothing else in the package loads @pulumi/aws. */
+export { BackupBucket, type BackupBucketArgs } from "./backups/backup-bucket.ts";
+export { EksCluster, type EksClusterArgs } from "./eks/eks-cluster.ts";
+export { type GlobalOutputs, joinRegions } from "./global/join-regions.ts";
+export { RegionRecords, type RegionRecordsArgs } from "./records/region-records.ts";

@@ -1,0 +1,94 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { valueOf } from "../../../test/engine/mocks.ts";
+import { ours, refusalOf, run } from "../test-support.ts";
+import { RegionRecords, type RegionRecordsArgs } from "./region-records.ts";
+
+const west = { name: "west", region: "us-west-2", endpoint: "https://west.example.com" };
+const east = { name: "east", region: "us-east-1", endpoint: "https://east.example.com" };
+const args: RegionRecordsArgs = { host: "orders.example.com", mode: "standby", regions: [west, east] };
+const make = (changes: Partial<RegionRecordsArgs>) => run(() => new RegionRecords("r", { ...args, ...changes }));
+
+test("standby: each record has a check that asks its own region whether it is the primary", async () => {
+  const { list, of, result } = await make({ zoneId: pulumi.output("ZGIVEN") });
+  assert.deepEqual(list, [
+    "r RegionRecords",
+    "r-east-check HealthCheck",
+    "r-east-record Record",
+    "r-west-check HealthCheck",
+    "r-west-record Record",
+  ]);
+  for (const { name, region } of [west, east]) {
+    assert.deepEqual(of(`r-${name}-check`).inputs, {
+      type: "HTTPS",
+      fqdn: `${name}.example.com`,
+      port: 443,
+      enableSni: true,
+      resourcePath: "/api/v1/regions/primary",
+      requestInterval: 10,
+      failureThreshold: 3,
+      tags: { ...ours, Name: `orders.example.com in ${name}` },
+    });
+    assert.deepEqual(of(`r-${name}-record`).inputs, {
+      zoneId: "ZGIVEN",
+      name: "orders.example.com",
+      type: "CNAME",
+      ttl: 30,
+      records: [`${name}.example.com`],
+      setIdentifier: name,
+      latencyRoutingPolicies: [{ region }],
+      healthCheckId: `r-${name}-check-id`,
+    });
+  }
+  assert.equal(await valueOf(result.address), "https://orders.example.com");
+});
+
+test("stretched: checks ask whether a region can answer reads, where and as often as is said", async () => {
+  const regions = [{ ...west, endpoint: "http://west.example.com:8080" }];
+  const { of, result } = await make({
+    mode: "stretched",
+    regions,
+    ttl: "1m",
+    checkInterval: "30s",
+    failureThreshold: 1,
+  });
+  assert.partialDeepStrictEqual(of("r-west-check").inputs, {
+    type: "HTTP",
+    port: 8080,
+    enableSni: false,
+    resourcePath: "/api/v1/regions/readable",
+    requestInterval: 30,
+    failureThreshold: 1,
+  });
+  assert.equal(of("r-west-record").inputs["ttl"], 60);
+  assert.equal(await valueOf(result.address), "http://orders.example.com:8080");
+});
+
+test("a zone that is made is protected, and has accelerated recovery", async () => {
+  const { of, result } = await make({});
+  assert.partialDeepStrictEqual(of("r-zone"), {
+    protect: true,
+    inputs: { name: "example.com", enableAcceleratedRecovery: true, tags: ours },
+  });
+  assert.equal(of("r-west-record").inputs["zoneId"], "ZMADE");
+  assert.deepEqual(await valueOf(result.nameServers), ["ns.example.net"]);
+});
+
+test("bad args are named with their fix", async () => {
+  const refused = (changes: object) => refusalOf(() => new RegionRecords("r", { ...args, ...changes }));
+  const second = (changes: object) => refused({ regions: [west, { ...east, ...changes }] });
+  assert.deepEqual(await refused({ ttl: "5m" }), ["ttl: ttl must be between 1s and 1m0s, got 5m"]);
+  assert.deepEqual(await refused({ host: "example.com" }), [
+    "host: example.com is the top of its zone, where no CNAME may be; want a name like api.example.com",
+  ]);
+  assert.deepEqual(await second({ name: "west", region: "us-west-2", endpoint: "https://orders.example.com" }), [
+    "regions[1].name: two regions are called west; want a name of its own",
+    "regions[1].region: Route 53 takes one latency record for us-west-2, and west is the second; want another region",
+    "regions[1].endpoint: a check of orders.example.com may be answered by another region; want a name that leads to west alone",
+  ]);
+  for (const host of ["192.0.2.1", "east.internal", "east"]) {
+    assert.match((await second({ endpoint: `https://${host}` })).join(), /want a public host name$/);
+  }
+  assert.match((await second({ endpoint: "https://east.example.com:8443" })).join(), /scheme and port of the first/);
+});

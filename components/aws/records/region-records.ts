@@ -1,0 +1,101 @@
+/** One name for all regions, in Route 53. */
+import { HealthCheck } from "@pulumi/aws/route53/healthCheck.js";
+import { Record as DnsRecord } from "@pulumi/aws/route53/record.js";
+import { Zone } from "@pulumi/aws/route53/zone.js";
+import * as pulumi from "@pulumi/pulumi";
+import { parseDuration, regionChecks } from "@quorumkit/schema";
+import { hideSecrets } from "../../plan/args/secrets.ts";
+import type { Parent } from "../../resources/children.ts";
+import { instancesOf } from "../../resources/host/resource-class.ts";
+import { requireOverrides } from "../../resources/planning.ts";
+import { requireArgs } from "../args.ts";
+import { child, onceMade } from "../children.ts";
+import { tags } from "../tags.ts";
+import { type ChildName, childNames, model, type RegionRecordsArgs, timing } from "./spec.ts";
+
+export type { RegionRecordsArgs };
+
+const type = "quorumkit:aws:RegionRecords";
+
+/**
+ * A latency record and a health check for each region. They follow a switch and never lead one, so a fail-over changes nothing
+ * at AWS. Tried with mocks only.
+ *
+ * ```typescript
+ * new RegionRecords("orders", {
+ *   host: "orders.example.com",
+ *   zoneId: "Z0123456789ABCDEFGHIJ",
+ *   mode: "standby",
+ *   regions: [
+ *     { name: "west", region: "us-west-2", endpoint: "https://west.orders.example.com" },
+ *     { name: "east", region: "us-east-1", endpoint: "https://east.orders.example.com" },
+ *   ],
+ * });
+ * ```
+ *
+ * Cost: a health check for each region, the queries, and the zone where one is made.
+ */
+export class RegionRecords extends pulumi.ComponentResource {
+  static override readonly isInstance = instancesOf<RegionRecords>(type);
+
+  /** Where clients reach the cluster. */
+  readonly address: pulumi.Output<string>;
+  readonly zoneId: pulumi.Output<string>;
+  /** What the domain has to be delegated to, where the zone is made here; else empty. */
+  readonly nameServers: pulumi.Output<string[]>;
+
+  /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
+  constructor(name: string, args: RegionRecordsArgs, opts?: pulumi.ComponentResourceOptions) {
+    const { overrides = {}, ...given } = args;
+    const subject = `${name} (${type})`;
+    requireOverrides(subject, overrides, childNames);
+    requireArgs(subject, model, given);
+    super(type, name, given, opts);
+    const parent = { component: this, name, overrides: hideSecrets(overrides) };
+    const { host, mode, regions } = given;
+    const { ttl, checkInterval, failureThreshold } = timing.parse(given);
+    const zone = given.zoneId === undefined ? createZone(parent, host) : { zoneId: given.zoneId, nameServers: [] };
+
+    const records = regions.map(({ name: which, endpoint, region }) => {
+      const { hostname, protocol, port } = new URL(endpoint);
+      const secure = protocol === "https:";
+      const check = child(parent, HealthCheck, ["check", which], {
+        type: secure ? "HTTPS" : "HTTP",
+        fqdn: hostname,
+        port: port === "" ? (secure ? 443 : 80) : Number(port),
+        enableSni: secure,
+        resourcePath: mode === "standby" ? regionChecks.primary : regionChecks.readable,
+        requestInterval: secondsOf(checkInterval),
+        failureThreshold,
+        tags: { ...tags, Name: `${host} in ${which}` },
+      });
+      return child(parent, DnsRecord, ["record", which], {
+        zoneId: zone.zoneId,
+        name: host,
+        type: "CNAME",
+        ttl: secondsOf(ttl),
+        records: [hostname],
+        setIdentifier: which,
+        latencyRoutingPolicies: [{ region }],
+        healthCheckId: check.id,
+      });
+    });
+
+    const address = new URL(regions[0]?.endpoint ?? "");
+    address.hostname = host;
+    this.address = onceMade(records, address.origin);
+    this.zoneId = pulumi.output(zone.zoneId);
+    this.nameServers = pulumi.output(zone.nameServers);
+    this.registerOutputs({ address: this.address, zoneId: this.zoneId, nameServers: this.nameServers });
+  }
+}
+
+/** Protected: a new zone has other name servers, which the registrar doesn't know. */
+function createZone(parent: Parent<ChildName>, host: string): Zone {
+  const name = host.slice(host.indexOf(".") + 1);
+  return child(parent, Zone, ["zone"], { name, enableAcceleratedRecovery: true, tags }, { protect: true });
+}
+
+function secondsOf(duration: string): number {
+  return Math.floor(parseDuration(duration) / 1_000);
+}

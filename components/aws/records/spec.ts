@@ -1,0 +1,94 @@
+/** What {@link RegionRecords} takes. */
+import { isIP } from "node:net";
+import type * as pulumi from "@pulumi/pulumi";
+import { type ClusterSpec, clusterSpecSchema, type Problem } from "@quorumkit/schema";
+import { z } from "zod";
+import type { Override } from "../../plan/args/overrides.ts";
+import { type ArgsModel, awsRegion, problem } from "../args.ts";
+
+export const childNames = ["zone", "check", "record"] as const;
+
+export type ChildName = (typeof childNames)[number];
+
+/** A region that clients may be sent to. */
+export interface RecordedRegion {
+  name: string;
+  /** Its load balancer, under a public name of its own. */
+  endpoint: string;
+  /** The region of AWS that it is in, or nearest to. */
+  region: string;
+}
+
+/** One name for all regions. Beside `mode` and `regions` these are the options of `regions.dns`. */
+export interface RegionRecordsArgs {
+  /** The name that clients use. */
+  host: string;
+  /** A public hosted zone. Default: a new one for the domain above `host`. */
+  zoneId?: pulumi.Input<string> | undefined;
+  /** Decides what checks ask: whether a region is the primary (standby), or can answer reads (stretched). */
+  mode: NonNullable<ClusterSpec["regions"]["mode"]>;
+  regions: RecordedRegion[];
+  /** 60s at most. Default: `30s`. */
+  ttl?: string;
+  /** Default: `10s`. */
+  checkInterval?: "10s" | "30s";
+  /** Default: 3. */
+  failureThreshold?: number;
+  /** Changes of the children's arguments; one of `check` or `record` holds for each region. */
+  overrides?: Partial<Record<ChildName, Override>>;
+}
+
+const { dns, mode, list } = clusterSpecSchema.shape.regions.unwrap().shape;
+const listed = list.unwrap().element.shape;
+
+/** The options of `regions.dns` that a component has, with their defaults. */
+export const timing = z.object(dns.unwrap().shape).pick({ ttl: true, checkInterval: true, failureThreshold: true });
+
+const schema = dns
+  .unwrap()
+  .omit({ nearest: true })
+  .extend({
+    mode: mode.unwrap(),
+    regions: z
+      .array(z.strictObject({ name: listed.name, endpoint: listed.endpoint.unwrap(), region: awsRegion }))
+      .min(1),
+  });
+
+export const model: ArgsModel<z.output<typeof schema>> = {
+  schema,
+  late: { zoneId: "Z0" },
+  between: (args) => recordProblems(args, "host", (index, key) => `regions[${index}].${key}`),
+};
+
+/** What Route 53 would refuse, or take and never get right. The paths say where host and the values of a region were given. */
+export function recordProblems(
+  { host, regions }: Pick<RegionRecordsArgs, "host" | "regions">,
+  hostPath: string,
+  pathOf: (index: number, key: keyof RecordedRegion) => string,
+): Problem[] {
+  const problems: Problem[] = [];
+  if (host.split(".").length < 3) {
+    problems.push(
+      problem(hostPath, `${host} is the top of its zone, where no CNAME may be`, `a name like api.${host}`),
+    );
+  }
+  const urls = regions.map(({ endpoint }) => new URL(endpoint));
+  for (const [index, { name, endpoint, region }] of regions.entries()) {
+    const say = (key: keyof RecordedRegion, message: string, want: string) =>
+      problems.push(problem(pathOf(index, key), message, want));
+    const { hostname, protocol, port } = new URL(endpoint);
+    const before = regions.slice(0, index);
+    if (before.some((other) => other.name === name)) say("name", `two regions are called ${name}`, "a name of its own");
+    if (before.some((other) => other.region === region)) {
+      say("region", `Route 53 takes one latency record for ${region}, and ${name} is the second`, "another region");
+    }
+    if (hostname === host || urls.slice(0, index).some((other) => other.hostname === hostname)) {
+      say("endpoint", `a check of ${hostname} may be answered by another region`, `a name that leads to ${name} alone`);
+    } else if (isIP(hostname) !== 0 || !hostname.includes(".") || /\.(?:internal|local|localhost)$/.test(hostname)) {
+      say("endpoint", `records and checks of Route 53 can't lead to ${hostname}`, "a public host name");
+    } else if (protocol !== urls[0]?.protocol || port !== urls[0].port) {
+      say("endpoint", "clients use one address for all regions", "the scheme and port of the first region");
+    }
+  }
+  return problems;
+}

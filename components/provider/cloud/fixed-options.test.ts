@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Context } from "../core/handler.ts";
+import { fixedOptions } from "./fixed-options.ts";
+
+const context: Context = { urn: "urn", log: () => Promise.resolve(), signal: new AbortController().signal };
+const inputs = (values: Record<string, string>) => ({ values, way: "Make a new stack." });
+const west = inputs({ "aws:region": "us-west-2" });
+
+test("another value is refused with the option, both values and the way", async () => {
+  assert.deepEqual(await fixedOptions.check?.(context, west, inputs({ "aws:region": "us-east-1" })), [
+    {
+      property: "values",
+      reason:
+        "aws:region was us-west-2 and is now us-east-1, but what exists can't follow. Set it back. Make a new stack.",
+    },
+  ]);
+});
+
+test("the first values, the same ones, and options that come or go pass", async () => {
+  assert.deepEqual(await fixedOptions.check?.(context, undefined, west), []);
+  for (const news of [west, inputs({ other: "a" })])
+    assert.deepEqual(await fixedOptions.check?.(context, west, news), []);
+});

@@ -1,0 +1,32 @@
+/** `quorumkit:cloud:FixedOptions`: remembers what something in a cloud was made with, and refuses other values. */
+import { randomUUID } from "node:crypto";
+import { z } from "zod";
+import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
+import { checkInputs, kindOf } from "../core/inputs.ts";
+
+const shape = z.object({
+  /** By the names of the options. One that comes or goes is no change. */
+  values: z.record(z.string(), z.string()),
+  /** What to do instead. */
+  way: z.string(),
+});
+
+const { standard, inputsOf, changesOf } = kindOf(shape, []);
+
+function refusals(olds: Properties | undefined, news: Properties): CheckFailure[] {
+  const [before, now] = [olds, news].map((inputs) => shape.safeParse(inputs).data);
+  if (before === undefined || now === undefined) return checkInputs(shape, news);
+  return Object.entries(now.values).flatMap(([option, value]) => {
+    const was = before.values[option] ?? value;
+    const reason = `${option} was ${was} and is now ${value}, but what exists can't follow. Set it back. ${now.way}`;
+    return was === value ? [] : [{ property: "values", reason }];
+  });
+}
+
+export const fixedOptions: Handler = {
+  ...standard,
+  check: (_context, olds, news) => Promise.resolve(refusals(olds, news)),
+  diff: (_context, _id, old, news) => Promise.resolve({ changes: changesOf(old, inputsOf(news)), notes: [] }),
+  create: (_context, news) => Promise.resolve({ id: randomUUID(), state: inputsOf(news) }),
+  update: (_context, _id, _old, news) => Promise.resolve(inputsOf(news)),
+};

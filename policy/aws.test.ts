@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { tags } from "../components/aws/tags.ts";
+import { awsPolicies } from "./aws.ts";
+import { judge } from "./policy.ts";
+import type { Values } from "./resource.ts";
+
+function refusing(type: string, props: Values, protect: boolean): string[] {
+  const resource = { type, name: "a", urn: "urn:a", props, protect };
+  return awsPolicies.filter((policy) => judge(policy, [resource]).length > 0).map(({ name }) => name);
+}
+
+test("a cluster needs both protections", () => {
+  const cluster = (deletionProtection: boolean | undefined, protect: boolean) =>
+    refusing("aws:eks/cluster:Cluster", { tags, deletionProtection }, protect);
+  assert.deepEqual(cluster(true, true), []);
+  for (const found of [cluster(true, false), cluster(false, true), cluster(undefined, true)]) {
+    assert.deepEqual(found, ["eks-cluster-is-never-replaced"]);
+  }
+});
+
+test("a bucket has no forceDestroy", () => {
+  assert.deepEqual(refusing("aws:s3/bucket:Bucket", { tags }, true), []);
+  assert.deepEqual(refusing("aws:s3/bucket:Bucket", { tags, forceDestroy: true }, true), [
+    "backup-bucket-is-never-emptied",
+  ]);
+});
+
+test("other people's clusters and buckets are left alone", () => {
+  assert.deepEqual(refusing("aws:eks/cluster:Cluster", {}, false), []);
+  assert.deepEqual(refusing("aws:s3/bucket:Bucket", { forceDestroy: true }, false), []);
+});

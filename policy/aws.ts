@@ -1,0 +1,33 @@
+/** Policies for what the components of `quorumkit/aws` make, which they know by its tags. Pure. */
+import { tags } from "../components/aws/tags.ts";
+import type { Policy } from "./policy.ts";
+import { at, type Resource } from "./resource.ts";
+
+function isOurs({ type, props }: Resource, wanted: string): boolean {
+  return type === wanted && Object.entries(tags).every(([key, value]) => at(props, "tags", key) === value);
+}
+
+/** A policy sees neither the state nor the steps. It sees `protect`, with which Pulumi itself refuses a replacement. */
+const clustersStay: Policy = {
+  name: "eks-cluster-is-never-replaced",
+  description: "A cluster of EKS is protected in Pulumi and at AWS, so that no update replaces or deletes it.",
+  severity: "error",
+  each: (resource) => {
+    if (!isOurs(resource, "aws:eks/cluster:Cluster")) return [];
+    if (resource.protect === true && (resource.props["deletionProtection"] ?? false) !== false) return [];
+    const message = `an update could replace ${resource.name} with all that runs in it; leave deletionProtection on, and the option protect`;
+    return [{ urn: resource.urn, message }];
+  },
+};
+
+const backupsStay: Policy = {
+  name: "backup-bucket-is-never-emptied",
+  description: "A bucket of backups has no forceDestroy, which deletes locked versions, too.",
+  severity: "error",
+  each: (resource) =>
+    isOurs(resource, "aws:s3/bucket:Bucket") && resource.props["forceDestroy"] === true
+      ? [{ urn: resource.urn, message: `destroying ${resource.name} would delete all backups; remove forceDestroy` }]
+      : [],
+};
+
+export const awsPolicies: readonly Policy[] = [clustersStay, backupsStay];
