@@ -4,7 +4,12 @@ export type { ChildName as ComposeClusterChildName, ComposeClusterArgs } from ".
 export type { Children as ComposeClusterChildren } from "./targets/compose/children.ts";
 export { KubernetesCluster, type KubernetesClusterArgs } from "./targets/kubernetes/kubernetes-cluster.ts";
 export type { Children as KubernetesClusterChildren } from "./targets/kubernetes/children.ts";
-export { discoverKubernetes, type DiscoveredKubernetes } from "./targets/kubernetes/discover.ts";
+export {
+  discoverKubernetes,
+  type DiscoveredKubernetes,
+  discoverOrPreviewUnseen,
+  type KubernetesSight,
+} from "./targets/kubernetes/discover.ts";
 export type { Discovered } from "./targets/kubernetes/plan.ts";
 export { LocalCluster } from "./targets/local-cluster/local-cluster.ts";
 export type { ChildName as LocalClusterChildName, LocalClusterArgs } from "./targets/local-cluster/spec.ts";

@@ -4,6 +4,7 @@ import { deniedByDefault, noSecretsInConfigMaps, restrictedPods } from "./kubern
 import { memberPolicies } from "./kubernetes/quorum.ts";
 import type { Policy } from "./policy.ts";
 import { rulePolicies } from "./rules/node-rules.ts";
+import { zonePolicies } from "./zones.ts";
 
 /** Those of the schema's rules, and those for what is around nodes. */
 export const policies: readonly Policy[] = [
@@ -13,4 +14,5 @@ export const policies: readonly Policy[] = [
   deniedByDefault,
   noSecretsInConfigMaps,
   ...awsPolicies,
+  ...zonePolicies,
 ];

@@ -3,23 +3,18 @@ import type * as pulumi from "@pulumi/pulumi";
 import {
   ComposeCluster,
   discoverKubernetes,
+  discoverOrPreviewUnseen,
   KubernetesCluster,
   LocalCluster,
   SingleNode,
   type StackArgs,
 } from "@quorumkit/components";
-import { withRegionsSecret } from "./secret.ts";
+import { regionsOf, withRegionsSecret } from "./regions.ts";
 
 /** Makes the cluster; returns the outputs of the stack. */
 export async function makeCluster(name: string, args: StackArgs): Promise<Record<string, unknown>> {
   if (args.target?.kind === "kubernetes") {
-    const region = withRegionsSecret(args);
-    const { kubeconfig, context } = (args.target.kubernetes ?? {}) as { kubeconfig?: string; context?: string };
-    const discovered = await discoverKubernetes({
-      ...(kubeconfig === undefined ? {} : { kubeconfig }),
-      ...(context === undefined ? {} : { context }),
-    });
-    const made = new KubernetesCluster(name, { ...region, discovered });
+    const made = await makeOnKubernetes(name, args);
     const { address, clusterAddress, namespace, grafanaPassword, nodeIds, clusterId, configChecksums } = made;
     return {
       address,
@@ -48,6 +43,21 @@ export async function makeCluster(name: string, args: StackArgs): Promise<Record
   const made = new SingleNode(name, args);
   const { address, metricsAddress, statusPage, nodeId, dataDirectory, configChecksum } = made;
   return { address, metricsAddress, statusPage, ...accessOf(made), nodeId, dataDirectory, configChecksum };
+}
+
+async function makeOnKubernetes(name: string, args: StackArgs): Promise<KubernetesCluster> {
+  const { kubeconfig, context } = (args.target?.kubernetes ?? {}) as { kubeconfig?: string; context?: string };
+  const connection = {
+    ...(kubeconfig === undefined ? {} : { kubeconfig }),
+    ...(context === undefined ? {} : { context }),
+  };
+  if (regionsOf(args).mode === undefined) {
+    return new KubernetesCluster(name, { ...args, discovered: await discoverKubernetes(connection) });
+  }
+  const region = withRegionsSecret(args);
+  // A region is planned before there is a cluster for it.
+  const sight = await discoverOrPreviewUnseen(connection);
+  return new KubernetesCluster(name, { ...region, ...sight.args }, sight.options);
 }
 
 type Cluster = SingleNode | LocalCluster | ComposeCluster | KubernetesCluster;

@@ -6,7 +6,7 @@ import { readTextFile, stackFile } from "../../components/plan/stack-file/projec
 import { describePlan, readStack, type StackTexts, type TargetPlan, withShared } from "../stack.ts";
 import type { Git, StackFile } from "./changed.ts";
 import { type Applied, findDifferences } from "./engine/drift.ts";
-import { explainFailure } from "./engine/explain.ts";
+import { explainFailure, wentUnseen } from "./engine/explain.ts";
 import { judgeEvents } from "./engine/judge.ts";
 import { askPulumi, type EngineRun, previewStack, type Pulumi } from "./engine/pulumi.ts";
 import { findLocks, readState } from "./engine/state.ts";
@@ -36,9 +36,10 @@ export async function lookAtStack(file: StackFile, before: StackTexts | undefine
   const { elsewhere, warnings, secrets } = await readState(pulumi, file.stack, file.text);
   const look = lookout.look && !elsewhere;
   const run = await previewStack(pulumi, file.stack, { look });
-  const preview = run.complete
-    ? { stack: file.stack, basis: basisOf(look), ...judgeEvents(run.events, look) }
-    : await describeFailure(run, { file, before, look });
+  const preview =
+    run.complete && !wentUnseen(run)
+      ? { stack: file.stack, basis: basisOf(look), ...judgeEvents(run.events, look) }
+      : await describeFailure(run, { file, before, look });
   return {
     preview: {
       ...preview,
@@ -102,7 +103,7 @@ export async function lookForDrift(
   if (lock !== undefined) return say("unseen", lock);
   if (elsewhere) return say("unseen", "Its nodes run on another machine than this one.");
   const run = await previewStack(pulumi, stack, { look: true, refresh: true });
-  if (!run.complete) return say("unseen", explainFailure(run, stack).reason);
+  if (!run.complete || wentUnseen(run)) return say("unseen", explainFailure(run, stack).reason);
   const differences = findDifferences(run.events, stack, await findApplied(pulumi, stack, git));
   return say(differences.length === 0 ? "same" : "differs", "", differences);
 }

@@ -48,3 +48,6 @@ export function labelsOf(spec: Named, component?: PodComponent): Record<string, 
     "app.kubernetes.io/managed-by": "quorumkit",
   };
 }
+
+/** How a preview begins to say that it has gone on without the Kubernetes cluster. */
+export const unseenMark = "The Kubernetes cluster was not looked at:";

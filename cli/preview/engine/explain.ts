@@ -1,4 +1,5 @@
 /** Says in the kit's own words why a preview failed: what others say may quote values of users. Pure. */
+import { unseenMark } from "../../../components/plan/kubernetes-names.ts";
 import type { Verdict } from "../report.ts";
 import type { EngineRun } from "./pulumi.ts";
 import { isOurs, kindOf, nameOf } from "./steps.ts";
@@ -43,15 +44,19 @@ const complaints: readonly [RegExp, Verdict, (stack: string) => string][] = [
   ],
 ];
 
+const noKubernetes = "The Kubernetes cluster can't be reached from here.";
+
 const unreachable: readonly [RegExp, string][] = [
   [/Error pinging Docker server|Cannot connect to the Docker daemon/, "Docker can't be reached from here."],
-  [
-    /^target\.kubernetes\.\w+: .*Fix: |Kubernetes cluster is unreachable/s,
-    "The Kubernetes cluster can't be reached from here.",
-  ],
+  [/^target\.kubernetes\.\w+: .*Fix: |Kubernetes cluster is unreachable/s, noKubernetes],
 ];
 
-/** Explains a run that isn't complete. */
+/** Whether the program has gone on without its Kubernetes cluster: its steps rest on guesses, and say nothing of what runs. */
+export function wentUnseen({ events }: Pick<EngineRun, "events">): boolean {
+  return events.some(({ diagnosticEvent }) => diagnosticEvent?.message.includes(unseenMark) === true);
+}
+
+/** Explains a run that isn't complete, or went unseen. */
 export function explainFailure({ events, complaint, code }: EngineRun, stack: string): Failure {
   const errors = events.flatMap(({ diagnosticEvent }) =>
     diagnosticEvent?.severity === "error" ? [diagnosticEvent] : [],
@@ -68,6 +73,7 @@ export function explainFailure({ events, complaint, code }: EngineRun, stack: st
   if (refused.length > 0) return { verdict: "refused", reason: refused.join("\n") };
   const away = unreachable.find(([pattern]) => errors.some(({ message }) => pattern.test(message.trim())));
   if (away !== undefined) return { verdict: "unknown", reason: away[1], unreachable: true };
+  if (wentUnseen({ events })) return { verdict: "unknown", reason: noKubernetes, unreachable: true };
   const known = complaints.find(([pattern]) => pattern.test(complaint));
   if (known !== undefined) return { verdict: known[1], reason: known[2](stack) };
   const places = [...new Set(errors.map(({ urn = "" }) => placeOf(urn)))];

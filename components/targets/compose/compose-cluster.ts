@@ -4,6 +4,7 @@ import { mapAt, type Problem, readClusterArgs } from "@quorumkit/schema";
 import { decidingEverywhere, isOutput, mustBePlain, problemsError } from "../../plan/args/problems.ts";
 import { openingsOfServices } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { tellLosses } from "../../resources/losses.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { argsPath } from "../../plan/args/wire.ts";
 import { tryItOf } from "../../plan/credentials.ts";
@@ -136,6 +137,7 @@ export class ComposeCluster extends pulumi.ComponentResource {
       caCertificate: this.caCertificate,
       access: this.access,
     } = accessOutputs(this, plan, this.nodes, ({ spec, services }) => openingsOfServices(spec, services.services)));
+    tellLosses("compose", cluster, this);
     this.registerOutputs({
       address: this.address,
       addresses: this.addresses,

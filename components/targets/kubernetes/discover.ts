@@ -1,7 +1,8 @@
 /** What a Kubernetes cluster has, for options whose value is `auto`. */
 import * as zlib from "node:zlib";
 import * as pulumi from "@pulumi/pulumi";
-import type { KubernetesConnection } from "../../resources/host/kubernetes.ts";
+import { unseenMark } from "../../plan/kubernetes-names.ts";
+import { type KubernetesConnection, KubernetesPreflight } from "../../resources/host/kubernetes.ts";
 import { connectKubernetes } from "../../provider/kubernetes/connection.ts";
 import { discover } from "../../provider/kubernetes/discovery.ts";
 import type { Discovered } from "./plan.ts";
@@ -27,6 +28,34 @@ export async function discoverKubernetes(connection: KubernetesConnection): Prom
     throw new pulumi.RunError(error instanceof Error ? error.message : String(error));
   }
 }
+
+/** What a `KubernetesCluster` is made with. */
+export interface KubernetesSight {
+  /** Empty where nothing could be asked. */
+  args: { discovered?: DiscoveredKubernetes };
+  options: pulumi.ComponentResourceOptions;
+}
+
+/**
+ * As {@link discoverKubernetes}, but a preview goes on where no cluster answers, and says so in one line:
+ * `new KubernetesCluster(name, { ...spec, ...args }, options)`. An update fails there as ever.
+ */
+export async function discoverOrPreviewUnseen(connection: KubernetesConnection): Promise<KubernetesSight> {
+  try {
+    return { args: { discovered: await discoverKubernetes(connection) }, options: {} };
+  } catch (error) {
+    if (!pulumi.runtime.isDryRun()) throw error;
+    const what = "its version, storage classes, operators and what runs there";
+    void pulumi.log.warn(`${unseenMark} ${what}. An update needs it: ${(error as Error).message}`);
+    return { args: {}, options: { transformations: [askNothing] } };
+  }
+}
+
+/** The preflight asks nothing while it doesn't know the way. */
+const askNothing: pulumi.ResourceTransformation = ({ type, props, opts }) =>
+  type === KubernetesPreflight.__pulumiType
+    ? { props: { ...props, connection: pulumi.output(pulumi.unknown) }, opts }
+    : undefined;
 
 async function ask(connection: KubernetesConnection): Promise<DiscoveredKubernetes> {
   requireZstandard();

@@ -4,6 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { drawnBackupPassword, drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
 import { publicOpenings } from "./around/index.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { tellLosses } from "../../resources/losses.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { planArgs } from "../../resources/planning.ts";
 import { withShortTraces } from "../../resources/short-traces.ts";
@@ -137,6 +138,7 @@ export class KubernetesCluster extends pulumi.ComponentResource {
       caCertificate: this.caCertificate,
       access: this.access,
     } = accessOutputs(this, plan, this.resources, publicOpenings));
+    tellLosses("kubernetes", cluster, this);
     this.registerOutputs({
       address: this.address,
       clusterAddress: this.clusterAddress,

@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { drawnBackupPassword, onceThere } from "../../resources/children.ts";
 import { openingsOfNodes } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { tellLosses } from "../../resources/losses.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { planInPlace, requireOverrides } from "../../resources/planning.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
@@ -103,6 +104,7 @@ export class LocalCluster extends pulumi.ComponentResource {
       caCertificate: this.caCertificate,
       access: this.access,
     } = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => openingsOfNodes(nodes)));
+    tellLosses("local-cluster", cluster, this);
     this.registerOutputs({
       addresses: this.addresses,
       address: this.address,

@@ -2,6 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { drawnBackupPassword, onceThere } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { tellLosses } from "../../resources/losses.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { planArgs, planInPlace, requireOverrides } from "../../resources/planning.ts";
 import type { NodeProcess, NodeReady, NodeUnit } from "../../resources/host/nodes.ts";
@@ -117,6 +118,7 @@ export class SingleNode extends pulumi.ComponentResource {
       caCertificate: this.caCertificate,
       access: this.access,
     } = accessOutputs(this, plan, this.nodes, openingsOf));
+    tellLosses("single-node", cluster, this);
     this.registerOutputs({
       address: this.address,
       metricsAddress: this.metricsAddress,

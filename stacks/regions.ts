@@ -1,15 +1,22 @@
-/** The secret that regions share is never committed with the examples: a preview does without, an update doesn't. */
+/** What the program has to know of `regions` in a stack. */
 import * as pulumi from "@pulumi/pulumi";
 import type { StackArgs } from "@quorumkit/components";
 
-/** The args of a region, with a stand-in where a preview has no `regions.secret`. */
+/** A stack file has them as a plain map. */
+export function regionsOf({ regions = {} }: StackArgs): { mode?: string; here?: string; secret?: unknown } {
+  return regions as ReturnType<typeof regionsOf>;
+}
+
+/** The secret that regions share is never committed with the examples: a preview gets a stand-in, an update is refused. */
 export function withRegionsSecret(args: StackArgs): StackArgs {
-  const { regions } = args;
-  if (regions?.mode === undefined || regions.secret !== undefined) return args;
+  if (regionsOf(args).secret !== undefined) return args;
   const fix =
     "Fix: draw one for all regions (openssl rand -hex 32), keep it, and give it to the stack of each: " +
     `pulumi config set --stack ${pulumi.getStack()} --secret --path 'quorumkit:cluster.regions.secret'`;
   if (!pulumi.runtime.isDryRun()) throw new pulumi.RunError(`regions.secret is not set, so nothing was made. ${fix}`);
   void pulumi.log.warn(`regions.secret is not set: this preview has a stand-in, and an update is refused. ${fix}`);
-  return { ...args, regions: { ...regions, secret: pulumi.secret("a-stand-in-that-only-previews-have") } };
+  return {
+    ...args,
+    regions: { ...(args.regions as object), secret: pulumi.secret("a-stand-in-that-only-previews-have") },
+  };
 }

@@ -1,0 +1,124 @@
+/** Losses of a cluster over several regions, and what each mode loses when. Pure. */
+import {
+  type ClusterSpec,
+  failoverTimesOf,
+  firstPrimaryOf,
+  inSeconds,
+  parseDuration,
+  type Region,
+  regionsWithData,
+  roundTripBetween,
+  timingOf,
+  votersOf,
+  witnessesOf,
+} from "@quorumkit/schema";
+import { quorumOf } from "../clustered.ts";
+import { type Loss, losing, membersByZone, type Outcome, type Quorum, stopped, unfelt } from "./loss.ts";
+
+/** A member and each zone of a region that has so many members of a quorum. */
+function lossesInside(spec: ClusterSpec, region: Region, members: number, quorum: Quorum): Loss[] {
+  const zones = region.zones.length > 0 ? region.zones : spec.placement.zones;
+  return [
+    { kind: "member", name: region.name, ...losing(1, quorum) },
+    ...membersByZone(members, zones).map(([name, lost]): Loss => ({
+      kind: "zone",
+      name,
+      region: region.name,
+      ...losing(lost, quorum),
+    })),
+  ];
+}
+
+/** One quorum over three regions. */
+export function stretchedLosses(spec: ClusterSpec): Loss[] {
+  const { members, regions } = spec;
+  const voters = votersOf(regions, members);
+  const quorum: Quorum = { members, election: timingOf(spec).election, broken: (left) => stopped(spec, left) };
+  return [
+    ...regions.list.flatMap((region): Loss[] => {
+      const own = voters.get(region.name) ?? 0;
+      return [
+        ...lossesInside(spec, region, own, quorum),
+        { kind: "region", name: region.name, ...losing(own, quorum) },
+      ];
+    }),
+    { kind: "other", name: "two regions", ...stopped(spec, 1) },
+  ];
+}
+
+export function stretchedNotes(spec: ClusterSpec): string[] {
+  const { members, regions } = spec;
+  const voters = [...votersOf(regions, members)].map(([name, count]) => `${name} ${count}`).join(", ");
+  const times = regions.list.map((region) => writeMilliseconds(spec, region));
+  const from = regions.list.map(({ name }, index) => `${name} ${times[index] ?? 0} ms`).join(", ");
+  return [
+    `Stretched: one quorum (${voters}). A write is answered when two regions have it, so no region takes one along.`,
+    times.includes(undefined)
+      ? "The time of a write is not known: measure regions.list[].round_trips."
+      : `A write spends on the way between regions, from: ${from}.`,
+    timeUntilWrites(spec, "the leader's region", "election"),
+  ];
+}
+
+/** To the leader and back, and from there to the nearest regions that make a majority with it. */
+function writeMilliseconds({ members, regions }: ClusterSpec, from: Region): number | undefined {
+  const leader = firstPrimaryOf(regions) ?? from;
+  const voters = votersOf(regions, members);
+  const trips = regions.list.flatMap((region) =>
+    Array.from({ length: voters.get(region.name) ?? 0 }, () => roundTripBetween(leader, region)),
+  );
+  const known = trips.filter((trip) => trip !== undefined).sort((a, b) => a - b);
+  if (known.length < trips.length) return undefined;
+  return (roundTripBetween(from, leader) ?? 0) + (known[quorumOf(members) - 1] ?? 0);
+}
+
+/** A cluster in each region. Any of them may come to be the primary, so what is lost inside one is told for that case. */
+export function standbyLosses(spec: ClusterSpec): Loss[] {
+  const { regions, consensus } = spec;
+  const { automatedFailover, rpoTarget } = regions.disasterRecovery;
+  const failover: Outcome = {
+    borne: false,
+    writes: automatedFailover ? `pause, up to ${inSeconds(failoverTimesOf(spec).total)}` : "stop until fail-over",
+    reads: "go on elsewhere",
+    data: automatedFailover ? `the lag, up to ${rpoTarget}` : "the lag",
+    spare: "-",
+  };
+  const election = parseDuration(consensus.electionTimeout);
+  const first = firstPrimaryOf(regions);
+  // Who loses a place with a witness has no witness to spare.
+  const spareWithout = (region: Region) => (witnessesOf(regions).includes(region) ? "no witness" : "1 witness");
+  return [
+    ...regionsWithData(regions).flatMap((region) =>
+      lossesInside(spec, region, region.members, { members: region.members, election, broken: () => failover }),
+    ),
+    { kind: "witness", ...unfelt, spare: "no witness" },
+    ...regions.list.map((region): Loss => ({
+      kind: "region",
+      name: region === first ? `${region.name} (primary)` : region.name,
+      ...(region === first ? failover : unfelt),
+      spare: spareWithout(region),
+    })),
+    { kind: "other", name: "two witnesses", ...unfelt, borne: false, writes: "stop", spare: "none" },
+  ];
+}
+
+export function standbyNotes(spec: ClusterSpec): string[] {
+  const { automatedFailover, lease } = spec.regions.disasterRecovery;
+  return [
+    "Standby: the primary answers a write before others have it. With its region go the writes of the lag; they are listed when it is back.",
+    `A primary that is cut off stops writes within ${lease}. Members and zones are told as those of the primary, which any region may become.`,
+    automatedFailover
+      ? timeUntilWrites(spec, "the primary's region", "take-over")
+      : "regions.disaster_recovery.automated_failover is off: writes wait for `quorumkit regions fail-over`.",
+  ];
+}
+
+function timeUntilWrites(spec: ClusterSpec, lost: string, step: string): string {
+  const { takeOver, detection, ttl, total } = failoverTimesOf(spec);
+  const { dns, disasterRecovery } = spec.regions;
+  const rest =
+    dns === undefined
+      ? ", and what clients need to find another (there is no regions.dns)"
+      : ` + checks of DNS ${inSeconds(detection)} + TTL ${inSeconds(ttl)} = ${inSeconds(total)}`;
+  return `Without ${lost}: ${step} ${inSeconds(takeOver)}${rest}; rto_target is ${disasterRecovery.rtoTarget}.`;
+}

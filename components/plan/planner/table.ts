@@ -1,0 +1,41 @@
+/** Writes a plan of losses down: things whose loss means the same have one line. Pure. */
+import type { Loss } from "./loss.ts";
+import type { LossPlan } from "./planner.ts";
+
+const order: readonly Loss["kind"][] = ["member", "gateway", "witness", "machine", "zone", "region", "other"];
+
+/** The table, and its notes. */
+export function describeLosses({ losses, notes }: LossPlan): string[] {
+  const rows = order.flatMap((kind) => {
+    const all = losses.filter((loss) => loss.kind === kind);
+    return [...new Set(all.map((loss) => cellsOf(loss).join("\n")))].map((cells) => {
+      const alike = all.filter((loss) => cellsOf(loss).join("\n") === cells);
+      return [subjectOf(kind, alike, alike.length === all.length), ...cells.split("\n")];
+    });
+  });
+  const table = [["If this is lost", "writes", "reads", "data", "spare"], ...rows];
+  const widthOf = (column: number) => Math.max(...table.map((row) => row[column]?.length ?? 0));
+  const lines = table.map((row) => row.map((cell, column) => cell.padEnd(widthOf(column))).join("  "));
+  return [...lines.map((line) => line.trimEnd()), ...notes];
+}
+
+function cellsOf({ writes, reads, data, spare }: Loss): string[] {
+  return [writes, reads, data, spare];
+}
+
+/** `a member`, `any zone`, `region us-east or eu-west`. */
+export function subjectOf(kind: Loss["kind"], losses: readonly Loss[], areAll = false): string {
+  const names = [...new Set(losses.map(nameOf))].filter((name) => name !== "").join(" or ");
+  if (kind === "other") return names;
+  if (kind === "member" || kind === "gateway" || kind === "witness")
+    return areAll ? `a ${kind}` : `a ${kind} of ${names}`;
+  if (areAll && losses.length > 1) return `any ${kind}`;
+  if (losses.every(({ name, region }) => name === undefined && region !== undefined)) return `a zone ${names}`;
+  return names === "" ? `the ${kind}` : `${kind} ${names}`;
+}
+
+/** Zones of different regions may have one name. */
+function nameOf({ name, region }: Loss): string {
+  if (region === undefined || name?.startsWith(region) === true) return name ?? "";
+  return name === undefined ? `of ${region}` : `${name} of ${region}`;
+}

@@ -1,0 +1,65 @@
+/** What is meant for production bears the loss of a zone, by the failure planner. Pure. */
+import { type ClusterSpec, clusterSpecSchema, isMap, readClusterArgs } from "@quorumkit/schema";
+import { planLosses, unborneZones } from "../components/plan/planner/planner.ts";
+import { subjectOf } from "../components/plan/planner/table.ts";
+import type { Finding, Policy } from "./policy.ts";
+import { at, type Resource, unknownValue } from "./resource.ts";
+
+/** The kit's components, whose inputs are their spec. */
+const targets: Readonly<Record<string, ClusterSpec["target"]["kind"]>> = {
+  "quorumkit:single-node:SingleNode": "single-node",
+  "quorumkit:local-cluster:LocalCluster": "local-cluster",
+  "quorumkit:compose:ComposeCluster": "compose",
+  "quorumkit:kubernetes:KubernetesCluster": "kubernetes",
+};
+
+/** Specs without a mode passed before there was a planner, and still do: their policy is advice. */
+export const zonePolicies: readonly Policy[] = [
+  {
+    name: "production-regions-bear-a-zone",
+    description: "With preset production and regions.mode, the loss of any zone stops no writes and loses none.",
+    severity: "error",
+    each: (resource) => (at(resource.props, "regions", "mode") === undefined ? [] : judgeZones(resource)),
+  },
+  {
+    name: "production-bears-a-zone",
+    description: "The same for preset production without regions.mode.",
+    severity: "warning",
+    each: (resource) => (at(resource.props, "regions", "mode") === undefined ? judgeZones(resource) : []),
+  },
+];
+
+function judgeZones({ type, urn, props }: Resource): Finding[] {
+  const kind = targets[type];
+  if (kind === undefined || props["preset"] !== "production") return [];
+  const spec = specOf(props);
+  const unborne = spec === undefined ? [] : unborneZones(planLosses(spec, kind));
+  const [first] = unborne;
+  if (first === undefined) return [];
+  const where = spec?.regions.mode === undefined ? "placement.zones" : "regions.list[].zones of each region";
+  const fix = `at least three members${kind === "kubernetes" ? "" : " on Kubernetes"}, and three zones in ${where}`;
+  const message = `preset production doesn't bear the loss of ${subjectOf(first.kind, unborne)} (writes: ${first.writes}; data: ${first.data}); want ${fix}`;
+  return [{ urn, message }];
+}
+
+/** What the planner goes by. */
+const deciding = ["name", "system", "preset", "size", "members", "placement", "regions"];
+
+/** Undefined where what decides isn't known yet, or the component refuses it itself. */
+function specOf(props: Resource["props"]): ClusterSpec | undefined {
+  const args = Object.fromEntries(Object.entries(props).filter(([key]) => Object.hasOwn(clusterSpecSchema.shape, key)));
+  const regions = isMap(args["regions"]) ? { ...args["regions"], secret: undefined } : args["regions"];
+  if (deciding.some((key) => holdsUnknown(key === "regions" ? regions : args[key]))) return undefined;
+  return readClusterArgs(withoutUnknown(args)).value;
+}
+
+function holdsUnknown(value: unknown): boolean {
+  return value === unknownValue || (typeof value === "object" && Object.values(value ?? {}).some(holdsUnknown));
+}
+
+/** Defaults take its place. */
+function withoutUnknown(value: unknown): unknown {
+  if (!isMap(value)) return value;
+  const known = Object.entries(value).filter(([, item]) => isMap(item) || !holdsUnknown(item));
+  return Object.fromEntries(known.map(([key, item]) => [key, withoutUnknown(item)]));
+}

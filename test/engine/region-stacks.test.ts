@@ -1,0 +1,83 @@
+/** The stacks of prod.yaml through the real engine, on a machine without a cluster or an account. */
+import assert from "node:assert/strict";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { makeProject, type Project } from "../support/pulumi-project.ts";
+import { root } from "../support/toolchain.ts";
+
+const stack = "prod-us-west";
+const pack = join(root, "policy");
+let project: Project;
+
+before(async () => {
+  project = await makeProject();
+  // Whatever Kubernetes this machine knows stays out of it.
+  process.env["KUBECONFIG"] = join(project.directory, "no-kubeconfig");
+  assert.equal((await project.pulumi("stack", "init", stack)).code, 0);
+});
+
+after(() => project.remove());
+
+/** Runs a command while the shared spec says something else. */
+async function withSpec(from: string, to: string, ...command: string[]) {
+  const file = join(project.directory, "stacks", "prod.yaml");
+  const text = await readFile(file, "utf8");
+  await writeFile(file, text.replace(from, to));
+  return project.pulumi(...command, "--stack", stack).finally(() => writeFile(file, text));
+}
+
+async function assertNothingMade(): Promise<void> {
+  const { text } = await project.pulumi("stack", "export", "--stack", stack);
+  assert.doesNotMatch(text, /"type": "(?:quorumkit|kubernetes):/);
+}
+
+test("a preview has the plan, the planner's table, and one line for what it couldn't look at", async () => {
+  const { code, text } = await project.pulumi("preview", "--stack", stack, "--policy-pack", pack);
+  assert.equal(code, 0, text);
+  assert.match(text, /StatefulSet cluster-nodes create/);
+  assert.match(text, /region us-west \(primary\) +pause, up to 80 s +go on elsewhere +the lag, up to 5m/);
+  const diagnostics = text.slice(text.indexOf("Diagnostics:"));
+  const unseen = diagnostics.split("\n").filter((line) => line.includes("kubeconfig"));
+  assert.equal(unseen.length, 1, text);
+  assert.match(unseen.join(), /warning: The Kubernetes cluster was not looked at: .* there is no kubeconfig.* Fix: /);
+  assert.match(diagnostics, /warning: regions\.secret is not set: this preview has a stand-in/);
+  assert.doesNotMatch(text, /bears?-a-zone/);
+});
+
+test("a mistake of the shared spec is located there", async () => {
+  const { code, text } = await withSpec("10.2.0.0/16", "10.0.0.0/8", "preview");
+  assert.notEqual(code, 0);
+  assert.match(
+    text,
+    /stacks\/prod\.yaml:\d+:\d+ regions\.list\[1\]\.networks\[0\]: it overlaps 10\.1\.0\.0\/16 of us-west/,
+  );
+});
+
+test("the policy pack refuses a region in two zones", async () => {
+  const { code, text } = await withSpec(", us-west-2c]", "]", "preview", "--policy-pack", pack);
+  assert.notEqual(code, 0);
+  assert.match(text, /\[mandatory\].*production-regions-bear-a-zone.*loss of zone us-west-2a/s);
+});
+
+test("an update without regions.secret is refused with the command that sets it", async () => {
+  const { code, text } = await project.pulumi("up", "--yes", "--skip-preview", "--stack", stack);
+  assert.notEqual(code, 0);
+  assert.match(
+    text,
+    /error: regions\.secret is not set.* --stack prod-us-west --secret --path 'quorumkit:cluster\.regions\.secret'/,
+  );
+  await assertNothingMade();
+});
+
+test("with it an update names the cluster that is missing, and the secret is shown nowhere", async () => {
+  const secret = "0123456789abcdef".repeat(4);
+  const path = "quorumkit:cluster.regions.secret";
+  assert.equal((await project.pulumi("config", "set", "--stack", stack, "--secret", "--path", path, secret)).code, 0);
+  const { code, text } = await project.pulumi("up", "--yes", "--diff", "--stack", stack);
+  assert.notEqual(code, 0);
+  assert.match(text, /error: target\.kubernetes\.kubeconfig: there is no kubeconfig.* Fix: /);
+  assert.doesNotMatch(text, /stand-in/);
+  assert.ok(!text.includes(secret));
+  await assertNothingMade();
+});
