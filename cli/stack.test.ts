@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test } from "node:test";
-import { readStack } from "./stack.ts";
+import { describePlan, openStack, readStack } from "./stack.ts";
 
 /** A stack file of a cluster, and what it says. */
 async function read(cluster: string, more = "") {
@@ -54,4 +55,15 @@ test("what a parser quotes stays out of the message", async () => {
   const broken = await readStack({ text: "config: { a: 1\n  b: pa55word }}\n" });
   assert.ok(broken.problems.length > 0);
   assert.ok(!JSON.stringify(broken.problems).includes("pa55word"));
+});
+
+test("the stacks of prod.yaml are valid: a region is planned without its secret, and the global stack has no nodes", async () => {
+  const read = (stack: string) => readStack(openStack(stack, { directory: join(import.meta.dirname, "..") }));
+  for (const region of ["us-west", "us-east", "eu-west"]) {
+    const { plan, problems } = await read(`prod-${region}`);
+    assert.equal(plan && describePlan(plan), `coordinator, kubernetes, 3 nodes in ${region}`);
+    assert.equal(problems.find(({ path }) => path === "regions.secret")?.severity, "warning");
+  }
+  const { plan } = await read("prod-global");
+  assert.equal(plan && describePlan(plan), "coordinator, what joins 3 regions");
 });

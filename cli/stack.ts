@@ -9,6 +9,7 @@ import {
   clusterSpecSchema,
   fromWire,
   isMap,
+  layer,
   type LocatedDocument,
   type Location,
   mapAt,
@@ -146,7 +147,27 @@ async function planWire(wire: unknown, overrides: unknown, directory: string): P
   const { value, errors, warnings } = readClusterSpec(wire);
   if (value === undefined) return { problems: [...errors, ...warnings], plan: undefined };
   const args = argsFromWire(wire) as Record<string, unknown>;
-  return planTarget(value.target.kind, args, overrides ?? {}, directory);
+  const { name, system, regions, target } = value;
+  if (isGlobal(value)) return { problems: warnings, plan: { name, system, nodes: [], spec: value, services: [] } };
+  if (regions.mode === undefined || regions.secret !== undefined) {
+    return planTarget(target.kind, args, overrides ?? {}, directory);
+  }
+  const withSecret = layer(args, { regions: { secret: standIns(0)[0] } });
+  const { problems, plan } = await planTarget(target.kind, withSecret, overrides ?? {}, directory);
+  return { problems: [...problems, secretMissing], plan };
+}
+
+const secretMissing: Problem = {
+  severity: "warning",
+  path: "regions.secret",
+  message: "regions.secret is not set, and an update is refused without it",
+  want: `the same in the stack of each region: pulumi config set --secret --path '${clusterKey}.regions.secret'`,
+  rule: "regions-share-a-secret",
+};
+
+/** Whether it is the stack that joins regions, and has no nodes. */
+export function isGlobal({ regions: { mode, here } }: ClusterSpec): boolean {
+  return mode !== undefined && here === undefined;
 }
 
 /** Finds the options of a cluster, and what `overrides` says of its children. */
@@ -230,7 +251,9 @@ async function withOverrides(
 
 /** `coordinator, local-cluster, 3 nodes`. */
 export function describePlan({ system, spec, nodes }: TargetPlan): string {
-  return `${system}, ${spec.target.kind}, ${count(nodes.length, "node")}`;
+  const { here, list, mode } = spec.regions;
+  if (isGlobal(spec)) return `${system}, what joins ${count(list.length, "region")}`;
+  return `${system}, ${spec.target.kind}, ${count(nodes.length, "node")}${mode === undefined ? "" : ` in ${here ?? ""}`}`;
 }
 
 // Encrypted values of stack files (`secure: …`). Only Pulumi has their key, so another text stands in for each. Pure.

@@ -45,6 +45,7 @@ export {
   NodeUnit,
   type NodeUnitArgs,
 } from "./resources/host/nodes.ts";
+export { tellLosses } from "./resources/losses.ts";
 export { planCluster, type Plan, type PlannedFile, type PlannedNode } from "./plan/plan.ts";
 export type { ClusterArgs } from "./generated/args.ts";
 export {

@@ -8,11 +8,18 @@ import {
   LocalCluster,
   SingleNode,
   type StackArgs,
+  tellLosses,
 } from "@quorumkit/components";
+import { makeGlobal } from "./global.ts";
 import { regionsOf, withRegionsSecret } from "./regions.ts";
 
 /** Makes the cluster; returns the outputs of the stack. */
 export async function makeCluster(name: string, args: StackArgs): Promise<Record<string, unknown>> {
+  const { mode, here } = regionsOf(args);
+  if (mode !== undefined && here === undefined) {
+    tellLosses("kubernetes", args);
+    return makeGlobal(name, args);
+  }
   if (args.target?.kind === "kubernetes") {
     const made = await makeOnKubernetes(name, args);
     const { address, clusterAddress, namespace, grafanaPassword, nodeIds, clusterId, configChecksums } = made;

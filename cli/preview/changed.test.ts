@@ -74,3 +74,16 @@ test("git tells of files that are new, renamed, deleted, or have unusual names",
 test("outside of a repository there are no commits", async (t) => {
   assert.equal(await openGit(folderFor(t)).commit("HEAD"), "");
 });
+
+test("a shared spec touches the stacks that name it, and so does a file that it names", () => {
+  const places = { project: "/shop", stackDirectory: "/shop/stacks", extension: ".yaml" };
+  const shared = { path: "stacks/prod.yaml", text: "security: { admin_token_file: token.txt }\n" };
+  const files = ["dev", "eu", "us"].map((stack) => ({
+    stack,
+    path: `/shop/stacks/Pulumi.${stack}.yaml`,
+    ...(stack === "dev" ? { text: "config: {}\n" } : { text: "config:\n  quorumkit:spec: prod.yaml\n", shared }),
+  }));
+  for (const changed of ["/shop/stacks/prod.yaml", "/shop/token.txt"]) {
+    assert.deepEqual(touchedBy([changed], files, places).stacks, ["eu", "us"]);
+  }
+});

@@ -1,9 +1,9 @@
 /** Compares what two versions of a stack file ask for, without Pulumi: neither the state nor nodes are looked at. */
-import { type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
+import { canonicalJson, type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
 import type { PlannedNode } from "../../components/plan/plan.ts";
 import { effectOf, refuseMigrations } from "../../components/provider/node/decide.ts";
 import type { PlacedProblem } from "../../components/plan/stack-file/shared-spec.ts";
-import { readStack, type StackTexts, type TargetPlan } from "../stack.ts";
+import { isGlobal, readStack, type StackTexts, type TargetPlan } from "../stack.ts";
 import { type ClusterChange, judgeClusters, type NodeChange, type NodeOption } from "./clusters.ts";
 import { bare, type StackPreview } from "./report.ts";
 import { describeChange } from "./values.ts";
@@ -34,6 +34,13 @@ export async function compareFiles(
         ? "It has no file in the commit before."
         : "Its file could not be read in the commit before.";
     return { ...result, verdict: "unknown", reason: `${reason} What runs there isn't known.` };
+  }
+  if (isGlobal(now.plan.spec) && canonicalJson(old.plan.spec) !== canonicalJson(now.plan.spec)) {
+    return {
+      ...result,
+      verdict: "unknown",
+      reason: "It has no nodes: only Pulumi can say what becomes of its resources.",
+    };
   }
   const { warnings, ...compared } = comparePlans(old.plan, now.plan);
   return { ...result, ...compared, warnings: [...result.warnings, ...warnings] };

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
+import { unseenMark } from "../../../components/plan/kubernetes-names.ts";
 import type { Verdict } from "../report.ts";
 import { explainFailure } from "./explain.ts";
 import { said, urnOf } from "./testing/events.ts";
@@ -22,6 +23,12 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
     { events: [said("error", "pulumi.InputPropertiesError: Pulumi.prod.yaml has 1 problem:\n  line 3\n")] },
     "refused",
     "Pulumi.prod.yaml has 1 problem:\n  line 3",
+  ],
+  [
+    "a region that was previewed without its cluster",
+    { events: [said("warning", `${unseenMark} its version`)] },
+    "unknown",
+    "The Kubernetes cluster can't be reached from here.",
   ],
   [
     "a refusal of the provider, without the value",
