@@ -1,5 +1,5 @@
-/** What keeps a target from making the part of a region. Pure. */
-import { type ClusterSpec, type Problem, type Region, show, witnessesOf } from "@quorumkit/schema";
+/** What keeps Kubernetes from making the part of a region. Pure. */
+import { type ClusterSpec, type Problem, show } from "@quorumkit/schema";
 import { backsUpToFolder } from "../backups.ts";
 import { mostGateways } from "../clustered.ts";
 import { regionHere } from "./hosts.ts";
@@ -9,14 +9,7 @@ function problem(rule: string, path: string, got: unknown, want: string, because
   return { severity: "error", path, message, ...(got === undefined ? {} : { got }), want, rule };
 }
 
-/** Of the targets that make no regions. */
-export function modeProblems({ regions: { mode }, target: { kind } }: ClusterSpec): Problem[] {
-  if (mode === undefined) return [];
-  const because = "regions are made on Kubernetes alone; set target.kind to kubernetes";
-  return [problem("regions-are-on-kubernetes", "regions.mode", mode, `left out where target.kind is ${kind}`, because)];
-}
-
-/** Of Kubernetes. */
+/** Those that the rules of the schema leave: they also judge the global stack, and specs without their secrets. */
 export function regionProblems(spec: ClusterSpec): Problem[] {
   const { mode, here, list, secret } = spec.regions;
   if (mode === undefined) return [];
@@ -30,7 +23,7 @@ export function regionProblems(spec: ClusterSpec): Problem[] {
       ? [problem("regions-share-a-secret", "regions.secret", secret, "the same in the stack of each region", drawn)]
       : []),
     ...authorityProblems(spec),
-    ...list.flatMap((region, index) => placeProblems(spec, region, `regions.list.${index}`)),
+    ...networkProblems(spec),
     ...(mode === "stretched" ? stretchedProblems(spec) : standbyProblems(spec)),
   ];
 }
@@ -46,19 +39,14 @@ function authorityProblems({ consensus, p2p, target }: ClusterSpec): Problem[] {
   ];
 }
 
-function placeProblems({ regions, target }: ClusterSpec, region: Region, path: string): Problem[] {
-  const { domain, networks } = region;
-  const votes = regions.mode === "stretched" || witnessesOf(regions).includes(region);
-  const named = "its members are reached at <node id>.<domain>";
-  const policed = "network policies let regions in by them; or set target.kubernetes.network_policies.enabled to false";
-  return [
-    ...(votes && domain === undefined
-      ? [problem("voters-have-names", `${path}.domain`, domain, "a domain that all regions resolve", named)]
-      : []),
-    ...(target.kubernetes.networkPolicies.enabled && networks.length === 0
-      ? [problem("policies-know-regions", `${path}.networks`, networks, `those of ${region.name}`, policed)]
-      : []),
-  ];
+function networkProblems({ regions, target }: ClusterSpec): Problem[] {
+  if (!target.kubernetes.networkPolicies.enabled) return [];
+  const because = "network policies let regions in by them; or set target.kubernetes.network_policies.enabled to false";
+  return regions.list.flatMap(({ name, networks }, index) =>
+    networks.length > 0
+      ? []
+      : [problem("policies-know-regions", `regions.list.${index}.networks`, networks, `those of ${name}`, because)],
+  );
 }
 
 function standbyProblems({ loadBalancer }: ClusterSpec): Problem[] {

@@ -4,6 +4,7 @@ import type { AddressInfo } from "node:net";
 import { describe, test } from "node:test";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import { X509Certificate } from "node:crypto";
+import { authorityKey } from "../../plan/regions/keys.ts";
 import { unknownValue } from "../core/values.ts";
 import type { Context, Properties } from "../core/handler.ts";
 import { clusterCertificates } from "./cluster-certificates.ts";
@@ -217,4 +218,18 @@ test("bad inputs name the place", async () => {
     assert.notEqual(certificateOf(next, "n1").certificate, certificateOf(state, "n1").certificate);
     assert.deepEqual(await handler.update(context, "id", next, news), next);
   });
+});
+
+test("authorities that are given one key accept each other's certificates; another key is another authority", async () => {
+  now = start;
+  const keyed = (id: string, secret: string) =>
+    inputsFor([id], { authorityKey: authorityKey({ name: "orders", secret }) });
+  const { state: west } = await handler.create(context, keyed("west", "shared"));
+  const { state: east } = await handler.create(context, keyed("east", "shared"));
+  const meet = (client: Properties) => {
+    const authorities = { server: String(west["caCertificate"]), client: String(client["caCertificate"]) };
+    return shakeHands(certificateOf(west, "west"), certificateOf(client, "east"), authorities, "west");
+  };
+  await meet(east);
+  await assert.rejects(meet(await handler.update(context, "id", east, keyed("east", "another"))));
 });

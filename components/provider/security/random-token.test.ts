@@ -12,7 +12,7 @@ test("a token has the length that was asked for, fits a join token, and is drawn
     fc.asyncProperty(fc.integer({ min: 32, max: 512 }), async (length) => {
       const { token } = await draw(length);
       assert.match(String(token), new RegExp(`^[A-Za-z0-9]{${length}}$`));
-      assert.notEqual(token, (await draw(length))["token", "given"]);
+      assert.notEqual(token, (await draw(length))["token"]);
     }),
   );
 });
@@ -28,7 +28,7 @@ test("it never changes, but with its length", async () => {
 });
 
 test("it is secret, and can't be too short", async () => {
-  assert.deepEqual(randomToken.secrets, ["token"]);
+  assert.deepEqual(randomToken.secrets, ["token", "given"]);
   assert.equal((await randomToken.check?.(context, undefined, { length: 16 }))?.[0]?.property, "length");
 });
 
@@ -41,4 +41,12 @@ test("another generation draws another one, taking the input away doesn't", asyn
   assert.notEqual(next["token"], state["token"]);
   assert.deepEqual(await randomToken.update(context, "id", next, { generation: 2 }), next);
   assert.equal((await randomToken.update(context, "id", next, {}))["token"], next["token"]);
+});
+
+test("one that is given takes the place of a drawn one", async () => {
+  const [given, next] = ["a".repeat(64), "b".repeat(64)];
+  const { state } = await randomToken.create(context, { given });
+  assert.equal(state["token"], given);
+  assert.deepEqual(await randomToken.diff(context, "id", state, { given }), { changes: [], notes: [] });
+  assert.equal((await randomToken.update(context, "id", state, { given: next }))["token"], next);
 });

@@ -7,7 +7,6 @@ import { clusterProblems, configProblems } from "../../plan/clustered.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
 import { apiEndpoint, portsMeet } from "../../plan/endpoints.ts";
 import { modelServerProblems } from "../../plan/model-servers.ts";
-import { modeProblems } from "../../plan/regions/problems.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { dataDirectory } from "../../resources/containers.ts";
@@ -67,7 +66,6 @@ export function planCompose(args: Readonly<Record<string, unknown>>): Validation
   const problems = [
     ...errors,
     ...clusterProblems(spec),
-    ...modeProblems(spec),
     ...modelServerProblems(spec),
     ...dockerHost,
     ...pathProblems(args, written, "error"),

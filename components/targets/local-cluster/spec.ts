@@ -9,7 +9,6 @@ import { clusterProblems, configProblems, sharedFiles } from "../../plan/cluster
 import type { NodePlace, Place } from "../../plan/derive.ts";
 import { type Endpoint, portsMeet, reachable } from "../../plan/endpoints.ts";
 import { modelServerProblems } from "../../plan/model-servers.ts";
-import { modeProblems } from "../../plan/regions/problems.ts";
 import { type Plan, planCluster } from "../../plan/plan.ts";
 
 /** Children whose arguments can be overridden; an override of `process` holds for each node. */
@@ -64,13 +63,7 @@ export function planLocalCluster(
   if (spec === undefined) return { value: undefined, errors, warnings: ofSpec };
   const warnings = [...ofSpec, ...sharedPaths(spec, args, sharedLater, "warning")];
   const shared = sharedPaths(spec, args, oneOfItsKind, "error");
-  const problems = [
-    ...errors,
-    ...clusterProblems(spec),
-    ...modeProblems(spec),
-    ...modelServerProblems(spec),
-    ...shared,
-  ];
+  const problems = [...errors, ...clusterProblems(spec), ...modelServerProblems(spec), ...shared];
   if (problems.length > 0) return { value: undefined, errors: problems, warnings };
   const plan = planCluster(spec, placeOf(spec, args, directory));
   const further = [...configProblems(plan), ...listCollisions(plan, spec.target.localCluster.portStep)];

@@ -19,7 +19,6 @@ import type { NodePlace, Place } from "../../plan/derive.ts";
 import type { Endpoint } from "../../plan/endpoints.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
 import { modelServerProblems } from "../../plan/model-servers.ts";
-import { modeProblems } from "../../plan/regions/problems.ts";
 import { nodeIdOf, type Plan, planCluster, type PlannedNode } from "../../plan/plan.ts";
 import { unitConfigDirectory } from "../../plan/systemd-unit.ts";
 import { configDirectory, dataDirectory } from "../../resources/containers.ts";
@@ -65,9 +64,7 @@ export interface SingleNodePlan {
 export function planSingleNode(args: Readonly<Record<string, unknown>>, directory = ""): Validation<SingleNodePlan> {
   const { value: spec, errors, warnings } = readClusterArgs(withDataDirectory(args, `${directory}/data`));
   const found =
-    spec === undefined
-      ? []
-      : [...countProblems(spec), ...modeProblems(spec), ...dockerProblems(spec), ...modelServerProblems(spec)];
+    spec === undefined ? [] : [...countProblems(spec), ...dockerProblems(spec), ...modelServerProblems(spec)];
   const problems = [...errors, ...found];
   if (spec === undefined || problems.length > 0) return { value: undefined, errors: problems, warnings };
   const plan = planCluster(spec, placeOf(spec, directory));

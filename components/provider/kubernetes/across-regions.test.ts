@@ -1,0 +1,122 @@
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import type { NodeApi } from "../cluster/node-api.ts";
+import type { ReadyAnswer } from "../node/ready.ts";
+import { membersBefore } from "./members-before.ts";
+import { membersReady } from "./members-ready.ts";
+import type { WithNodes } from "./members.ts";
+import { FakeKubernetes, podObject, testContext, type PodParts } from "./test-support.ts";
+
+const [own, podPath] = ["orders-west-1", "/api/v1/namespaces/default/pods/orders-west-1"];
+const elsewhere = ["east", "eu"].map((name) => ({
+  id: `orders-${name}-1`,
+  host: `${name}.internal`,
+  ports: [8080, 2380],
+}));
+const inputs = {
+  ...{ connection: {}, namespace: "default", statefulSet: "orders-west", cluster: "orders", rolls: "a", elsewhere },
+  ...{ joinToken: "t".repeat(48), nodes: [{ id: own, port: 8080, secure: false, checksum: "x" }] },
+};
+
+let kubernetes: FakeKubernetes;
+let answer: Partial<ReadyAnswer>;
+let away: string[];
+let { context, lines } = testContext();
+
+const api: NodeApi = {
+  ready: () => {
+    const usual = { ready: true, nodeId: own, reasons: [], waitingForMembers: false, checksum: "x" };
+    return Promise.resolve({ ...usual, generation: 1, lastReload: undefined, version: "", ...answer });
+  },
+  view: () => {
+    const members = [own, ...elsewhere.map(({ id }) => id)].map((id) => ({
+      ...{ id, voter: true },
+      ...(away.includes(id) ? { unreachable: true as const } : {}),
+    }));
+    return Promise.resolve({ clusterId: "c1", leader: own, members });
+  },
+  remove: () => Promise.reject(new Error("nobody is removed here")),
+};
+const withNodes: WithNodes = (_kubernetes, _namespace, members, work) =>
+  work(members.map(({ id, checksum }) => ({ id, address: "http://127.0.0.1:4711", checksum })));
+const deps = { connect: () => Promise.resolve(kubernetes), withNodes, api: () => api };
+const ready = membersReady({ ...deps, pace: { look: 5, report: 20, stuck: 60_000, nudge: 60_000, failing: 30 } });
+const before = membersBefore({ ...deps, now: () => 0 });
+
+function pod(parts: PodParts = {}): void {
+  const status = { containerStatuses: [{ name: "node", restartCount: 0, state: { running: {} } }] };
+  kubernetes.objects.set(podPath, podObject(own, { status, ...parts }));
+}
+
+beforeEach(() => {
+  kubernetes = new FakeKubernetes();
+  [answer, away] = [{}, []];
+  ({ context, lines } = testContext());
+  kubernetes.objects.set("/apis/apps/v1/namespaces/default/statefulsets/orders-west", {
+    metadata: { name: "orders-west", uid: "s1", generation: 1 },
+    spec: { replicas: 1, updateStrategy: { type: "OnDelete" } },
+    status: { observedGeneration: 1, replicas: 1, availableReplicas: 1, updateRevision: "r1" },
+  });
+  kubernetes.onRemove = () => {
+    pod();
+  };
+  pod();
+});
+
+test("a member that waits for other regions ends the update well, with both ends and the ports", async () => {
+  answer = { ready: false, waitingForMembers: true, reasons: ["waits for orders-eu-1: the connection was refused"] };
+  pod({ ready: false });
+  assert.equal((await ready.create(context, inputs)).state["clusterId"], "");
+  assert.deepEqual(
+    lines.filter((line) => line.startsWith("warning")),
+    [
+      "warning: orders-west-1 waits for eu.internal (TCP 8080, 2380), and goes on by itself when they answer: orders-eu-1: the connection was refused",
+    ],
+  );
+});
+
+test("one that isn't ready for a cause of its own fails it", async () => {
+  answer = { ready: false, reasons: ["the store takes no writes: the disk is full"] };
+  pod({ ready: false });
+  await assert.rejects(ready.create(context, { ...inputs, readyTimeout: "100ms" }), /the disk is full/);
+});
+
+test("the id of the cluster is recorded when the others have come, once", async () => {
+  const { state } = await ready.create(context, inputs);
+  assert.equal(state["clusterId"], "c1");
+  assert.deepEqual((await ready.diff(context, "id", state, inputs)).changes, []);
+  assert.deepEqual((await ready.diff(context, "id", { ...state, clusterId: "" }, inputs)).changes, [
+    { path: "clusterId", kind: "update", input: false },
+  ]);
+});
+
+test("a member rolls where the other regions are a quorum", async () => {
+  pod({ revision: "r0", rolls: "old" });
+  await before.create(context, inputs);
+  await ready.create(context, inputs);
+  assert.equal(kubernetes.removed.length, 1);
+});
+
+test("it is neither begun nor gone on with where they are none without it", async () => {
+  pod({ revision: "r0", rolls: "old" });
+  away = ["orders-eu-1"];
+  const reason = /can't do without orders-west-1 now: 1 of 3 would vote, and a quorum is 2; not reached: orders-eu-1/;
+  await assert.rejects(before.create(context, { ...inputs, patience: "10ms" }), reason);
+  await assert.rejects(ready.create(context, { ...inputs, readyTimeout: "100ms" }), reason);
+  assert.deepEqual(kubernetes.removed, []);
+});
+
+test("where the quorum is lost already, it rolls all the same", async () => {
+  pod({ revision: "r0", rolls: "old" });
+  away = elsewhere.map(({ id }) => id);
+  answer = { reasons: ["the store takes no writes: this node's etcd member knows of no leader"] };
+  await before.create(context, inputs);
+  await ready.create(context, inputs);
+  assert.equal(kubernetes.removed.length, 1);
+});
+
+test("another number of voters is refused", async () => {
+  const nodes = [...inputs.nodes, { id: "orders-west-2", port: 8080, secure: false }];
+  const failures = await before.check(context, inputs, { ...inputs, nodes });
+  assert.match(failures[0]?.reason ?? "", /can't change from orders-west-1 to orders-west-1, orders-west-2 in place/);
+});

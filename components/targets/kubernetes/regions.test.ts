@@ -1,0 +1,230 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { layer } from "@quorumkit/schema";
+import { refusedSide, type Policy } from "./around/policy-problems.ts";
+import { objectAt, specAt } from "./nodes/test-support.ts";
+import { type KubernetesPlan, planKubernetes } from "./plan.ts";
+import { certificateSubjects, elsewhereOf } from "./preflight.ts";
+
+type Values = Record<string, unknown>;
+
+const secret = "a-secret-that-is-long-enough-for-regions";
+const hostname = "external-dns.alpha.kubernetes.io/hostname";
+
+/** Of `here` among west (the primary), east and eu; `items` are laid over these in turn. */
+function argsOf(mode: string, here: string | undefined, items: readonly Values[] = [], more: Values = {}): Values {
+  const list = ["west", "east", "eu"].map((name, index) => ({
+    name,
+    role: index === 0 ? "primary" : "secondary",
+    endpoint: `https://${name}.example.com`,
+    domain: `${name}.internal`,
+    networks: [`10.${index + 1}.0.0/16`],
+    backups: { bucket: `orders-${name}` },
+    ...items[index],
+  }));
+  const backup = { enabled: true, storage: { type: "s3", bucket: "orders" } };
+  const regions = { mode, secret, list, ...(here === undefined ? {} : { here }) };
+  return layer(
+    { name: "orders", system: "coordinator", members: 3, target: { kind: "kubernetes" }, backup, regions },
+    more,
+  );
+}
+
+function planOf(...args: Parameters<typeof argsOf>): KubernetesPlan {
+  const { value, errors } = planKubernetes(argsOf(...args));
+  assert.deepEqual(errors, []);
+  assert.ok(value);
+  return value;
+}
+
+function firstConfig(planned: KubernetesPlan | undefined) {
+  const [node] = planned?.plan.nodes ?? [];
+  assert.ok(node);
+  return node.config;
+}
+
+const idsOf = (planned: KubernetesPlan | undefined) => planned?.plan.nodes.map(({ id }) => id);
+
+describe("standby", () => {
+  const items = [
+    { roundTrips: { east: "70ms", eu: "250ms" } },
+    { members: 1, zones: ["a"], machines: { region: "us-east-1" } },
+  ];
+
+  test("a region is an ordinary cluster with its own size, place, bucket and names", () => {
+    const east = planOf("standby", "east", items, { regions: { dns: { host: "orders.example.com" } } });
+    const { node, cluster, backup, consensus, security } = firstConfig(east);
+    assert.deepEqual(idsOf(east), ["orders-1"]);
+    assert.deepEqual([cluster.name, node.region, node.zone, consensus.engine], ["orders", "east", "a", "etcd"]);
+    assert.deepEqual([backup.storage.bucket, backup.storage.region], ["orders-east", "us-east-1"]);
+    assert.deepEqual(security.tls.names, ["east.example.com", "orders.example.com"]);
+    assert.equal(elsewhereOf(east), undefined);
+  });
+
+  test("its nodes know the regions, and the witnesses from the nearest on", () => {
+    const { multiRegion } = firstConfig(planOf("standby", "eu", items));
+    assert.deepEqual([multiRegion?.region, multiRegion?.primary], ["eu", "west"]);
+    assert.deepEqual(multiRegion?.regions[1], { name: "east", url: "https://east.example.com" });
+    assert.deepEqual(
+      multiRegion.witnesses,
+      ["eu", "west", "east"].map((name) => `https://orders-witness-${name}-1.${name}.internal:8443`),
+    );
+    assert.equal(multiRegion.caFile, "/etc/quorumkit/tls/ca.crt");
+  });
+
+  test("its witness votes with those of the others, within limits of the round trips", () => {
+    const { witness } = planOf("standby", "west", items, { system: "grape" });
+    const { system, cluster, consensus, multiRegion, backup } = firstConfig(witness);
+    assert.deepEqual(
+      [system, cluster.name, multiRegion, backup.enabled],
+      ["coordinator", "orders-witness", undefined, false],
+    );
+    assert.deepEqual(
+      cluster.peers.map(({ host }) => host),
+      ["orders-witness-east-1.east.internal", "orders-witness-eu-1.eu.internal"],
+    );
+    assert.deepEqual([consensus.heartbeatInterval, consensus.electionTimeout], ["250ms", "2.5s"]);
+    assert.equal(objectAt(witness?.objects ?? [], "nodes").metadata.namespace, "orders");
+  });
+
+  test("a place with role witness has only that", () => {
+    const eu = planOf("standby", "eu", [{}, {}, { role: "witness", backups: {} }]);
+    assert.deepEqual([idsOf(eu), eu.witness], [["orders-witness-eu-1"], undefined]);
+    assert.equal(objectAt(eu.objects, "namespace").metadata.name, "orders");
+  });
+
+  test("the secret is in no object, and the witnesses' token in Secrets alone", () => {
+    const west = planOf("standby", "west");
+    const objects = [...west.objects, ...(west.witness?.objects ?? [])];
+    const holding = (text: string) =>
+      objects.filter((each) => JSON.stringify(each).includes(text)).map(({ key }) => key);
+    assert.deepEqual(holding(secret), []);
+    assert.deepEqual(holding(firstConfig(west).multiRegion?.witnessToken ?? ""), ["credentials"]);
+  });
+
+  test("policies let regions and witnesses through, and nobody else to a witness", () => {
+    const west = planOf("standby", "west", [], {
+      target: { kubernetes: { networkPolicies: { clientNamespaces: ["shop"] } } },
+    });
+    const policies = [...west.objects, ...(west.witness?.objects ?? [])]
+      .filter(({ manifest }) => manifest.kind === "NetworkPolicy")
+      .map(({ manifest }) => manifest as unknown as Policy);
+    const podOf = (objects: KubernetesPlan["objects"], key: string) => {
+      const { metadata } = specAt(objects, key)["template"] as { metadata: { labels: Record<string, string> } };
+      return { namespace: "orders", labels: metadata.labels };
+    };
+    const [node, balancer] = [podOf(west.objects, "nodes"), podOf(west.objects, "load-balancer")];
+    const witness = podOf(west.witness?.objects ?? [], "nodes");
+    const [east, stranger] = [{ address: "10.2.0.9" }, { address: "10.9.0.9" }];
+    const cases = [
+      [node, witness, 8443, undefined],
+      [node, east, 8443, undefined],
+      [node, east, 443, undefined],
+      [east, balancer, 443, undefined],
+      [east, witness, 2380, undefined],
+      [witness, east, 2380, undefined],
+      [east, node, 2380, "ingress"],
+      [stranger, witness, 8443, "ingress"],
+      [stranger, balancer, 443, "ingress"],
+      [witness, stranger, 2380, "egress"],
+    ] as const;
+    assert.deepEqual(
+      cases.map(([from, to, port]) => refusedSide(policies, { from, to, port })),
+      cases.map(([, , , side]) => side),
+    );
+  });
+
+  test("overrides reach the witness by its prefix", () => {
+    const change = { merge: { metadata: { annotations: { team: "orders" } } } };
+    const { value } = planKubernetes(argsOf("standby", "west"), undefined, { "witness-voter-1": change });
+    assert.equal(objectAt(value?.witness?.objects ?? [], "voter-1").metadata.annotations?.["team"], "orders");
+  });
+});
+
+describe("stretched", () => {
+  const west = () => planOf("stretched", "west", [], { members: 5 });
+
+  test("a region has its share of the members, with all others as peers", () => {
+    const { cluster, node, multiRegion } = firstConfig(west());
+    assert.deepEqual(idsOf(west()), ["orders-west-1", "orders-west-2"]);
+    assert.deepEqual(
+      [cluster.name, node.address, multiRegion?.mode],
+      ["orders", "orders-west-1.west.internal", "stretched"],
+    );
+    assert.deepEqual(
+      cluster.peers.map(({ host }) => host),
+      ["west-2.west", "east-1.east", "east-2.east", "eu-1.eu"].map((name) => `orders-${name}.internal`),
+    );
+    assert.deepEqual(elsewhereOf(west())?.at(-1), {
+      id: "orders-eu-1",
+      host: "orders-eu-1.eu.internal",
+      ports: [8080, 2380],
+    });
+  });
+
+  test("a member has a load balancer, a name that leads to itself, and the names that every etcd asks for", () => {
+    const { objects } = west();
+    const { type, publishNotReadyAddresses, selector } = specAt(objects, "voter-2");
+    assert.deepEqual([type, publishNotReadyAddresses], ["LoadBalancer", true]);
+    assert.equal((selector as Values)["statefulset.kubernetes.io/pod-name"], "orders-west-2");
+    assert.deepEqual(objectAt(objects, "voter-2").metadata.annotations, { [hostname]: "orders-west-2.west.internal" });
+    const hosts = (objectAt(objects, "config")["data"] as Values)["orders-west-2.hosts"];
+    assert.equal(hosts, "127.0.0.1 localhost orders-west-2.west.internal orders-west-2\n::1 localhost\n");
+    assert.deepEqual(
+      certificateSubjects(west())[1]?.hosts.filter((host) => host.endsWith(".internal")),
+      ["orders-west-2.west", "quorumkit.west", "quorumkit.east", "quorumkit.eu"].map((name) => `${name}.internal`),
+    );
+  });
+
+  test("one member of a region may be evicted, and the account is that of the cluster", () => {
+    assert.equal(specAt(west().objects, "nodes-disruption")["minAvailable"], 1);
+    assert.equal(objectAt(west().objects, "account").metadata.name, "orders");
+  });
+});
+
+describe("clouds", () => {
+  const scheme = "service.beta.kubernetes.io/aws-load-balancer-scheme";
+
+  test("each has its storage class, and its balancer by the exposure", () => {
+    const found = ["aws", "gcp", "azure", "on_premises"].map((provider) => {
+      const { spec, objects } = planOf("stretched", "west", [{ provider, exposure: "public" }]);
+      const classes = ["public", "voter-1"].map((key) => specAt(objects, key)["loadBalancerClass"]);
+      return [spec.target.kubernetes.storageClass, ...classes];
+    });
+    assert.deepEqual(found, [
+      ["gp3", "service.k8s.aws/nlb", "service.k8s.aws/nlb"],
+      ["premium-rwo", "networking.gke.io/l4-regional-external", undefined],
+      ["managed-csi-premium", undefined, undefined],
+      [undefined, undefined, undefined],
+    ]);
+  });
+
+  test("what the spec says wins, and members stay internal", () => {
+    const kubernetes = { storageClass: "fast", annotations: { [scheme]: "internet-facing" } };
+    const { spec, objects } = planOf("stretched", "west", [{ provider: "aws" }], { target: { kubernetes } });
+    const [clients, member] = ["public", "voter-1"].map((key) => objectAt(objects, key).metadata.annotations);
+    assert.deepEqual(
+      [spec.target.kubernetes.storageClass, clients?.[scheme], clients?.[hostname], member?.[scheme]],
+      ["fast", "internet-facing", "west.example.com", "internal"],
+    );
+  });
+});
+
+test("what a region can't be is refused, with its option", () => {
+  const certificates = { from: "cert-manager", issuer: "own" };
+  const cases: [string, Values][] = [
+    ["regions.here", argsOf("standby", undefined)],
+    ["regions.secret", argsOf("standby", "west", [], { regions: { secret: undefined } })],
+    ["regions.list.1.networks", argsOf("standby", "west", [{}, { networks: [] }])],
+    [
+      "target.kubernetes.certificates.from",
+      argsOf("standby", "west", [], { target: { kubernetes: { certificates } } }),
+    ],
+    ["gateways", argsOf("stretched", "west", [], { gateways: 2 })],
+    ["backup.storage.type", argsOf("stretched", "eu", [], { backup: { storage: { type: "filesystem" } } })],
+  ];
+  assert.deepEqual(
+    cases.map(([, args]) => planKubernetes(args).errors.map(({ path }) => path)),
+    cases.map(([path]) => [path]),
+  );
+});

@@ -1,0 +1,80 @@
+/** Mode standby on real Kubernetes, through the stack files of production: first one region alone, then its sisters. */
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { regionChecks } from "@quorumkit/schema";
+import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
+import { until } from "../support/until.ts";
+import { type RunningBuckets, startBuckets } from "../support/versitygw.ts";
+import type { KubernetesStack } from "./kubernetes-stack.ts";
+import { clientOf, openRegion, publishNames, type RegionName, secret } from "./regions.ts";
+
+const resources = new AsyncDisposableStack();
+let kubernetes: Kubernetes;
+let buckets: RunningBuckets;
+let west: KubernetesStack;
+let east: KubernetesStack;
+
+/** All of them share two processors, so the others are as small as they can be. */
+async function open(name: RegionName): Promise<KubernetesStack> {
+  const { accessKeyId, secretAccessKey } = buckets.owner;
+  const storage = { endpoint: buckets.url, access_key_id: accessKeyId, secret_access_key: secretAccessKey };
+  await buckets.makeBucket(`coordinator-backups-${name}`);
+  const regions = { "us-east": { members: 1 }, "eu-west": { role: "witness" } };
+  const stack = await openRegion(kubernetes, name, regions, { backup: { enabled: true, storage } });
+  resources.defer(() => stack.remove());
+  return stack;
+}
+
+before(async () => {
+  kubernetes = await startKubernetes({ nodes: 1 });
+  resources.defer(() => kubernetes.stop());
+  buckets = await startBuckets({ host: kubernetes.hostAddress });
+  resources.defer(() => buckets.stop());
+  await publishNames(kubernetes);
+  [west, east] = [await open("us-west"), await open("us-east")];
+});
+
+after(() => resources.disposeAsync());
+
+test("a region comes up while no other exists, and says whom its witness waits for", async () => {
+  const said = await west.up();
+  const ends = ["us-east", "eu-west"].map(
+    (region) => `coordinator-witness-${region}-1.${region}.internal.example.com (TCP 8443, 2380)`,
+  );
+  assert.ok(said.includes(`coordinator-witness-us-west-1 waits for ${ends.join(" and ")}`), said);
+  assert.ok(!said.includes(secret));
+  assert.ok(!(await west.kubectl("get", "configmaps,statefulsets", "--output", "yaml")).includes(secret));
+  const names = (await west.kubectl("get", "pods", "--selector", "quorumkit.io/node", "--output", "name")).trim();
+  assert.deepEqual(
+    names.split("\n"),
+    ["1", "2", "3", "witness-us-west-1"].map((name) => `pod/coordinator-${name}`),
+  );
+});
+
+test("without witnesses it takes no write, and tells DNS so without a credential", async () => {
+  const ask = await clientOf(west);
+  assert.equal((await ask(regionChecks.primary, { open: true })).status, 503);
+  assert.equal((await ask("/api/v1/kv/early", { value: "no" })).status, 503);
+});
+
+test("with the witnesses of the other places it becomes the primary, and takes a write", async () => {
+  await Promise.all([east.up(), (await open("eu-west")).up()]);
+  await publishNames(kubernetes);
+  const ask = await clientOf(west);
+  await until("us-west is the primary", 240_000, async () => {
+    return (await ask(regionChecks.primary, { open: true })).status === 200 || undefined;
+  });
+  assert.equal((await ask("/api/v1/kv/order", { value: "kept in both" })).status, 200);
+});
+
+test("the standby gets the write, refuses one, and is trusted by the authority and the token of the primary", async () => {
+  const ask = await clientOf(east, west);
+  await until("us-east has the write", 120_000, async () => {
+    return (await ask("/api/v1/kv/order")).text.includes("kept in both") || undefined;
+  });
+  const refused = await ask("/api/v1/kv/order", { value: "no" });
+  assert.equal(refused.status, 421);
+  assert.match(refused.text, /not-primary/);
+  assert.equal((await ask(regionChecks.primary, { open: true })).status, 503);
+  assert.equal((await ask(regionChecks.readable, { open: true })).status, 200);
+});

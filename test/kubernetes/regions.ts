@@ -1,0 +1,89 @@
+/** The regions of stacks/prod.yaml side by side on one Kubernetes cluster of a test, a namespace each. */
+import { request } from "node:https";
+import { layer, mapAt } from "@quorumkit/schema";
+import { hostnameAnnotation } from "../../components/targets/kubernetes/nodes/index.ts";
+import type { Kubernetes } from "../support/kubernetes/cluster.ts";
+import { addressesOf } from "../support/kubernetes/network.ts";
+import type { Changes } from "../support/pulumi-project.ts";
+import { clusterOfStack } from "../support/stack-files.ts";
+import { KubernetesStack } from "./kubernetes-stack.ts";
+
+export type RegionName = "us-west" | "us-east" | "eu-west";
+
+export const secret = "the-secret-that-the-regions-of-this-test-share";
+
+/** Opens the stack of a region. `regions` are changes of the items of the list, `changes` those of the rest. */
+export function openRegion(
+  kubernetes: Kubernetes,
+  name: RegionName,
+  regions: Partial<Record<RegionName, Changes>>,
+  changes: Changes = {},
+): Promise<KubernetesStack> {
+  const stack = `prod-${name}`;
+  const { pods, loadBalancers, host } = addressesOf(kubernetes.index);
+  // Networks may not overlap, and all regions are in the same ones here: each names one of them.
+  const networks = { "us-west": pods, "us-east": loadBalancers, "eu-west": host.replace(/\d+$/, "0/24") };
+  const listed = mapAt(clusterOfStack(stack, { regions: true }), "regions")["list"] as { name: RegionName }[];
+  const list = listed.map((region) =>
+    layer({ ...region, networks: [networks[region.name]] }, regions[region.name] ?? {}),
+  );
+  const here = {
+    regions: { secret, list },
+    target: { kubernetes: { namespace: name, storage_class: "standard", balancers: 1 } },
+    observability: { prometheus: { enabled: false } },
+  };
+  return KubernetesStack.open(kubernetes, layer(here, changes), { stack, cluster: name, regions: true }, {});
+}
+
+interface Service {
+  metadata: { annotations?: Record<string, string> };
+  status: { loadBalancer?: { ingress?: { ip: string }[] } };
+}
+
+/** Does what external-dns would: the names that Services ask for lead to their addresses, and no others are known. */
+export async function publishNames(kubernetes: Kubernetes): Promise<Map<string, string>> {
+  const json = await kubernetes.kubectl("get", "services", "--all-namespaces", "--output", "json");
+  const names = new Map(
+    (JSON.parse(json) as { items: Service[] }).items.flatMap(({ metadata, status }) => {
+      const [name, address] = [metadata.annotations?.[hostnameAnnotation], status.loadBalancer?.ingress?.[0]?.ip];
+      return name === undefined || address === undefined ? [] : [[name, address] as const];
+    }),
+  );
+  const inSystem = (...args: string[]) => kubernetes.kubectl("--namespace", "kube-system", ...args);
+  const before = await inSystem("get", "configmap", "coredns", "--output", "jsonpath={.data.Corefile}");
+  const hosts = [...names].map(([name, address]) => `        ${address} ${name}\n`).join("");
+  const zone = `example.com:53 {\n    hosts {\n${hosts}        ttl 1\n    }\n}\n`;
+  const data = { Corefile: `${zone}${before.slice(before.search(/^\.:53/m))}` };
+  await inSystem("patch", "configmap", "coredns", "--patch", JSON.stringify({ data }));
+  await inSystem("delete", "pods", "--selector", "k8s-app=kube-dns");
+  await inSystem("wait", "--for=condition=Ready", "--timeout=120s", "pods", "--selector", "k8s-app=kube-dns");
+  return names;
+}
+
+export async function outputOf(stack: KubernetesStack, name: string): Promise<string> {
+  return String((await stack.stack.outputs())[name]?.value);
+}
+
+/** A client of one region: it knows it by the name of its endpoint, and has authority and token from the stack `trusted`. */
+export async function clientOf(stack: KubernetesStack, trusted = stack) {
+  const { hostname: host } = new URL(await stack.address());
+  const servername = `${stack.place.cluster}.coordinator.example.com`;
+  const [ca, token] = [await outputOf(trusted, "caCertificate"), await outputOf(trusted, "adminToken")];
+  return (path: string, { value, open = false }: { value?: string; open?: boolean } = {}) =>
+    new Promise<{ status: number; text: string }>((resolve, reject) => {
+      const headers = {
+        host: servername,
+        ...(open ? {} : { authorization: `Bearer ${token}` }),
+        ...(value === undefined ? {} : { "content-type": "application/json" }),
+      };
+      const method = value === undefined ? "GET" : "PUT";
+      const sent = request({ host, servername, ca, method, path, headers, agent: false }, (answer) => {
+        let text = "";
+        answer.on("data", (chunk: Buffer) => (text += chunk.toString()));
+        answer.once("end", () => {
+          resolve({ status: answer.statusCode ?? 0, text });
+        });
+      });
+      sent.once("error", reject).end(value === undefined ? undefined : JSON.stringify(value));
+    });
+}

@@ -1,0 +1,73 @@
+/** Mode stretched on real Kubernetes: five voters, 2-2-1, which find each other by their load balancers alone. */
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
+import { until } from "../support/until.ts";
+import type { KubernetesStack } from "./kubernetes-stack.ts";
+import { clientOf, openRegion, outputOf, publishNames, type RegionName } from "./regions.ts";
+
+const resources = new AsyncDisposableStack();
+let kubernetes: Kubernetes;
+let west: KubernetesStack;
+let east: KubernetesStack;
+let eu: KubernetesStack;
+
+async function open(name: RegionName): Promise<KubernetesStack> {
+  const stack = await openRegion(kubernetes, name, {}, { members: 5, regions: { mode: "stretched" } });
+  resources.defer(() => stack.remove());
+  return stack;
+}
+
+before(async () => {
+  kubernetes = await startKubernetes({ nodes: 1 });
+  resources.defer(() => kubernetes.stop());
+  await publishNames(kubernetes);
+  [west, east, eu] = [await open("us-west"), await open("us-east"), await open("eu-west")];
+});
+
+after(() => resources.disposeAsync());
+
+/** A change that replaces the pods. */
+const memoryOf = (memory: string) => ({ resources: { limits: { memory } } });
+
+/** Until the members of us-west count so many as not reached. */
+async function unreached(count: number): Promise<void> {
+  const ask = await clientOf(west);
+  await until(`all but ${count} of five members are reached`, 240_000, async () => {
+    const { status, text } = await ask("/api/v1/cluster/members");
+    if (status !== 200) return undefined;
+    const { members } = JSON.parse(text) as { members: { status: string }[] };
+    const having = (wanted: string) => members.filter(({ status: is }) => is === wanted).length;
+    return (having("unreachable") === count && having("ready") === 5 - count) || undefined;
+  });
+}
+
+test("each region comes up without the others, and then they are one cluster", async () => {
+  const [said] = await Promise.all([west.up(), east.up(), eu.up()]);
+  assert.match(
+    said,
+    /coordinator-us-west-1 waits for .*coordinator-eu-west-1\.eu-west\.internal\.example\.com \(TCP \d+, 2380\)/,
+  );
+  await publishNames(kubernetes);
+  await unreached(0);
+  const [write, read] = [await clientOf(west), await clientOf(eu, west)];
+  assert.equal((await write("/api/v1/kv/order", { value: "everywhere" })).status, 200);
+  await until("eu-west has the write", 60_000, async () => {
+    return (await read("/api/v1/kv/order")).text.includes("everywhere") || undefined;
+  });
+});
+
+test("a region rolls its members, and learns the id of the cluster", async () => {
+  const said = await west.up(memoryOf("900Mi"));
+  assert.match(said, /replaces coordinator-us-west-1/);
+  assert.match(said, /replaces coordinator-us-west-2/);
+  assert.match(await outputOf(west, "clusterId"), /^[0-9a-f]+$/);
+});
+
+test("while a region is gone, a roll that would cost the quorum is refused, and writes go on", async () => {
+  await east.kubectl("scale", "statefulset", "coordinator-us-east", "--replicas", "0");
+  await unreached(2);
+  const said = await west.failingUp(memoryOf("800Mi"));
+  assert.match(said, /the regions can't do without coordinator-us-west-1 now: 2 of 5 would vote, and a quorum is 3/);
+  assert.equal((await (await clientOf(west))("/api/v1/kv/later", { value: "still" })).status, 200);
+});

@@ -1,0 +1,95 @@
+/** What nginx does for a region in mode standby. */
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import type { ServerResponse } from "node:http";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { regionChecks } from "@quorumkit/schema";
+import { threeRegions } from "../../schema/rules/region-examples.ts";
+import { until } from "../support/until.ts";
+import { startBalancer } from "./balanced.ts";
+import { sendJson, sendRaw, StubNode } from "./stub-node.ts";
+
+/** Two nodes that answer alike behind the load balancer of `west`; `asked` counts what reached them. */
+async function start(t: TestContext, answer: (response: ServerResponse) => void, loadBalancer = {}) {
+  const nodes = await StubNode.startAll(t, 2);
+  const balanced = await startBalancer(t, {
+    backends: nodes.map(({ backend }) => backend),
+    loadBalancer: { tls: { enabled: false }, health_check: { interval: "2s", timeout: "2s" }, ...loadBalancer },
+    more: threeRegions("standby", [], { regions: { here: "west" } }),
+  });
+  for (const node of nodes) {
+    const series = `load_balancer_backend_ready{node_id="${node.id}"}`;
+    await until(`${node.id} is ready`, 20_000, async () => (await balanced.metric(series)) === 1 || undefined);
+    node.answer = (_request, response) => {
+      answer(response);
+    };
+  }
+  const asked = (path: string) => nodes.flatMap(({ received }) => received).filter(({ url }) => url === path).length;
+  return { ...balanced, asked };
+}
+
+test("the checks pass every limit, and 503 is the node's own answer", async (t) => {
+  const closed = {
+    access: { admin_networks: ["192.0.2.0/24"] },
+    rate_limits: { api: { requests_per_second: 1, burst: 0 } },
+  };
+  const { url, asked } = await start(
+    t,
+    (response) => {
+      sendJson(response, 503, { primary: false });
+    },
+    closed,
+  );
+  for (const path of Object.values(regionChecks)) {
+    for (let count = 0; count < 10; count += 1) {
+      const answer = await fetch(`${url}${path}`);
+      assert.deepEqual([answer.status, await answer.json()], [503, { primary: false }]);
+    }
+    assert.equal(asked(path), 10);
+  }
+});
+
+test("a switch is passed on line by line, and never asked for twice", async (t) => {
+  let held: ServerResponse | undefined;
+  const { url, asked } = await start(t, (response) => {
+    if (held !== undefined) response.destroy();
+    else (held = response).write('{"step":1}\n');
+  });
+  const answer = await fetch(`${url}/api/v1/regions/switch`, { method: "POST" });
+  const first = await answer.body?.pipeThrough(new TextDecoderStream()).getReader().read();
+  assert.equal(first?.value, '{"step":1}\n');
+  held?.end();
+  assert.equal((await fetch(`${url}/api/v1/regions/set-aside`, { method: "DELETE" })).status, 502);
+  assert.equal(asked("/api/v1/regions/set-aside"), 1);
+});
+
+test("421 reaches the client as it is, whose connection ends after 30 s at the latest", async (t) => {
+  const { url, asked, directory } = await start(t, (response) => {
+    sendJson(response, 421, { code: "not-primary" });
+  });
+  // fetch would ask once more by itself.
+  const answer = await sendRaw(
+    url,
+    "DELETE /api/v1/kv/a HTTP/1.1\r\nHost: west.example.com\r\nConnection: close\r\n\r\n",
+  );
+  assert.match(answer, /^HTTP\/1\.1 421 .*\{"code":"not-primary"\}/s);
+  assert.equal(asked("/api/v1/kv/a"), 1);
+  assert.match(await readFile(join(directory, "nginx.conf"), "utf8"), /^ +keepalive_time 30s;$/m);
+});
+
+test("the name of the region's endpoint is served beside the server name, and no other", async (t) => {
+  const { url } = await start(
+    t,
+    (response) => {
+      sendJson(response, 200, {});
+    },
+    { server_name: "orders.example.com" },
+  );
+  const statusFor = async (host: string) =>
+    (await sendRaw(url, `GET ${regionChecks.readable} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`)).slice(
+      9,
+      12,
+    );
+  assert.deepEqual([await statusFor("west.example.com"), await statusFor("east.example.com")], ["200", "421"]);
+});
