@@ -8,7 +8,7 @@ const floors = {
   "components/": ["plan", "resources", "services", "provider", "targets"],
   "node-runtime/": [
     ...["common", "config", "tls", "metrics", "store", "etcd", "http", "load", "cluster", "p2p", "workloads"],
-    ...["backup", "fault-tolerance", "recovery", "api", "node", "balancer", "cli"],
+    ...["backup", "regions", "fault-tolerance", "recovery", "api", "node", "balancer", "cli"],
   ],
 };
 

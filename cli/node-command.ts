@@ -7,19 +7,31 @@ import type { Surroundings } from "./options.ts";
 /** The Node.js that the node program is written for. */
 const neededNode = 24;
 
-/** Adds `node`. Its words are for the other program, `--help` too. */
+/** Adds `node`. */
 export function addNodeCommand(program: Command, surroundings: Surroundings): void {
-  program
-    .command("node")
+  passOn(program.command("node"), [], surroundings).description(
+    "Run a node, or look after one that runs: all commands of quorumkit-node. `node --help` lists them.",
+  );
+}
+
+/** Adds `regions`. It is a command of the node's program, so that pods have it too. */
+export function addRegionsCommand(program: Command, surroundings: Surroundings): void {
+  passOn(program.command("regions"), ["regions"], surroundings).description(
+    "Look at the regions of a cluster with standbys, and move its primary: status, switch, fail-over, fail-back, drill.",
+  );
+}
+
+/** The words of the command are for the other program, `--help` too. */
+function passOn(command: Command, first: readonly string[], surroundings: Surroundings): Command {
+  return command
     .usage("<command> [options]")
-    .description("Run a node, or look after one that runs: all commands of quorumkit-node. `node --help` lists them.")
     .argument("[words...]")
     .helpOption(false)
     .allowUnknownOption()
     .passThroughOptions()
     .action(async (words: string[]) => {
       requireNode(process.versions.node);
-      await become(words, surroundings);
+      await become([...first, ...words], surroundings);
     });
 }
 

@@ -9,7 +9,7 @@ import { addHashCommand } from "./hash-password.ts";
 import { addImportCommand } from "./import-command.ts";
 import type { InitOptions } from "./init/init.ts";
 import { targets, titleOf } from "./init/templates.ts";
-import { addNodeCommand } from "./node-command.ts";
+import { addNodeCommand, addRegionsCommand } from "./node-command.ts";
 import {
   addColourOption,
   directoryName,
@@ -172,6 +172,7 @@ function build(surroundings: Surroundings, colours: Terminal["colours"]): Comman
   program.commandsGroup("Change a cluster:");
   addValidateCommand(program, surroundings);
   addPreviewCommand(program, surroundings);
+  addRegionsCommand(program, surroundings);
   addImportCommand(program, surroundings);
   addHashCommand(program, surroundings);
   program.commandsGroup("Write a cluster for other tools:");

@@ -23,6 +23,7 @@ import { ApiProblem } from "../http/problem.ts";
 import { requestIdOf, requestLog } from "../http/request.ts";
 import { followProxies, TrustedProxies } from "../http/trusted-proxies.ts";
 import { registerForwardGuard } from "../p2p/forwarding.ts";
+import { isCopied } from "../regions/copied.ts";
 import { adminNodeRoutes } from "./admin-node.ts";
 import { registerAliases } from "./aliases.ts";
 import { backupRoutes } from "./backups.ts";
@@ -44,6 +45,7 @@ import { registerOpenApi } from "./openapi.ts";
 import { p2pRoutes } from "./p2p.ts";
 import { predictionRoutes } from "./prediction.ts";
 import { probeRoutes } from "./probes.ts";
+import { onlyAtPrimary, regionRoutes } from "./regions.ts";
 import { repairRoutes } from "./repair.ts";
 import { statusPageRoutes } from "./status-page.ts";
 import { statusRoutes } from "./status.ts";
@@ -55,12 +57,12 @@ const scopes: readonly (readonly AddRoutes[])[] = [
   [
     ...[probeRoutes, healthRoutes, statusRoutes, loadRoutes, loginRoutes, clusterRoutes, consensusRoutes, eventRoutes],
     ...[adminNodeRoutes, p2pRoutes, configRoutes, faultToleranceRoutes, predictionRoutes, backupRoutes, debugRoutes],
-    ...[watchRoutes, statusPageRoutes],
+    ...[regionRoutes, statusPageRoutes],
     (scope, { formation }) => {
       formationRoutes(scope, formation);
     },
   ],
-  [keyValueRoutes],
+  [onlyAtPrimary, watchRoutes, keyValueRoutes],
   [takeJsonFromCurl, clusterChangeRoutes, repairRoutes],
   [workloadRoutes],
 ];
@@ -114,8 +116,10 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
 }
 
 /** Paths of a workload that this release doesn't have are answered with 501, which says so; 404 would not. */
-function workloadRoutes(app: FastifyInstance, { slot }: AppDeps): void {
+function workloadRoutes(app: FastifyInstance, deps: AppDeps): void {
+  const { slot } = deps;
   if (slot.available) {
+    if (isCopied(`${slot.workload.name}/`)) onlyAtPrimary(app, deps);
     slot.workload.routes(app);
     return;
   }

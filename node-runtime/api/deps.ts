@@ -21,6 +21,8 @@ import { LoneCluster } from "../cluster/lone-cluster.ts";
 import type { NodeKeys } from "../cluster/hand-over/hand-over.ts";
 import type { FormationDeps } from "../cluster/formation/routes.ts";
 import type { SlowRequests } from "../load/slow-requests.ts";
+import type { Store } from "../store/store.ts";
+import type { Regions } from "../regions/index.ts";
 import type { P2pView } from "../p2p/view.ts";
 import type { Guard } from "../http/access/guard.ts";
 import type { Login } from "../http/access/login.ts";
@@ -75,6 +77,8 @@ export interface AppDeps {
   slowRequests: SlowRequests;
   faultTolerance: FaultTolerance;
   backups: Backups;
+  /** Undefined but in mode standby. */
+  regions: Regions | undefined;
   recovery: Pick<RecoveryWatch, "findings">;
   formation: FormationDeps;
   p2p: P2pView;
@@ -83,6 +87,11 @@ export interface AppDeps {
   /** Told how many watches are open. */
   onWatches: (open: number) => void;
   now: () => number;
+}
+
+/** The store as clients have it. */
+export function clientStoreOf({ regions, store }: Pick<AppDeps, "regions" | "store">): Store {
+  return regions?.store ?? store;
 }
 
 const lone = new WeakMap<AppDeps["identity"], Cluster>();

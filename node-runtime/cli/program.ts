@@ -22,6 +22,7 @@ import {
 } from "./options.ts";
 import type { Output } from "./output.ts";
 import type { PreStopOptions } from "./pre-stop.ts";
+import { addRegionsCommands } from "./regions-commands.ts";
 import type { StartCommandOptions } from "./start.ts";
 
 /**
@@ -153,6 +154,7 @@ export function buildProgram(output: Output): Command {
   addBackupCommands(program, output);
   addRestoreCommands(program, output);
   addRecoveryCommands(program, output);
+  addRegionsCommands(program, output);
   addSpaceCommand(program, output);
   addMonitorCommand(program, output);
   return program;

@@ -34,6 +34,7 @@ import { RequestMeter } from "../metrics/request-meter.ts";
 import type { MetricsServer } from "../metrics/server.ts";
 import { makePeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
 import { RecoveryWatch } from "../recovery/watch.ts";
+import { isCopied } from "../regions/copied.ts";
 import { LateStore } from "../store/late-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";
 import type { RunningApi } from "./api.ts";
@@ -133,10 +134,18 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const cluster = engineOfNode(config) === "etcd" ? new ClusterHandle() : undefined;
   const clockLead = (): number => cluster?.current?.clockLead() ?? 0;
   const quotas = new Quotas(store, now);
+  // A lone node leads itself.
+  const leads = (): boolean =>
+    parts.engine !== undefined && (parts.engine.cluster?.standing().role ?? "leader") === "leader";
+  const regions =
+    config.multiRegion?.mode === "standby"
+      ? await (await import("../regions/index.ts")).makeRegions({ config: live, store, metrics, log, leads, now })
+      : undefined;
+  const copied = isCopied(`${systems[config.system].workload}/`) ? regions : undefined;
   const slot = makeWorkload(() => ({
-    ...{ nodeId, config: () => live.current, store, metrics, log, quotas },
+    ...{ nodeId, config: () => live.current, store: copied?.store ?? store, metrics, log, quotas },
     now: () => now() - clockLead(),
-    outOfStep: () => clockLead() !== 0,
+    outOfStep: () => clockLead() !== 0 || (copied !== undefined && copied.region.standing.held() === undefined),
     onConfig: (listener: () => void) => live.subscribe(listener),
     peers: signer && {
       authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
@@ -173,8 +182,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     joinToken: () => live.joinToken,
     app: () => parts.api?.app,
     isReady: () => state.phase === "ready",
-    // A lone node leads itself.
-    isLeader: () => parts.engine !== undefined && (parts.engine.cluster?.standing().role ?? "leader") === "leader",
+    isLeader: leads,
     inFlight: () => meter.inFlight,
     workload: slot.available ? slot.workload.name : slot.name,
     ...(options.ports?.p2p === undefined ? {} : { overrides: { port: options.ports.p2p } }),
@@ -191,7 +199,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
 
   const deps: AppDeps = {
     ...{ identity, config: live, configFile: options.configFile, log, state, loop, pressure: options.pressure, now },
-    ...{ store, slot, meter, load, guard, quotas, certificates, keys, faultTolerance, recovery, backups, p2p },
+    ...{ store, slot, meter, load, guard, quotas, certificates, keys, faultTolerance, recovery, backups, regions, p2p },
     login: new Login({
       security: () => live.current.security,
       store,

@@ -7,6 +7,7 @@ import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import { startMetricsServer } from "../metrics/server.ts";
 import { p2pPhase } from "../p2p/phase.ts";
 import type { RecoveryWatch } from "../recovery/watch.ts";
+import type { Regions } from "../regions/index.ts";
 import { startApi } from "./api.ts";
 import type { NodeParts } from "./assemble.ts";
 import { patiently } from "./patience.ts";
@@ -53,6 +54,19 @@ function recoveryPhase(watch: RecoveryWatch): StartPhase {
   };
 }
 
+function regionsPhase(regions: Regions): StartPhase {
+  return {
+    name: "regions",
+    startLimitMilliseconds: 1_000,
+    stopLimitMilliseconds: 10_000,
+    start: () => {
+      regions.start();
+      return Promise.resolve();
+    },
+    stop: () => regions.close(),
+  };
+}
+
 /** Longer than any drain_timeout, which limits the drain itself. */
 const drainLimitMilliseconds = 11 * 60_000;
 
@@ -67,6 +81,7 @@ export function phasesOf(node: NodeParts): StartPhase[] {
     faultTolerancePhase(node.deps.faultTolerance),
     backupsPhase(node),
     recoveryPhase(node.recovery),
+    ...(node.deps.regions === undefined ? [] : [regionsPhase(node.deps.regions)]),
     workloadPhase(node),
     servingPhase(node),
   ];

@@ -37,7 +37,7 @@ export interface WorkloadContext {
   quotas: Quotas;
   /** Milliseconds since the epoch, as the cluster has it. */
   now: () => number;
-  /** Whether this machine has another time: then others do what time brings about. */
+  /** Whether this machine has another time, or its region is not the primary: then others do what time brings about. */
   outOfStep: () => boolean;
 }
 

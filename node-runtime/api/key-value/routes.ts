@@ -8,8 +8,8 @@ import { liveSettings } from "../../workloads/live-settings.ts";
 import { requireOwnKeys } from "../../http/access/holder-limits.ts";
 import { ApiProblem, problemAnswers } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
-import type { Consistency } from "../../store/store.ts";
-import type { AppDeps } from "../deps.ts";
+import type { Consistency, Store } from "../../store/store.ts";
+import { type AppDeps, clientStoreOf } from "../deps.ts";
 import { checkKey, type Condition, deleteKey, entryJson, listPage, readKey, writeKey, writtenJson } from "./space.ts";
 
 export const wholeNumber = (what: string) =>
@@ -75,7 +75,8 @@ export function keyValueRoutes(app: FastifyInstance, deps: AppDeps): void {
   writeRoutes(app, deps);
 }
 
-function readRoutes(parent: FastifyInstance, { store }: AppDeps): void {
+function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
+  const store = clientStoreOf(deps);
   const app = parent.withTypeProvider<ZodTypeProvider>();
   app.get(
     "/api/v1/kv/*",
@@ -121,10 +122,11 @@ function readRoutes(parent: FastifyInstance, { store }: AppDeps): void {
   );
 }
 
-function writeRoutes(parent: FastifyInstance, { store, config }: AppDeps): void {
+function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
+  const store = clientStoreOf(deps);
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const mostBytes = liveSettings(
-    () => config.current,
+    () => deps.config.current,
     ({ tasks }) => parseSize(tasks.keyValue.maxValueSize),
   );
   app.put(
@@ -175,7 +177,7 @@ function writeRoutes(parent: FastifyInstance, { store, config }: AppDeps): void 
 }
 
 /** The key that a request names. @throws ApiProblem */
-function keyOf({ params, holderLimits }: KeyRequest, store: AppDeps["store"]): string {
+function keyOf({ params, holderLimits }: KeyRequest, store: Store): string {
   const key = checkKey(params["*"], store);
   requireOwnKeys(holderLimits, key);
   return key;

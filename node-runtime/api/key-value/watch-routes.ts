@@ -12,7 +12,7 @@ import { ApiProblem, problemAnswers, problemDocument } from "../../http/problem.
 import { requireOwnKeys } from "../../http/access/holder-limits.ts";
 import { requestIdHeader } from "../../http/request.ts";
 import type { WatchBatch } from "../../store/store.ts";
-import type { AppDeps } from "../deps.ts";
+import { type AppDeps, clientStoreOf } from "../deps.ts";
 import { wholeNumber } from "./routes.ts";
 import { eventJson, spacePrefix } from "./space.ts";
 
@@ -31,7 +31,9 @@ const watchQuery = z.strictObject({
     .optional(),
 });
 
-export function watchRoutes(parent: FastifyInstance, { store, config, drain, onWatches }: AppDeps): void {
+export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
+  const { config, drain, onWatches } = deps;
+  const store = clientStoreOf(deps);
   let open = 0;
   const count = (change: number): void => {
     open += change;

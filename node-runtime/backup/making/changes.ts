@@ -14,6 +14,7 @@ const prefixes = [
   leadershipIntentKey.slice(0, leadershipIntentKey.lastIndexOf("/") + 1),
   "backups/",
   "fault-tolerance/",
+  "regions/",
 ];
 const keys = [rosterKey, identityKey];
 

@@ -32,6 +32,11 @@ export function onShutOut({ raw }: Pick<FastifyReply, "raw">, listener: (refusal
   raw.once(shutOut, listener);
 }
 
+/** Tells a route that its open request has to end. */
+export function shutOutWith({ raw }: Pick<FastifyReply, "raw">, refusal: ApiProblem): void {
+  raw.emit(shutOut, refusal);
+}
+
 export class OpenRequests {
   readonly #guard: Guard;
   readonly #now: () => number;
@@ -88,7 +93,7 @@ export class OpenRequests {
       if (open.told || !(error instanceof ApiProblem) || error.statusCode >= 500) return;
       open.told = true;
       open.checkAt = this.#now() + lookMilliseconds;
-      open.reply.raw.emit(shutOut, error);
+      shutOutWith(open.reply, error);
     };
     try {
       const { access = "public", permission } = open.request.routeOptions.config;

@@ -91,6 +91,11 @@ export class Committer {
     this.#held = await this.#readLedger();
   }
 
+  /** In a standby the node's ledger is written by its namesake in the primary. */
+  catchUp(stored: HeldLedger): void {
+    if (this.#running === null && stored.revision > (this.#held?.revision ?? 0)) this.#held = stored;
+  }
+
   /** Commits one change, together with others. Rejects with the store's errors. */
   commit(change: Change): Promise<CommitOutcome> {
     return new Promise((resolve, reject) => {

@@ -143,6 +143,7 @@ export class LedgerReader {
     const others = [...ledgers].filter(([nodeId]) => ledgerKey(nodeId) !== this.#ownKey);
     this.#others = sumLedgers(others.map(([, stored]) => stored.ledger));
     this.#readAt = this.#now();
+    for (const [nodeId, stored] of ledgers) if (ledgerKey(nodeId) === this.#ownKey) this.#committer.catchUp(stored);
   }
 }
 

@@ -116,7 +116,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, parts: Ro
   app.get(
     `${base}/health/operations`,
     {
-      config: { permission: "tasks:read" },
+      config: { permission: "tasks:read", anyRegion: true },
       schema: {
         tags: ["health"],
         summary: "Operations in progress",

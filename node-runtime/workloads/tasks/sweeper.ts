@@ -41,7 +41,7 @@ interface SweeperParts {
   trimmer: LogTrimmer;
   settings: () => TaskSettings;
   now: () => number;
-  /** Whether this machine has another time than the cluster. */
+  /** Whether this machine has another time than the cluster, or its region is not the primary. */
   outOfStep: () => boolean;
   log: Logger;
 }

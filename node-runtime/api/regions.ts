@@ -1,0 +1,234 @@
+/** `/api/v1/regions`: checks for DNS, what regions ask of each other, and switch, failover and drill. */
+import { Readable } from "node:stream";
+import { regionChecks } from "@quorumkit/schema";
+import type { FastifyInstance, FastifyReply } from "fastify";
+import type { ZodTypeProvider } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { onShutOut, shutOutWith } from "../http/access/open-requests.ts";
+import { ApiProblem, problemAnswers } from "../http/problem.ts";
+import { digestOfCopy } from "../regions/copied.ts";
+import { feed } from "../regions/feed.ts";
+import {
+  digestForm,
+  type Outcome,
+  overviewForm,
+  positionForm,
+  regionsPath,
+  setAsideForm,
+  statusForm,
+} from "../regions/forms.ts";
+import type { Regions } from "../regions/index.ts";
+import { drill, failOver, type Say, switchTo } from "../regions/procedures.ts";
+import { clearSetAside, listSetAside } from "../regions/set-aside.ts";
+import { readState } from "../regions/state.ts";
+import { type AppDeps, clusterOf } from "./deps.ts";
+import { judge } from "./judgement.ts";
+
+const tags = ["regions"];
+const refusals = problemAnswers(401, 403, 409, 503);
+const linesType = "application/x-ndjson";
+const linesAnswer = (description: string) => ({
+  200: { description, content: { [linesType]: { schema: z.string() } } },
+  ...problemAnswers(400),
+  ...refusals,
+});
+
+export function regionRoutes(app: FastifyInstance, deps: AppDeps): void {
+  checkRoutes(app, deps);
+  lookRoutes(app, deps);
+  streamRoute(app, deps);
+  procedureRoutes(app, deps);
+}
+
+/** Turns requests of a scope away where the region is not the primary, before their body is read. */
+export function onlyAtPrimary(app: FastifyInstance, { regions }: AppDeps): void {
+  if (regions === undefined) return;
+  const { standing } = regions.region;
+  app.addHook("onRequest", async (request, reply) => {
+    const { config } = request.routeOptions;
+    if (config.anyRegion === true) return;
+    if (request.method !== "GET" && request.method !== "HEAD") {
+      if (standing.held() === undefined) throw standing.refusal("not-applied");
+    } else if ((request.query as { consistency?: unknown }).consistency !== "stale" || !standing.state?.position) {
+      await standing.confirm();
+    }
+    if (config.stream !== true && config.waits !== true) return;
+    const held = standing.held();
+    const timer = setInterval(() => {
+      if (standing.held() !== held) shutOutWith(reply, standing.refusal("not-applied"));
+    }, 1_000);
+    reply.raw.once("close", () => {
+      clearInterval(timer);
+    });
+  });
+}
+
+function checkRoutes(parent: FastifyInstance, deps: AppDeps): void {
+  const answer = z.object({ ok: z.boolean() });
+  const standing = deps.regions?.region.standing;
+  const hasQuorum = () => clusterOf(deps).standing().leader !== null;
+  const checks = [
+    [regionChecks.primary, "Whether this region takes writes", () => !standing || standing.held() !== undefined],
+    [regionChecks.readable, "Whether this region has all data", () => !standing || Boolean(standing.state?.position)],
+  ] as const;
+  for (const [path, summary, holds] of checks) {
+    parent.get(
+      path,
+      {
+        config: { always: true, access: "public" },
+        schema: { tags, summary, description: "For health checks of DNS.", response: { 200: answer, 503: answer } },
+      },
+      async (_request, reply) => {
+        const ok = (await judge(deps)).ready && hasQuorum() && holds();
+        return reply
+          .code(ok ? 200 : 503)
+          .header("cache-control", "no-store")
+          .send({ ok });
+      },
+    );
+  }
+}
+
+function lookRoutes(parent: FastifyInstance, deps: AppDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const about = <Answer extends z.ZodType>(summary: string, answer: Answer) => ({
+    config: { access: "admin", untimed: true, audited: false } as const,
+    schema: { tags, summary, response: { 200: answer, ...refusals } },
+  });
+  app.get(regionsPath, about("All regions, as this one sees them", overviewForm), () => regionsOf(deps).overview());
+  app.get(`${regionsPath}/status`, about("This region", statusForm), () => regionsOf(deps).region.status());
+  app.get(`${regionsPath}/digest`, about("Digest of the keys and tasks of this region", digestForm), () =>
+    digestOfCopy(regionsOf(deps).region.parts.store),
+  );
+  app.get(
+    `${regionsPath}/set-aside`,
+    {
+      config: { access: "admin" },
+      schema: {
+        ...{ tags, summary: "Writes of this region that a failover left behind" },
+        querystring: z.strictObject({ cursor: z.string().max(100).optional() }),
+        response: { 200: setAsideForm, ...problemAnswers(400), ...refusals },
+      },
+    },
+    ({ query }) => listSetAside(regionsOf(deps).region.parts.store, query.cursor),
+  );
+  app.delete(
+    `${regionsPath}/set-aside`,
+    {
+      config: { access: "admin", untimed: true },
+      schema: {
+        ...{ tags, summary: "Forget them" },
+        querystring: z.strictObject({ count: z.coerce.number().int().min(0).describe("How many the caller has seen") }),
+        response: { 200: z.object({ cleared: z.int() }), ...problemAnswers(400), ...refusals },
+      },
+    },
+    async ({ query: { count } }) => {
+      if (await clearSetAside(regionsOf(deps).region.parts.store, count)) return { cleared: count };
+      throw new ApiProblem(
+        "conflict",
+        `there are not ${count} writes set aside, or more are being set aside; list them again`,
+      );
+    },
+  );
+}
+
+function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
+  parent.withTypeProvider<ZodTypeProvider>().post(
+    `${regionsPath}/stream`,
+    {
+      config: { access: "admin", stream: true },
+      schema: {
+        ...{ tags, summary: "Every change after a position, for a standby" },
+        body: z.strictObject({ epoch: z.int(), position: positionForm.nullable() }),
+        response: linesAnswer("Changes, a JSON document on each line"),
+      },
+    },
+    async ({ body }, reply) => {
+      const { store, settings } = regionsOf(deps).region.parts;
+      const { state } = await readState(store);
+      const { position } = state;
+      if (state.role === "standby" || position?.epoch !== body.epoch) {
+        throw new ApiProblem("conflict", `${settings().region} is not the primary of epoch ${body.epoch}`);
+      }
+      const left = new AbortController();
+      const end = (): void => {
+        left.abort();
+      };
+      reply.raw.once("close", end);
+      onShutOut(reply, end);
+      const signal = AbortSignal.any([deps.drain, left.signal]);
+      const lines = async function* () {
+        try {
+          yield* feed(store, { ...state, position }, body.position, signal);
+        } catch (error) {
+          if (!signal.aborted) deps.log.warn({ reason: (error as Error).message }, "the stream to a standby has ended");
+        }
+      };
+      return sendLines(reply, lines());
+    },
+  );
+}
+
+function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const about = <Body extends z.ZodType>(summary: string, body: Body) => ({
+    config: { access: "admin", untimed: true } as const,
+    schema: { tags, summary, body, response: linesAnswer("A JSON document on each line: step, then outcome or error") },
+  });
+  const run = (reply: FastifyReply, procedure: (region: Regions["region"], say: Say) => Promise<Outcome>) => {
+    const { region } = regionsOf(deps);
+    return sendLines(
+      reply,
+      progressOf((say) => procedure(region, say), deps),
+    );
+  };
+  app.post(
+    `${regionsPath}/switch`,
+    about("Make a standby the primary, with every write; asked of the primary", z.strictObject({ to: z.string() })),
+    async ({ body }, reply) => run(reply, (region, say) => switchTo(region, body.to, say)),
+  );
+  app.post(
+    `${regionsPath}/fail-over`,
+    about("Take over from a primary that is gone", z.strictObject({ force: z.boolean().default(false) })),
+    async ({ body }, reply) => run(reply, (region, say) => failOver(region, body.force, say)),
+  );
+  app.post(
+    `${regionsPath}/drill`,
+    about("Give the primary up, measure the failover, and take it back", z.strictObject({})),
+    async (_request, reply) => run(reply, drill),
+  );
+}
+
+/** The work goes on where the client leaves. Proxies end what is silent, so something is said each second. */
+function progressOf(work: (say: Say) => Promise<Outcome>, { log }: AppDeps): AsyncIterable<object> {
+  const lines = new Readable({ objectMode: true, read: () => undefined });
+  const timer = setInterval(() => lines.push({}), 1_000).unref();
+  const say = (step: string): void => {
+    log.info({ step }, "regions");
+    lines.push({ step });
+  };
+  void work(say)
+    .then(
+      (outcome) => lines.push({ outcome }),
+      (error: unknown) => lines.push({ error: (error as Error).message }),
+    )
+    .finally(() => {
+      clearInterval(timer);
+      lines.push(null);
+    });
+  return lines;
+}
+
+function sendLines(reply: FastifyReply, lines: AsyncIterable<object>): FastifyReply {
+  const texts = async function* () {
+    for await (const line of lines) yield `${JSON.stringify(line)}\n`;
+  };
+  return reply
+    .headers({ "content-type": linesType, "cache-control": "no-store", "x-accel-buffering": "no" })
+    .send(Readable.from(texts(), { objectMode: false }));
+}
+
+function regionsOf({ regions }: AppDeps): Regions {
+  if (regions !== undefined) return regions;
+  throw new ApiProblem("no-standbys", "this cluster has no standbys in other regions: regions.mode is not standby");
+}

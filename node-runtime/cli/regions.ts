@@ -1,0 +1,221 @@
+/** `regions …`: needs the address of one region that answers and the admin token; neither Pulumi nor a cloud. */
+import { readFile } from "node:fs/promises";
+import { z } from "zod";
+import { clockLeewayMilliseconds } from "../cluster/peer-auth/signer.ts";
+import { parseJson } from "../common/calls.ts";
+import { CallError, Calls } from "../regions/calls.ts";
+import {
+  comparePositions,
+  type Outcome,
+  type Overview,
+  overviewForm,
+  regionsPath,
+  setAsideForm,
+} from "../regions/forms.ts";
+import { runProcedure } from "../regions/others.ts";
+import { CommandError, count, exitCode, formatTable, type Output, plain, printResult } from "./output.ts";
+
+export interface RegionsOptions {
+  url: string[];
+  caFile?: string;
+  to?: string;
+  force?: boolean;
+  region?: string;
+  count?: number;
+}
+
+type Place = Overview["regions"][number];
+
+interface Context {
+  options: RegionsOptions;
+  output: Output;
+  calls: Calls;
+  token: string | undefined;
+  overview: Overview;
+}
+
+const timeoutMilliseconds = 15_000;
+
+const commands = {
+  status,
+  switch: switchOver,
+  "fail-over": failOver,
+  "fail-back": failBack,
+  drill,
+  "set-aside": listSetAside,
+  "clear-set-aside": clearSetAside,
+};
+
+export type RegionsCommand = keyof typeof commands;
+
+/** @throws CommandError */
+export async function regionsCommand(name: RegionsCommand, options: RegionsOptions, output: Output): Promise<void> {
+  const { QUORUMKIT_ADMIN_TOKEN: given, QUORUMKIT_ADMIN_TOKEN_FILE: file } = process.env;
+  const token = given ?? (await textOf("QUORUMKIT_ADMIN_TOKEN_FILE", file))?.trim();
+  const calls = new Calls(await textOf("--ca-file", options.caFile));
+  try {
+    await commands[name]({ options, output, calls, token, overview: await overviewAt(calls, options.url, token) });
+  } catch (error) {
+    throw error instanceof CallError ? failure(plain(error.message)) : error;
+  } finally {
+    await calls.close();
+  }
+}
+
+async function textOf(source: string, file: string | undefined): Promise<string | undefined> {
+  if (file === undefined) return undefined;
+  return readFile(file, "utf8").catch((error: unknown) => {
+    throw new CommandError(`${source}: ${(error as Error).message}`, exitCode.usage);
+  });
+}
+
+async function overviewAt(calls: Calls, urls: readonly string[], token: string | undefined): Promise<Overview> {
+  const asked = urls.map((url) =>
+    calls.json({ url, path: regionsPath, token, answer: overviewForm, timeoutMilliseconds }),
+  );
+  return Promise.any(asked).catch((error: unknown) => {
+    const errors = (error as AggregateError).errors as CallError[];
+    const fix = errors.some(({ status }) => status === 401 || status === 403)
+      ? "put the admin token into QUORUMKIT_ADMIN_TOKEN"
+      : "give the --url of another region, or --ca-file where its certificate is not trusted";
+    const isWrongCluster = errors.some(({ code }) => code === "no-standbys");
+    throw new CallError(errors.map(({ message }) => message).join("; ") + (isWrongCluster ? "" : `. Fix: ${fix}`));
+  });
+}
+
+function status({ overview, output }: Context): Promise<void> {
+  const rows = overview.regions.map(({ name, status: own, round_trip_ms: trip }) => [
+    name,
+    own === null ? "no answer" : own.role === "primary" && !own.writable ? "primary, takes no writes" : own.role,
+    String(own?.position?.epoch ?? "-"),
+    own === null ? "-" : seconds(own.lag_seconds),
+    trip === null ? "-" : `${trip} ms`,
+  ]);
+  const columns = ["REGION", "ROLE", "EPOCH", "LAG", "ROUND TRIP"].map((title, index) => ({ title, right: index > 1 }));
+  const problems = problemsOf(overview);
+  const { drill: last } = overview;
+  const drilled =
+    last === null
+      ? "none yet"
+      : `${last.at}, ${last.error ?? (last.ok === null ? "under way" : measured(overview, last.rto_seconds, last.rpo_seconds))}`;
+  const lines = [`automatic failover: ${overview.automated_failover ? "on" : "off"}`, `latest drill: ${drilled}`];
+  report(output, overview, [formatTable(columns, rows, output), "", ...lines.map(plain)].join("\n"), problems);
+  return Promise.resolve();
+}
+
+function problemsOf({ regions }: Overview): string[] {
+  const each = regions.flatMap(({ name, status: own, error, clock_lead_ms: lead }) =>
+    [
+      error ?? own?.reason,
+      Math.abs(lead ?? 0) > clockLeewayMilliseconds &&
+        `its clock is ${seconds(Math.abs(lead ?? 0) / 1000)} off, and so is the lag that is shown. Fix: let NTP set the clocks`,
+      (own?.set_aside ?? 0) > 0 &&
+        `${count(own?.set_aside ?? 0, "write")} set aside by a failover: quorumkit regions set-aside --region ${name}`,
+    ].flatMap((problem) => (typeof problem === "string" ? [`${name}: ${problem}`] : [])),
+  );
+  return [
+    ...(regions.some(({ status: own }) => own?.writable) ? [] : ["no region that answers takes writes"]),
+    ...each,
+  ];
+}
+
+async function switchOver(context: Context): Promise<void> {
+  const { name: to } = placeOf(context, context.options.to);
+  const outcome = await run(context, primaryOf(context), "switch", { to });
+  printResult(
+    context.output,
+    outcome,
+    `${to} is the primary. No write was lost; none was taken for ${seconds(outcome.seconds)}.`,
+  );
+}
+
+async function failBack(context: Context): Promise<void> {
+  await switchOver({ ...context, options: { ...context.options, to: context.overview.first_primary } });
+}
+
+async function failOver(context: Context): Promise<void> {
+  const { options, overview, output } = context;
+  const [newest] = overview.regions
+    .flatMap(({ name, status: own }) =>
+      own?.role === "standby" && own.position !== null ? [{ name, position: own.position }] : [],
+    )
+    .toSorted((a, b) => comparePositions(b.position, a.position));
+  const to = options.to ?? newest?.name;
+  if (to === undefined)
+    throw failure("no standby with a whole copy answers. Fix: choose a region with --to and --force");
+  const outcome = await run(context, placeOf(context, to), "fail-over", { force: options.force === true });
+  const lacks =
+    outcome.lost_seconds === null ? "It may lack writes" : `It lacks writes of about ${seconds(outcome.lost_seconds)}`;
+  printResult(output, outcome, `${to} is the primary. ${lacks}; the old primary lists them when it is back.`);
+}
+
+async function drill(context: Context): Promise<void> {
+  const { overview, output } = context;
+  const { primary, seconds: rto, lost_seconds: rpo } = await run(context, primaryOf(context), "drill", {});
+  const kept = rto <= overview.rto_target_seconds && rpo !== null && rpo <= overview.rpo_target_seconds;
+  const document = { taken_by: primary, rto_seconds: rto, rpo_seconds: rpo, kept };
+  const text = `${measured(overview, rto, rpo)}. DNS adds to the RTO of clients.`;
+  report(output, document, text, kept ? [] : ["the targets were not kept"]);
+}
+
+/** A JSON document on each line, whatever the options: it is for programs that send the writes again. */
+async function listSetAside(context: Context): Promise<void> {
+  const { calls, token, output } = context;
+  const { url } = placeOf(context, context.options.region);
+  for (let cursor: string | null = ""; cursor !== null;) {
+    const path: string = `${regionsPath}/set-aside?cursor=${encodeURIComponent(cursor)}`;
+    const page = await calls.json({ url, path, token, answer: setAsideForm, timeoutMilliseconds });
+    for (const { value, ...write } of page.writes) {
+      // As it was written: numbers keep their digits. In JSON a line can only end between values.
+      const text =
+        value === null || parseJson(value) === undefined ? JSON.stringify(value) : value.replaceAll(/[\r\n]/g, " ");
+      output.out(`${JSON.stringify({ ...write, deleted: value === null }).slice(0, -1)},"value":${text}}`);
+    }
+    cursor = page.next_cursor;
+  }
+}
+
+async function clearSetAside(context: Context): Promise<void> {
+  const { calls, token, output, options } = context;
+  const { name, url } = placeOf(context, options.region);
+  const call = { url, path: `${regionsPath}/set-aside?count=${options.count ?? 0}`, token, timeoutMilliseconds };
+  const answer = await calls.json({ ...call, method: "DELETE", answer: z.object({ cleared: z.int() }) });
+  printResult(output, answer, `${name} has forgotten ${count(answer.cleared, "write")}.`);
+}
+
+/** Prints a result, and fails where there are problems. */
+function report(output: Output, document: Record<string, unknown>, text: string, problems: readonly string[]): void {
+  if (problems.length === 0 || !output.json) printResult(output, { ok: true, ...document }, text);
+  if (problems.length > 0) throw new CommandError(problems.map(plain).join("\n"), exitCode.failure, document);
+}
+
+function run({ calls, token, output }: Context, { url }: Place, procedure: string, body: object): Promise<Outcome> {
+  return runProcedure(calls, { url, path: `${regionsPath}/${procedure}`, token, body }, (step) => {
+    output.err(plain(step));
+  });
+}
+
+function placeOf({ overview: { regions } }: Context, name: string | undefined): Place {
+  const found = regions.find((region) => region.name === name);
+  if (found !== undefined) return found;
+  const known = regions.map((region) => region.name).join(", ");
+  throw new CommandError(`there is no region ${JSON.stringify(name)} with data; there are ${known}`, exitCode.usage);
+}
+
+function primaryOf({ overview }: Context): Place {
+  const found = overview.regions.find(({ status: own }) => own?.writable);
+  if (found !== undefined) return found;
+  throw failure("no region that answers takes writes. Fix: quorumkit regions fail-over, if the primary is gone");
+}
+
+function measured(overview: Overview, rto: number | null, rpo: number | null): string {
+  return `RTO ${seconds(rto)} (target ${overview.rto_target_seconds} s), RPO ${seconds(rpo)} (target ${overview.rpo_target_seconds} s)`;
+}
+
+function seconds(value: number | null): string {
+  return value === null ? "unknown" : `${value.toFixed(1)} s`;
+}
+
+function failure(message: string): CommandError {
+  return new CommandError(message, exitCode.failure);
+}

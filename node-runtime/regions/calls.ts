@@ -1,0 +1,115 @@
+/** Requests to witnesses and to regions: JSON, or JSON line by line. */
+import { rootCertificates } from "node:tls";
+import { Agent, request } from "undici";
+import type { z } from "zod";
+import { connectionReason, parseJson } from "../common/calls.ts";
+
+/** `status` is undefined where nobody answered. */
+export class CallError extends Error {
+  override readonly name = "CallError";
+  readonly status: number | undefined;
+  /** Of the problem document. */
+  readonly code: unknown;
+
+  constructor(message: string, answer?: { status: number; code: unknown }) {
+    super(message);
+    this.status = answer?.status;
+    this.code = answer?.code;
+  }
+}
+
+export interface Call<Answer> {
+  readonly url: string;
+  readonly path: string;
+  readonly token: string | undefined;
+  readonly method?: "GET" | "POST" | "PUT" | "DELETE";
+  readonly body?: unknown;
+  readonly answer: z.ZodType<Answer>;
+  /** For all of a JSON answer; for each silence in one of lines. */
+  readonly timeoutMilliseconds: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export class Calls {
+  readonly #agent: Agent;
+
+  /** @param authority in PEM; trusted beside the usual ones */
+  constructor(authority: string | undefined) {
+    this.#agent = new Agent(authority === undefined ? {} : { connect: { ca: [...rootCertificates, authority] } });
+  }
+
+  /** @throws CallError */
+  async json<Answer>(call: Call<Answer>): Promise<Answer> {
+    const timeout = AbortSignal.timeout(call.timeoutMilliseconds);
+    try {
+      const body = await this.#send(call, AbortSignal.any([timeout, call.signal ?? timeout]));
+      return read(call, await body.text());
+    } catch (error) {
+      throw failure(call, error);
+    }
+  }
+
+  /** Gives the lines that have come together. @throws CallError */
+  async *lines<Answer>(call: Call<Answer>): AsyncGenerator<Answer[], void> {
+    try {
+      const body = await this.#send(call, call.signal);
+      const decoder = new TextDecoder();
+      let rest = "";
+      for await (const chunk of body as AsyncIterable<Buffer>) {
+        const lines = decoder.decode(chunk, { stream: true }).split("\n");
+        lines[0] = rest + (lines[0] ?? "");
+        rest = lines.pop() ?? "";
+        if (lines.length > 0) yield lines.map((line) => read(call, line));
+      }
+    } catch (error) {
+      throw failure(call, error);
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#agent.destroy();
+  }
+
+  async #send({ url, path, token, method = "GET", ...call }: Call<unknown>, signal: AbortSignal | undefined) {
+    const sent = request(url.replace(/\/+$/, "") + path, {
+      ...{ method, dispatcher: this.#agent, signal: signal ?? null, highWaterMark: 1024 * 1024 },
+      ...{ headersTimeout: call.timeoutMilliseconds, bodyTimeout: call.timeoutMilliseconds },
+      headers: {
+        ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+        ...(call.body === undefined ? {} : { "content-type": "application/json" }),
+      },
+      body: call.body === undefined ? null : JSON.stringify(call.body),
+    });
+    const { statusCode: status, body } = await unlessAborted(sent, signal);
+    if (status === 200) return body;
+    const { code, detail } = (parseJson(await body.text()) ?? {}) as Record<string, unknown>;
+    throw new CallError(`${url}: ${typeof detail === "string" ? detail : `it answers ${status}`}`, { status, code });
+  }
+}
+
+/** undici looks at a signal only once it has a connection, and a region that is cut off gives none for 10 s. */
+async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
+  const { promise: aborted, reject } = Promise.withResolvers<never>();
+  const abort = (): void => {
+    reject(signal?.reason);
+  };
+  signal?.addEventListener("abort", abort);
+  try {
+    return await Promise.race([work, aborted]);
+  } finally {
+    signal?.removeEventListener("abort", abort);
+  }
+}
+
+function read<Answer>({ url, answer }: Call<Answer>, text: string): Answer {
+  const { data, success } = answer.safeParse(parseJson(text));
+  if (success) return data;
+  throw new CallError(`${url}: its answer is not what this version expects`, { status: 200, code: undefined });
+}
+
+function failure({ url }: Call<unknown>, error: unknown): CallError {
+  if (error instanceof CallError) return error;
+  const { name, message } = error as Error;
+  const reason = name.endsWith("TimeoutError") ? "it did not answer in time" : (connectionReason(error) ?? message);
+  return new CallError(`${url}: ${reason}`);
+}

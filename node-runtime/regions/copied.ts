@@ -1,0 +1,56 @@
+/** What regions copy: keys and tasks of clients. Events, quotas, logins and model servers are each region's own. */
+import { StateDigest } from "../backup/repository/state-digest.ts";
+import { prefixEnd } from "../store/keys.ts";
+import type { Entry, Store } from "../store/store.ts";
+
+/** In the order of their keys. */
+export const copiedPrefixes = ["kv/", "tasks/"] as const;
+
+export function isCopied(key: string): boolean {
+  return copiedPrefixes.some((prefix) => key.startsWith(prefix));
+}
+
+/** All keys from `start` to before `end`, as of `revision`. */
+export interface Page {
+  readonly start: string;
+  readonly end: string;
+  readonly entries: readonly Entry[];
+  readonly revision: number;
+}
+
+const pageCharacters = 512 * 1024;
+const firstPageKeys = 16;
+const mostPageKeys = 1_000;
+
+/** Pages that cover an interval without a gap; each is read when it is asked for. */
+export async function* pagesBetween(store: Store, first: string, last: string): AsyncGenerator<Page, void> {
+  let limit = firstPageKeys;
+  for (let start = first; start !== last;) {
+    const { entries, more, revision } = await store.range({ start, end: last, limit });
+    const end = more ? `${entries.at(-1)?.key ?? start}\0` : last;
+    yield { start, end, entries, revision };
+    const characters = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 1);
+    limit = Math.max(1, Math.min(mostPageKeys, 4 * limit, Math.floor((pageCharacters * entries.length) / characters)));
+    start = end;
+  }
+}
+
+export function pagesOf(store: Store, prefix: string): AsyncGenerator<Page, void> {
+  return pagesBetween(store, prefix, prefixEnd(prefix) ?? prefix);
+}
+
+export async function* copiedPages(store: Store): AsyncGenerator<Page, void> {
+  for (const prefix of copiedPrefixes) yield* pagesOf(store, prefix);
+}
+
+export async function isEmpty(store: Store): Promise<boolean> {
+  for await (const { entries } of copiedPages(store)) if (entries.length > 0) return false;
+  return true;
+}
+
+/** The same for the same keys and values. Nobody may write meanwhile. */
+export async function digestOfCopy(store: Store): Promise<{ keys: number; digest: string }> {
+  const digest = new StateDigest();
+  for await (const { entries } of copiedPages(store)) for (const entry of entries) digest.add(entry);
+  return { keys: digest.items, digest: digest.finish() };
+}

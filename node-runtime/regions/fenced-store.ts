@@ -1,0 +1,108 @@
+/**
+ * The store as clients have it in a region. A write is committed only while the region is the primary, and answered only
+ * while its lease holds. Revisions are shifted beyond all that an earlier primary gave out, so that fencing tokens go on
+ * rising and a revision of before a switch never matches again.
+ */
+import type { ApiProblem } from "../http/problem.ts";
+import { RevisionCompactedError, type WriteOutcome } from "../store/errors.ts";
+import type { Compare, Entry, OperationResult, Store, TxnRequest, WatchEvent, WatchOptions } from "../store/store.ts";
+import { stateKey, unchanged } from "./state.ts";
+
+/** What a node knows of its region's role. */
+export interface Fence {
+  /** Revision of the state by which the region is the primary; undefined where it is not, or the lease is over. */
+  held(): number | undefined;
+  shift(): number;
+  refusal(outcome: WriteOutcome): ApiProblem;
+}
+
+export function fencedStore(store: Store, fence: Fence): Store {
+  return {
+    get limits() {
+      return { ...store.limits, maximumOperations: store.limits.maximumOperations - 1 };
+    },
+    get: async (key, options) => {
+      const shift = fence.shift();
+      return shifted(await store.get(key, options), shift);
+    },
+    range: async (options) => {
+      const shift = fence.shift();
+      const { entries, more, revision } = await store.range(options);
+      return { entries: entries.map((entry) => shifted(entry, shift)), more, revision: revision + shift };
+    },
+    txn: (request) => fencedTxn(store, fence, request),
+    watch: (options) => shiftedWatch(store, options, fence.shift()),
+    compact: (revision) => store.compact(revision - fence.shift()),
+    grantLease: (milliseconds) => store.grantLease(milliseconds),
+    keepAliveLease: (id) => store.keepAliveLease(id),
+    revokeLease: (id) => store.revokeLease(id),
+    checksum: () => store.checksum(),
+    status: () => store.status(),
+    close: () => store.close(),
+  };
+}
+
+async function fencedTxn(store: Store, fence: Fence, { compare = [], then = [], else: otherwise = [] }: TxnRequest) {
+  if (otherwise.some(({ operation }) => operation !== "get" && operation !== "range")) {
+    throw new Error("`else` is also done where the region is not the primary, so it can only read");
+  }
+  const held = fence.held();
+  if (held === undefined) throw fence.refusal("not-applied");
+  const shift = fence.shift();
+  const { succeeded, revision, results } = await store.txn({
+    compare: [...compare.map((each) => unshifted(each, shift)), unchanged(held)],
+    then,
+    else: [...otherwise, { operation: "get", key: stateKey }],
+  });
+  const state = succeeded ? undefined : results.at(-1);
+  if (state?.operation === "get" && state.entry?.modRevision !== held) throw fence.refusal("not-applied");
+  if (fence.held() !== held) throw fence.refusal(succeeded ? "unknown" : "not-applied");
+  const own = succeeded ? results : results.slice(0, -1);
+  return { succeeded, revision: revision + shift, results: own.map((result) => shiftedResult(result, shift)) };
+}
+
+/** A revision of an earlier primary is below that of every key, and equal to none. */
+function unshifted(compare: Compare, shift: number): Compare {
+  if ((compare.target !== "modRevision" && compare.target !== "createRevision") || compare.value === 0) return compare;
+  if (compare.value > shift) return { ...compare, value: compare.value - shift };
+  const value = { "=": Number.MAX_SAFE_INTEGER, "!=": Number.MAX_SAFE_INTEGER, ">": 0, "<": 1 }[compare.operator];
+  return { ...compare, value };
+}
+
+function shifted<Found extends Entry | null>(entry: Found, shift: number): Found {
+  return entry && { ...entry, createRevision: entry.createRevision + shift, modRevision: entry.modRevision + shift };
+}
+
+function shiftedResult(result: OperationResult, shift: number): OperationResult {
+  switch (result.operation) {
+    case "put":
+    case "delete":
+      return { ...result, previous: shifted(result.previous, shift) };
+    case "deleteRange":
+      return { ...result, previous: result.previous.map((entry) => shifted(entry, shift)) };
+    case "get":
+      return { ...result, entry: shifted(result.entry, shift) };
+    case "range":
+      return { ...result, entries: result.entries.map((entry) => shifted(entry, shift)) };
+  }
+}
+
+async function* shiftedWatch(store: Store, options: WatchOptions, shift: number) {
+  const { fromRevision } = options;
+  if (fromRevision !== undefined && fromRevision <= shift) throw new RevisionCompactedError(fromRevision, null);
+  const shiftedEvent = (event: WatchEvent): WatchEvent => ({
+    ...(event.type === "put"
+      ? { ...event, entry: shifted(event.entry, shift) }
+      : { ...event, modRevision: event.modRevision + shift }),
+    previous: shifted(event.previous, shift),
+  });
+  try {
+    const own = fromRevision === undefined ? options : { ...options, fromRevision: fromRevision - shift };
+    for await (const { revision, events } of store.watch(own)) {
+      yield { revision: revision + shift, events: events.map(shiftedEvent) };
+    }
+  } catch (error) {
+    if (!(error instanceof RevisionCompactedError)) throw error;
+    throw new RevisionCompactedError(error.revision + shift, error.compactRevision && error.compactRevision + shift);
+  }
+}

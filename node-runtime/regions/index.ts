@@ -1,0 +1,162 @@
+/** Mode standby, put together. Only nodes in that mode load it. */
+import { readFile } from "node:fs/promises";
+import { nodeMetrics } from "@quorumkit/schema";
+import type { Logger } from "pino";
+import { Loop } from "../common/loop.ts";
+import { isDue } from "../common/schedule.ts";
+import type { LiveConfig } from "../config/live-config.ts";
+import { type Metrics, onceAScrape, type Unlabelled } from "../metrics/metrics.ts";
+import type { Store } from "../store/store.ts";
+import { liveSettings } from "../workloads/live-settings.ts";
+import { Calls } from "./calls.ts";
+import { fencedStore } from "./fenced-store.ts";
+import type { Overview } from "./forms.ts";
+import { othersAt } from "./others.ts";
+import { drill } from "./procedures.ts";
+import { Region } from "./region.ts";
+import { settingsOf } from "./settings.ts";
+import { witnessesAt } from "./witnesses.ts";
+
+export interface Regions {
+  readonly region: Region;
+  /** The store as clients have it. */
+  readonly store: Store;
+  overview(): Promise<Overview>;
+  start(): void;
+  close(): Promise<void>;
+}
+
+interface RegionsParts {
+  config: LiveConfig;
+  store: Store;
+  metrics: Metrics;
+  log: Logger;
+  leads: () => boolean;
+  now: () => number;
+}
+
+const drillLookMilliseconds = 10_000;
+
+export async function makeRegions({ config, store, metrics, log, leads, now }: RegionsParts): Promise<Regions> {
+  const settings = liveSettings(() => config.current, settingsOf);
+  const calls = new Calls(await readAuthority(settings().caFile));
+  const region = new Region({
+    ...{ store, settings, leads, log },
+    clock: () => ({ steady: performance.now(), wall: now() }),
+    others: othersAt(calls, settings, () => config.credentials.adminToken),
+    witnesses: witnessesAt(calls, () => {
+      const { cluster, witnesses: urls, witnessToken: token, timeout: timeoutMilliseconds } = settings();
+      return { cluster, urls, token, timeoutMilliseconds };
+    }),
+  });
+  registerGauges(metrics, region);
+  let drills: Loop | undefined;
+  return {
+    region,
+    store: fencedStore(store, region.standing),
+    overview: () => overviewOf(region),
+    start: () => {
+      region.start();
+      drills = drillOnSchedule(region, new Date(now()));
+    },
+    close: async () => {
+      await Promise.all([calls.close(), drills?.close(), region.close()]);
+    },
+  };
+}
+
+async function readAuthority(file: string | undefined): Promise<string | undefined> {
+  return file === undefined
+    ? undefined
+    : readFile(file, "utf8").catch((error: unknown) => {
+        throw new Error(`multi_region.ca_file: ${file} can't be read: ${(error as Error).message}`, { cause: error });
+      });
+}
+
+/** A drill stops writes, so one that was missed is not made up for at a time that nobody chose. */
+function drillOnSchedule(region: Region, started: Date): Loop {
+  const { witnesses, settings, leads, clock, log } = region.parts;
+  let looked = started;
+  return new Loop({
+    round: async () => {
+      const [since, now] = [looked, new Date(clock().wall)];
+      looked = now;
+      region.drill = (await witnesses.drill.read()).value;
+      const { drillSchedule: schedule } = settings();
+      const last = new Date(Math.max(since.getTime(), Date.parse(region.drill?.at ?? "") || 0));
+      if (schedule !== undefined && isDue(schedule, last, now) && leads() && region.standing.held() !== undefined) {
+        drill(region, (step) => {
+          log.info({ step }, "drill of a failover");
+        }).catch((error: unknown) => {
+          log.error({ reason: (error as Error).message }, "the drill of a failover has failed");
+        });
+      }
+      return drillLookMilliseconds;
+    },
+    // Witnesses that don't answer are told of with the lease.
+    onError: () => undefined,
+    backoffMilliseconds: { first: 1_000, most: drillLookMilliseconds },
+  });
+}
+
+async function overviewOf(region: Region): Promise<Overview> {
+  const { settings, others, clock, witnesses } = region.parts;
+  const { region: own, regions, primary, automated, rto, rpo } = settings();
+  const ask = async ({ name, url }: (typeof regions)[number]): Promise<Overview["regions"][number]> => {
+    const nothing = { name, url, status: null, error: null, round_trip_ms: null, clock_lead_ms: null };
+    try {
+      if (name === own) return { ...nothing, status: await region.status() };
+      // The first question pays for the connection.
+      await others.status(name);
+      const asked = clock();
+      const status = await others.status(name);
+      const took = clock().steady - asked.steady;
+      const lead = status.time - asked.wall - took / 2;
+      return { ...nothing, status, round_trip_ms: Math.round(took), clock_lead_ms: Math.round(lead) };
+    } catch (error) {
+      return { ...nothing, error: (error as Error).message };
+    }
+  };
+  const latest = witnesses.drill.read().then(
+    ({ value }) => value,
+    () => region.drill,
+  );
+  return {
+    ...{ first_primary: primary, automated_failover: automated },
+    ...{ rto_target_seconds: rto / 1000, rpo_target_seconds: rpo / 1000 },
+    regions: await Promise.all(regions.map(ask)),
+    drill: await latest,
+  };
+}
+
+function registerGauges(metrics: Metrics, region: Region): void {
+  const { standing } = region;
+  const { settings, clock } = region.parts;
+  type Value = number | boolean | null | undefined;
+  const gauge = (definition: Unlabelled<"gauge">, valueOf: () => Value | Promise<Value>): void => {
+    metrics.gauge(definition, async (series) => {
+      const value = await valueOf();
+      if (value === null || value === undefined) series.remove();
+      else series.set(Number(value));
+    });
+  };
+  gauge(nodeMetrics.regionPrimary, () => standing.held() !== undefined);
+  gauge(nodeMetrics.regionEpoch, () => standing.record?.epoch ?? 0);
+  gauge(nodeMetrics.regionWitnessed, () => standing.failure === undefined);
+  gauge(nodeMetrics.regionPrimaryAlive, () => standing.primaryAlive);
+  const status = onceAScrape(() => region.status().catch(() => undefined));
+  gauge(nodeMetrics.regionLag, async () => (await status())?.lag_seconds ?? Number.POSITIVE_INFINITY);
+  gauge(nodeMetrics.regionSetAside, async () => (await status())?.set_aside);
+  gauge(nodeMetrics.regionLagThreshold, () => settings().lagThreshold / 1000);
+  gauge(nodeMetrics.regionRtoTarget, () => settings().rto / 1000);
+  gauge(nodeMetrics.regionRpoTarget, () => settings().rpo / 1000);
+  gauge(nodeMetrics.regionDrillLastRun, () => region.drill && Date.parse(region.drill.at) / 1000);
+  gauge(nodeMetrics.regionDrillSucceeded, () => {
+    const { drill: latest } = region;
+    // One whose node died never ends.
+    const overdue = latest !== null && clock().wall - Date.parse(latest.at) > 3 * Math.max(settings().rto, 60_000);
+    return latest?.ok ?? (overdue ? false : null);
+  });
+  gauge(nodeMetrics.regionDrillRecoveryTime, () => region.drill?.rto_seconds);
+  gauge(nodeMetrics.regionDrillRecoveryPoint, () => region.drill?.rpo_seconds);
+}

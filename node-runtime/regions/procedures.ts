@@ -1,0 +1,240 @@
+/** What people ask for: a switch, a failover, a drill. Cut short anywhere, each leaves one primary, or soon has one. */
+import { setTimeout as delay } from "node:timers/promises";
+import { formatDuration, takeOverMilliseconds } from "@quorumkit/schema";
+import { digestOfCopy } from "./copied.ts";
+import { comparePositions, type Drill, type Outcome, type RegionStatus, sameSource } from "./forms.ts";
+import type { Region } from "./region.ts";
+import { isCalled, isOwn, type Look } from "./standing.ts";
+import { type HeldState, stopWrites, writeState } from "./state.ts";
+import { lossOf, nextRecord, objection } from "./succession.ts";
+
+/** Tells whoever asked how far it is. */
+export type Say = (step: string) => void;
+
+const pollMilliseconds = 100;
+/** For a standby to get the last writes, and to begin as the primary. */
+const stepMilliseconds = 30_000;
+
+/** Makes a standby the primary, with every write. Asked of the primary. */
+export async function switchTo(region: Region, target: string, say: Say): Promise<Outcome> {
+  const { others, settings, store, clock } = region.parts;
+  const primary = await requirePrimary(region);
+  if (target === settings().region) throw new Error(`${target} is the primary already`);
+  requireFit(region, primary, await others.status(target));
+  const begin = clock().steady;
+  await leave(region, primary, say, async (state) => {
+    const status = await caughtUp(region, state, target, say);
+    if (settings().validate) {
+      const [own, theirs] = await Promise.all([digestOfCopy(store), others.digest(target)]);
+      if (own.digest !== theirs.digest) {
+        throw new Error(`the data of ${target} (${theirs.keys} keys) is not that of the primary (${own.keys} keys)`);
+      }
+      say(`both have the same ${own.keys} keys`);
+    }
+    await until(region, `the witnesses name ${target}`, stepMilliseconds, async () => {
+      const look = await region.standing.look();
+      if (!isOwn(state, look.record)) return true;
+      return (await region.standing.replace(look, nextRecord(look.record, status, settings()))) || undefined;
+    });
+  });
+  await takesWrites(region, target, stepMilliseconds);
+  return { primary: target, seconds: secondsSince(region, begin), lost_seconds: 0 };
+}
+
+/** Takes over from a primary that is gone, once its lease is over. Asked of a standby. */
+export async function failOver(region: Region, force: boolean, say: Say): Promise<Outcome> {
+  const { others, settings, clock } = region.parts;
+  const { standing } = region;
+  const name = settings().region;
+  const begin = clock().steady;
+  const lookAgain = () => until(region, "the witnesses answer", stepMilliseconds, () => standing.look());
+  const isNamed = ({ state, record }: Look) => isOwn(state, record) || isCalled(state, record);
+  let look = await lookAgain();
+  const { recordRevision } = look;
+  if (isNamed(look)) throw new Error(`${name} is the primary already`);
+  if (!look.expired) say(`waiting for the lease of ${look.record?.region ?? "an earlier primary"} to end`);
+  const loss = lossOf(look.record, look.state.position);
+  while (!look.expired && !isNamed(look)) {
+    if (look.recordRevision !== recordRevision) {
+      const primary = look.record?.region ?? "another region";
+      throw new Error(`${primary} is the primary, and alive. Fix: quorumkit regions switch --to ${name}`);
+    }
+    await delay(settings().round);
+    look = await lookAgain();
+  }
+  const { state, record } = look;
+  if (!isNamed(look)) {
+    if (state.seeding) throw new Error(`${name} has only a part of its first copy. Fix: choose another region`);
+    const statuses = await others.statuses(record?.region);
+    // A person has chosen: only a copy that is newer stands against that.
+    const newer = statuses.filter(
+      ({ position }) => position && state.position && comparePositions(position, state.position) > 0,
+    );
+    const against = objection(record, state.position, newer, settings());
+    if (against !== undefined && !force) throw new Error(`${against}. Fix: choose another region, or --force`);
+    const known = statuses.map(({ position }) => position);
+    const next = nextRecord(record, { ...state, region: name }, { ...settings(), known });
+    if (!(await standing.replace(look, next)))
+      throw new Error("another region came first; see quorumkit regions status");
+  }
+  await until(region, `${name} takes writes`, stepMilliseconds, () => Promise.resolve(standing.held()));
+  return { primary: name, seconds: secondsSince(region, begin), lost_seconds: loss && loss / 1000 };
+}
+
+/**
+ * A failover for real: the primary stops writes and lets its lease end, a standby takes over as it would, and gives the
+ * primary back. The standby gets the last writes first, so that nothing is lost; its lag before that is the RPO.
+ */
+export async function drill(region: Region, say: Say): Promise<Outcome> {
+  const { witnesses, clock } = region.parts;
+  const primary = await requirePrimary(region);
+  const at = new Date(clock().wall).toISOString();
+  const result: Drill = { at, ok: null, taken_by: null, rto_seconds: null, rpo_seconds: null, error: null };
+  const revision = await witnesses.drill.write(result, (await witnesses.drill.read()).revision);
+  if (revision === undefined) throw new Error("another drill has just begun");
+  try {
+    const outcome = await giveUp(region, primary, say);
+    Object.assign(result, {
+      taken_by: outcome.primary,
+      rto_seconds: outcome.seconds,
+      rpo_seconds: outcome.lost_seconds,
+    });
+    await takeBack(region, outcome.primary, say);
+    result.ok = true;
+    return outcome;
+  } catch (error) {
+    Object.assign(result, { ok: false, error: (error as Error).message });
+    throw error;
+  } finally {
+    region.drill = result;
+    await witnesses.drill.write(result, revision);
+  }
+}
+
+async function giveUp(region: Region, primary: HeldState, say: Say): Promise<Outcome> {
+  const { others, settings, store, clock } = region.parts;
+  const before = await others.statuses();
+  const [best] = before.toSorted((a, b) => (a.lag_seconds ?? Infinity) - (b.lag_seconds ?? Infinity));
+  if (best === undefined) throw new Error("no standby answers");
+  requireFit(region, primary, best);
+  const begin = clock().steady;
+  const successor = await leave(region, primary, say, async (state) => {
+    await caughtUp(region, state, best.region, say);
+    await writeState(store, state, { leaving: state.leaving && { ...state.leaving, renews: false } });
+    say("it renews its lease no more");
+    // The last renewal has to be in, or the standby would take it for a sign of life.
+    if (!settings().automated) {
+      await delay(2 * settings().round + settings().timeout);
+      await others.run(best.region, "fail-over", {});
+    }
+    const limit = takeOverMilliseconds(region.standing.record?.lease_ms ?? 0) + stepMilliseconds;
+    return until(region, "a standby takes over", limit, () => {
+      const { record } = region.standing;
+      return Promise.resolve(record?.life === state.life ? undefined : record?.region);
+    });
+  });
+  await takesWrites(region, successor, stepMilliseconds);
+  say(`${successor} takes writes`);
+  const lag = before.find(({ region: name }) => name === successor)?.lag_seconds ?? null;
+  return { primary: successor, seconds: secondsSince(region, begin), lost_seconds: lag };
+}
+
+async function takeBack(region: Region, from: string, say: Say): Promise<void> {
+  const { others, settings } = region.parts;
+  const { region: name, rto } = settings();
+  await until(region, `${name} follows ${from}`, Math.max(rto, stepMilliseconds), async () => {
+    const { position, primary } = await region.status();
+    return (position !== null && position.epoch === primary?.epoch && primary.region === from) || undefined;
+  });
+  const { seconds } = await others.run(from, "switch", { to: name });
+  say(`${name} is the primary again, after ${seconds.toFixed(1)} s without writes`);
+}
+
+async function requirePrimary(region: Region): Promise<HeldState> {
+  const { state } = await region.standing.look();
+  if (region.standing.held() === state.revision) return state;
+  throw new Error(`${region.parts.settings().region} is not the primary; see quorumkit regions status`);
+}
+
+function requireFit({ parts }: Region, primary: HeldState, status: RegionStatus): void {
+  const { region, position, lag_seconds: lag, witnessed, reason } = status;
+  const { lagThreshold } = parts.settings();
+  const follows = position !== null && primary.position !== null && sameSource(position, primary.position);
+  if (!witnessed || !follows) throw new Error(`${region} can't take over: ${reason ?? "it has no whole copy yet"}`);
+  if ((lag ?? 0) * 1000 <= lagThreshold) return;
+  const most = formatDuration(lagThreshold);
+  throw new Error(`${region} is ${Math.round(lag ?? 0)} s behind, more than replication_lag_threshold (${most})`);
+}
+
+/** Stops writes for the work, and takes them again where that fails. Should this node die, the leader does that later. */
+async function leave<Result>(
+  region: Region,
+  primary: HeldState,
+  say: Say,
+  work: (state: HeldState) => Promise<Result>,
+): Promise<Result> {
+  const { store, settings, clock } = region.parts;
+  const { region: name, rto, lease } = settings();
+  const longest = Math.max(rto / 2, takeOverMilliseconds(lease) + 2 * stepMilliseconds);
+  const leaving = { until: clock().wall + longest, renews: true };
+  const state = await stopWrites(store, primary, { role: "leaving", leaving });
+  say(`${name} takes no more writes`);
+  try {
+    return await work(state);
+  } catch (error) {
+    await until(region, "the witnesses answer", stepMilliseconds, async () => {
+      const look = await region.standing.look();
+      await region.resume(look);
+      return isOwn(state, look.record) ? undefined : true;
+    });
+    const primary = region.standing.record?.region ?? name;
+    throw new Error(`${(error as Error).message}; ${primary} is the primary`, { cause: error });
+  }
+}
+
+async function caughtUp(
+  region: Region,
+  { position: last }: HeldState,
+  target: string,
+  say: Say,
+): Promise<RegionStatus> {
+  const status = await until(region, `${target} has the last write`, stepMilliseconds, async () => {
+    const status = await region.parts.others.status(target);
+    const { position } = status;
+    return position && last && sameSource(position, last) && position.revision >= last.revision ? status : undefined;
+  });
+  say(`${target} has every write`);
+  return status;
+}
+
+async function takesWrites(region: Region, name: string, limit: number): Promise<void> {
+  await until(
+    region,
+    `${name} takes writes`,
+    limit,
+    async () => (await region.parts.others.status(name)).writable || undefined,
+  );
+}
+
+/** Asks again, also after a failure, until there is an answer. */
+async function until<Result>(
+  { parts: { clock } }: Region,
+  what: string,
+  limit: number,
+  ask: () => Promise<Result | undefined>,
+): Promise<Result> {
+  let reason = "";
+  for (
+    const end = clock().steady + limit;
+    clock().steady < end;
+    await delay(pollMilliseconds, undefined, { ref: false })
+  ) {
+    const answer = await ask().catch((error: unknown) => void (reason = ` (${(error as Error).message})`));
+    if (answer !== undefined) return answer;
+  }
+  throw new Error(`waited ${Math.round(limit / 1000)} s in vain until ${what}${reason}`);
+}
+
+function secondsSince({ parts }: Region, begin: number): number {
+  return Math.round(parts.clock().steady - begin) / 1000;
+}

@@ -1,0 +1,223 @@
+/**
+ * A node's part in mode standby. Every node keeps its own view of the lease; the one that leads the region changes the
+ * region's role, follows the primary, and takes over from one that is gone.
+ */
+import type { Logger } from "pino";
+import { Loop } from "../common/loop.ts";
+import type { Store } from "../store/store.ts";
+import { Copy } from "./copy.ts";
+import { follow } from "./follow.ts";
+import type { Drill, PrimaryRecord, RegionStatus } from "./forms.ts";
+import type { Instant } from "./lease.ts";
+import type { Others } from "./others.ts";
+import { setAsideCount } from "./set-aside.ts";
+import type { Settings } from "./settings.ts";
+import { isCalled, isOwn, type Look, Standing } from "./standing.ts";
+import {
+  type HeldState,
+  putBeat,
+  readState,
+  StateChangedError,
+  stopWrites,
+  withLatestBeat,
+  writeFenced,
+  writeState,
+} from "./state.ts";
+import { nextRecord, objection } from "./succession.ts";
+import type { Witnesses } from "./witnesses.ts";
+
+export interface RegionParts {
+  store: Store;
+  witnesses: Witnesses;
+  others: Others;
+  settings: () => Settings;
+  /** Whether this node leads its region. */
+  leads: () => boolean;
+  clock: () => Instant;
+  log: Logger;
+}
+
+const beatMilliseconds = 1_000;
+/** Forks that are remembered; a copy from before them has all that differs set aside. */
+const keptForks = 16;
+
+export class Region {
+  readonly parts: RegionParts;
+  readonly standing: Standing;
+  /** The latest drill, as this node has last read it. */
+  drill: Drill | null = null;
+  #loops: Loop[] = [];
+  #following: { epoch: number; stop: AbortController; ended: Promise<void> } | undefined;
+  /** Why the leader can't do what it should; logged when it changes. */
+  #trouble: string | undefined;
+
+  constructor(parts: RegionParts) {
+    this.parts = parts;
+    this.standing = new Standing({ ...parts, record: parts.witnesses.primary });
+  }
+
+  /** Waits for nobody: a region starts whatever the others do. */
+  start(): void {
+    const { settings, log } = this.parts;
+    const onError = (error: unknown, row: number): void => {
+      if (row === 1) log.warn({ reason: (error as Error).message }, "the role of this region can't be settled");
+    };
+    const backoffMilliseconds = { first: 100, most: settings().round };
+    this.#loops = [
+      new Loop({ round: () => this.#round(), onError, backoffMilliseconds }),
+      new Loop({ round: () => this.#beat(), onError, backoffMilliseconds }),
+    ];
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#loops.map((loop) => loop.close()));
+    await this.#stopFollowing();
+  }
+
+  /** @throws StoreError where the region has no quorum */
+  async status(): Promise<RegionStatus> {
+    const { store, settings, clock } = this.parts;
+    const { state, now } = await readState(store);
+    const { record, failure } = this.standing;
+    const writable = this.standing.held() === state.revision;
+    const position =
+      state.role === "primary"
+        ? await withLatestBeat(store, state.position && { ...state.position, revision: now })
+        : state.position;
+    const time = clock().wall;
+    return {
+      ...{ region: settings().region, role: state.role, life: state.life, writable, position, time },
+      reason: failure ?? this.#trouble ?? (this.standing.primarySilent ? "no region renews the primary's lease" : null),
+      lag_seconds: writable ? 0 : position && Math.max(0, time - position.beat) / 1000,
+      witnessed: failure === undefined,
+      primary: record && { region: record.region, epoch: record.epoch },
+      set_aside: await setAsideCount(store),
+    };
+  }
+
+  /** Takes the primary back that this region was about to give up. Nothing was written since, so revisions stay. */
+  async resume(look: Look): Promise<void> {
+    const { state, record } = look;
+    if (state.role !== "leaving" || record === null || !isOwn(state, record)) return;
+    await this.standing.replace(look, { ...record, epoch: record.epoch + 1 });
+  }
+
+  async #round(): Promise<number> {
+    const { leads, settings } = this.parts;
+    const look = await this.standing.look();
+    if (!leads()) {
+      this.#trouble = undefined;
+      await this.#stopFollowing();
+    } else if (await this.#settle(look)) return 0;
+    return settings().round;
+  }
+
+  /** Makes the region what the record says. @returns whether something has changed */
+  async #settle(look: Look): Promise<boolean> {
+    const { store, clock, log } = this.parts;
+    const { state, record } = look;
+    if (record === null) return this.#found(look);
+    if (isOwn(state, record)) {
+      this.#trouble = undefined;
+      if (state.leaving === null || clock().wall < state.leaving.until) return false;
+      await this.resume(look);
+    } else if (isCalled(state, record)) await this.#promote(record);
+    else if (state.role === "standby") {
+      if (!look.expired) this.#follow(record, state);
+      return look.expired && this.#succeed(look, record);
+    } else {
+      const standby = { role: "standby", leaving: null } as const;
+      await (state.role === "primary" ? stopWrites : writeState)(store, state, standby);
+      log.warn({ primary: record.region, epoch: record.epoch }, "this region is a standby now");
+    }
+    return true;
+  }
+
+  /** Only the first primary of regions that never had one: witnesses that have lost the record must not bring it back. */
+  async #found(look: Look): Promise<boolean> {
+    const { settings, others } = this.parts;
+    const { region, primary, lease } = settings();
+    const { state } = look;
+    const used = (await others.statuses()).some(({ position }) => position !== null);
+    if (used || state.position !== null || state.seeding) {
+      this.#say(
+        "the witnesses have lost the record of the primary: choose one with quorumkit regions fail-over --force",
+      );
+      return false;
+    }
+    if (region === primary) return this.standing.replace(look, nextRecord(null, { ...state, region }, { lease }));
+    this.#say(`it waits for ${primary} to be the first primary`);
+    return false;
+  }
+
+  async #promote(record: PrimaryRecord): Promise<void> {
+    const { epoch, shift } = record;
+    const { store, clock, log } = this.parts;
+    await this.#stopFollowing();
+    const { state } = await readState(store);
+    if (!isCalled(state, record)) return;
+    const copy = await Copy.take(store, state);
+    const beat = clock().wall;
+    const position = { epoch, life: state.life, revision: 0, shift, beat };
+    const forks = [...state.forks, ...(state.position === null ? [] : [state.position])].slice(-keptForks);
+    await copy.change({ role: "primary", position, as_of_now: true, shift, forks, leaving: null }, [putBeat(beat)]);
+    log.warn({ epoch }, "this region is the primary now");
+  }
+
+  /** The primary is gone. It is not asked: it has stopped by itself. */
+  async #succeed(look: Look, record: PrimaryRecord): Promise<boolean> {
+    const { settings, others, store } = this.parts;
+    const { region, automated, lease } = settings();
+    const statuses = automated ? await others.statuses(record.region) : [];
+    const { state } = await readState(store);
+    const against = automated ? objection(record, state.position, statuses, settings()) : "automated_failover is off";
+    if (against === undefined) return this.standing.replace(look, nextRecord(record, { ...state, region }, { lease }));
+    this.#say(`${record.region} is gone, and this region doesn't take over: ${against}`);
+    return false;
+  }
+
+  #follow({ epoch, region: primary }: PrimaryRecord, state: HeldState): void {
+    const { store, others, log, settings } = this.parts;
+    if (this.#following !== undefined) {
+      if (this.#following.epoch !== epoch) this.#following.stop.abort();
+      return;
+    }
+    if (primary === settings().region) return;
+    const stop = new AbortController();
+    const mended = (): void => {
+      this.#trouble = undefined;
+    };
+    const ended = follow({
+      ...{ store, state, log },
+      async *open(position) {
+        for await (const lines of others.stream(primary, { epoch, position }, stop.signal)) {
+          mended();
+          yield lines;
+        }
+      },
+    })
+      .catch((error: unknown) => {
+        if (stop.signal.aborted || error instanceof StateChangedError) return;
+        this.#say(`it can't follow ${primary}: ${(error as Error).message}`);
+      })
+      .finally(() => (this.#following = undefined));
+    this.#following = { epoch, stop, ended };
+  }
+
+  async #stopFollowing(): Promise<void> {
+    this.#following?.stop.abort();
+    await this.#following?.ended;
+  }
+
+  async #beat(): Promise<number> {
+    const { store, leads, clock } = this.parts;
+    const held = this.standing.held();
+    if (held !== undefined && leads()) await writeFenced(store, held, [putBeat(clock().wall)]);
+    return beatMilliseconds;
+  }
+
+  #say(trouble: string): void {
+    if (trouble !== this.#trouble) this.parts.log.warn(trouble);
+    this.#trouble = trouble;
+  }
+}

@@ -1,0 +1,136 @@
+/** Regions of one node each, and one witness, in this process: what people and lost data can do to them. */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { askJson } from "../../test/support/ask.ts";
+import { freePorts } from "../../test/support/ports.ts";
+import { until } from "../../test/support/until.ts";
+import { main } from "../cli/main.ts";
+import { startTestNode, temporaryDirectory, type TestNode } from "../node/test-support.ts";
+import type { RegionStatus } from "./forms.ts";
+
+const token = "the-token-that-these-regions-share-0123";
+const headers = { authorization: `Bearer ${token}` };
+process.env["QUORUMKIT_ADMIN_TOKEN"] = token;
+
+type Name = "witness" | "east" | "west";
+
+async function startRegions(t: TestContext, recovery: object = {}) {
+  const [witness = 0, east = 0, west = 0] = await freePorts(3);
+  const ports = { witness, east, west };
+  const url = (name: Name) => `http://127.0.0.1:${ports[name]}`;
+  const nodes = new Map<Name, TestNode>();
+  const start = async (name: Name, { empty = false } = {}) => {
+    const multiRegion = {
+      ...{ mode: "standby", region: name, primary: "east", witnesses: [url("witness")], witness_token: token },
+      regions: (["east", "west"] as const).map((each) => ({ name: each, url: url(each) })),
+      disaster_recovery: { lease: "6s", ...recovery },
+    };
+    const config = { security: { admin_token: token }, ...(name === "witness" ? {} : { multi_region: multiRegion }) };
+    const dataDirectory = (empty ? undefined : nodes.get(name)?.dataDirectory) ?? (await temporaryDirectory(t));
+    nodes.set(name, await startTestNode(t, config, { dataDirectory, ports: { api: ports[name], metrics: 0 } }));
+  };
+  const ask = (name: Name, path: string, method = "GET", body?: unknown) =>
+    askJson(`${url(name)}/api/v1/${path}`, { method, headers, body });
+  const reaches = (name: Name, holds: (status: RegionStatus) => boolean) =>
+    until(`${name}: ${holds.toString()}`, 20_000, async () => {
+      const status = (await ask(name, "regions/status")).body as RegionStatus;
+      if (holds(status)) return status;
+      throw new Error(JSON.stringify(status));
+    });
+  const command = async (at: Name, ...words: string[]) => {
+    const said: string[] = [];
+    const say = (text: string) => void said.push(text);
+    const output = { json: false, out: say, err: say, style: (_: unknown, text: string) => text };
+    return { code: await main(["regions", ...words, "--url", url(at)], output), said: said.join("\n") };
+  };
+  const has = (name: Name, key: string) =>
+    until(`${name} has ${key}`, 20_000, async () => (await ask(name, `kv/${key}?consistency=stale`)).status === 200 || undefined);
+  for (const name of ["witness", "east", "west"] as const) await start(name);
+  await reaches("east", ({ writable }) => writable);
+  assert.equal((await ask("east", "kv/first", "PUT", 1)).status, 200);
+  await has("west", "first");
+  return { url, start, stop: async (name: Name) => nodes.get(name)?.stop(), ask, reaches, command, has };
+}
+
+test("without automated_failover a person fails over, and gets the writes that were left behind", async (t) => {
+  const { start, stop, ask, reaches, command, has } = await startRegions(t, { automated_failover: false });
+  await stop("west");
+  await ask("east", "kv/late", "PUT", { text: "two\nlines" });
+  await ask("east", "kv/first", "DELETE");
+  await stop("east");
+  await start("west");
+  await reaches("west", ({ reason }) => reason?.endsWith("doesn't take over: automated_failover is off") === true);
+  assert.equal((await ask("west", "kv/a", "PUT", 1)).status, 503);
+  assert.match((await command("west", "fail-over")).said, /^west is the primary\. It lacks writes of about/);
+  await start("east");
+  await reaches("east", ({ set_aside: count, role }) => role === "standby" && count === 2);
+  await has("east", "first");
+  assert.deepEqual((await command("west", "set-aside", "--region", "east")).said.split("\n").toSorted(), [
+    '{"epoch":1,"key":"kv/first","deleted":true,"value":null}',
+    '{"epoch":1,"key":"kv/late","deleted":false,"value":{"text":"two\\nlines"}}',
+  ]);
+  assert.match((await command("west", "status")).said, /east: 2 writes set aside by a failover/);
+  assert.equal((await command("west", "clear-set-aside", "--region", "east", "--count", "1")).code, 1);
+  assert.equal((await command("west", "clear-set-aside", "--region", "east", "--count", "2")).code, 0);
+  const status = await command("west", "status");
+  assert.equal(status.code, 0, status.said);
+  const drilled = await command("east", "drill");
+  assert.equal(drilled.code, 0, drilled.said);
+  assert.match(drilled.said, /east takes writes\n[^]*west is the primary again/);
+});
+
+test("a copy that lacks more than rpo_target takes over only by force", async (t) => {
+  const { start, stop, reaches, command } = await startRegions(t, { rpo_target: "2s", replication_lag_threshold: "2s" });
+  await stop("west");
+  const since = Date.now();
+  await reaches("east", ({ position }) => (position?.beat ?? 0) > since + 4_000);
+  await stop("east");
+  await start("west");
+  await reaches("west", ({ reason }) => reason?.includes("more than rpo_target allows (2s)") === true);
+  assert.match((await command("west", "fail-over")).said, /more than rpo_target allows \(2s\)\. Fix: .* --force$/);
+  assert.equal((await command("west", "fail-over", "--force")).code, 0);
+});
+
+test("a primary that comes back without its data is not the primary", async (t) => {
+  const { start, stop, reaches, has } = await startRegions(t);
+  await stop("east");
+  await start("east", { empty: true });
+  await reaches("west", ({ writable }) => writable);
+  await has("east", "first");
+  assert.equal((await reaches("east", () => true)).role, "standby");
+});
+
+test("without witnesses writes stop, and go on in the same region; where they have lost the record a person decides", async (t) => {
+  const { start, stop, ask, reaches, command, has } = await startRegions(t);
+  await stop("witness");
+  await reaches("east", ({ writable }) => !writable);
+  assert.equal(((await ask("east", "kv/a", "PUT", 1)).body as { code: string }).code, "no-primary");
+  await start("witness");
+  assert.equal((await reaches("east", ({ writable }) => writable)).primary?.epoch, 1);
+  assert.equal((await command("east", "switch", "--to", "west")).code, 0);
+  await stop("witness");
+  await start("witness", { empty: true });
+  await reaches("east", ({ reason }) => reason?.includes("have lost the record") === true);
+  assert.equal((await command("east", "fail-over", "--to", "west")).code, 1);
+  assert.equal((await command("east", "fail-over", "--to", "west", "--force")).code, 0);
+  assert.equal((await ask("west", "kv/second", "PUT", 2)).status, 200);
+  await has("east", "second");
+});
+
+test("a switch ends the watches of the old primary, and their revisions are gone at the new one", async (t) => {
+  const { url, ask, command } = await startRegions(t);
+  const { mod_revision: revision } = (await ask("east", "kv/first")).body as { mod_revision: number };
+  const watch = await fetch(`${url("east")}/api/v1/kv-watch`, { headers });
+  assert.equal((await command("east", "switch", "--to", "west")).code, 0);
+  assert.match(await watch.text(), /event: error\n.*"code":"no(t-|-)primary"/);
+  assert.equal((await ask("west", `kv-watch?from_revision=${revision + 1}`)).status, 410);
+});
+
+test("a drill comes on its schedule", async (t) => {
+  const { ask } = await startRegions(t, { drill_schedule: "* * * * *" });
+  const drill = await until("a drill has ended", 90_000, async () => {
+    const { drill } = (await ask("west", "regions")).body as { drill: { ok: boolean | null; taken_by: string } | null };
+    return typeof drill?.ok === "boolean" ? drill : undefined;
+  });
+  assert.deepEqual([drill.ok, drill.taken_by], [true, "west"]);
+});

@@ -1,0 +1,71 @@
+/** Writes that a region has and the new primary never got. They stay in that region until somebody clears them. */
+import { createHash } from "node:crypto";
+import type { z } from "zod";
+import { prefixEnd } from "../store/keys.ts";
+import type { Store } from "../store/store.ts";
+import { pagesOf } from "./copied.ts";
+import type { Copy } from "./copy.ts";
+import type { Change, setAsideForm } from "./forms.ts";
+
+const root = "regions/set-aside/";
+/** `<epoch>/<digest of the key>` below both: key and value may each be as long as the store allows. */
+const keysPrefix = `${root}keys/`;
+const valuesPrefix = `${root}values/`;
+const countKey = `${root}count`;
+const pageWrites = 32;
+
+/** What clients wrote. Indexes, counts and the log of tasks follow from it. */
+const listedPrefixes = ["kv/", "tasks/task/"];
+
+/** Done twice, it comes to the same. */
+export function setAside(copy: Copy, epoch: number, changes: readonly Change[]): Promise<void> {
+  const listed = changes.filter(([key]) => listedPrefixes.some((prefix) => key.startsWith(prefix)));
+  return copy.write(
+    listed.flatMap(([key, value]): Change[] => {
+      const name = `${String(epoch).padStart(10, "0")}/${createHash("sha256").update(key).digest("base64url")}`;
+      return [
+        [valuesPrefix + name, value],
+        [keysPrefix + name, key],
+      ];
+    }),
+  );
+}
+
+/** Counts anew, for status and metrics. */
+export async function countSetAside(store: Store, copy: Copy): Promise<number> {
+  let count = 0;
+  for await (const { entries } of pagesOf(store, keysPrefix)) count += entries.length;
+  await copy.write([[countKey, String(count)]]);
+  return count;
+}
+
+export async function setAsideCount(store: Store): Promise<number> {
+  return Number((await store.get(countKey, { consistency: "stale" }))?.value ?? 0);
+}
+
+export async function listSetAside(store: Store, cursor = ""): Promise<z.output<typeof setAsideForm>> {
+  const interval = { start: `${keysPrefix}${cursor}\0`, end: prefixEnd(keysPrefix) ?? "" };
+  const { entries, more } = await store.range({ ...interval, limit: pageWrites });
+  const names = entries.map(({ key }) => key.slice(keysPrefix.length));
+  const writes = await Promise.all(
+    names.map(async (name, index) => ({
+      epoch: Number.parseInt(name, 10),
+      key: entries[index]?.value ?? "",
+      value: (await store.get(valuesPrefix + name))?.value ?? null,
+    })),
+  );
+  return { writes, next_cursor: more ? (names.at(-1) ?? null) : null };
+}
+
+/** Only where there are as many as the caller has seen, and no more are being set aside. @returns whether it was done */
+export async function clearSetAside(store: Store, seen: number): Promise<boolean> {
+  let [count, newest] = [0, 0];
+  const counted = await store.get(countKey);
+  for await (const { entries } of pagesOf(store, keysPrefix)) {
+    count += entries.length;
+    newest = Math.max(newest, ...entries.map(({ modRevision }) => modRevision));
+  }
+  if (count !== seen || newest > (counted?.modRevision ?? 0)) return false;
+  await store.txn({ then: [{ operation: "deleteRange", prefix: root }] });
+  return true;
+}

@@ -1,0 +1,148 @@
+/** What one node knows of its region's role: the state of the region, the witnesses' record, and the lease. */
+import { takeOverMilliseconds } from "@quorumkit/schema";
+import { Turns } from "../common/turns.ts";
+import { ApiProblem } from "../http/problem.ts";
+import type { WriteOutcome } from "../store/errors.ts";
+import type { Store } from "../store/store.ts";
+import type { Fence } from "./fenced-store.ts";
+import type { PrimaryRecord } from "./forms.ts";
+import { type Instant, Lease } from "./lease.ts";
+import type { Settings } from "./settings.ts";
+import { type HeldState, readState, stateKey } from "./state.ts";
+import type { WitnessedKey } from "./witnesses.ts";
+
+/** One look at both. The record was read after the state, so it is never the older. */
+export interface Look {
+  readonly state: HeldState;
+  /** The revision of the region's store. */
+  readonly now: number;
+  readonly record: PrimaryRecord | null;
+  readonly recordRevision: number;
+  /** Whether nobody can hold the lease of that record any more. */
+  readonly expired: boolean;
+}
+
+interface StandingParts {
+  store: Store;
+  record: WitnessedKey<PrimaryRecord>;
+  settings: () => Settings;
+  clock: () => Instant;
+}
+
+/** Whether the record names this region, with this data, as the primary that its state says it is or was. */
+export function isOwn(state: HeldState, record: PrimaryRecord | null): boolean {
+  return state.role !== "standby" && record?.life === state.life && record.epoch === state.position?.epoch;
+}
+
+/** Whether the record names this region for an epoch that it has yet to begin. */
+export function isCalled(state: HeldState, record: PrimaryRecord | null): boolean {
+  return record?.life === state.life && record.epoch > (state.position?.epoch ?? 0);
+}
+
+export class Standing implements Fence {
+  /** Undefined before the first look. */
+  state: HeldState | undefined;
+  record: PrimaryRecord | null = null;
+  /** Why the latest look failed. */
+  failure: string | undefined = "it has not asked the witnesses yet";
+  readonly #parts: StandingParts;
+  readonly #lease = new Lease();
+  readonly #turns = new Turns();
+
+  constructor(parts: StandingParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Looks, and renews the lease where it is this region's and no other node has just done so. So any node with a quorum
+   * keeps it, and an election within the region doesn't cost it.
+   * @throws StoreError, CallError
+   */
+  look(): Promise<Look> {
+    return this.#turns.take(async () => {
+      try {
+        const look = await this.#look();
+        this.failure = undefined;
+        return look;
+      } catch (error) {
+        this.failure = (error as Error).message;
+        throw error;
+      }
+    });
+  }
+
+  async #look(): Promise<Look> {
+    const { store, clock, settings } = this.#parts;
+    const { state, now } = await readState(store);
+    this.state = state;
+    const asked = clock();
+    const { value: record, revision } = await this.#parts.record.read();
+    const renewed = this.#lease.read(revision, asked, clock(), 2 * settings().round);
+    this.record = record;
+    const look = { state, now, record, recordRevision: revision, expired: this.#expired };
+    if (renewed || record === null || !isOwn(state, record) || state.leaving?.renews === false) return look;
+    const beat = state.role === "primary" ? asked.wall : record.beat;
+    const written = await this.#write({ ...record, revision: now, beat }, revision);
+    return { ...look, record: this.record, recordRevision: written ?? revision, expired: false };
+  }
+
+  /** Writes the record where it is still that of the look. @returns whether it was @throws CallError */
+  replace({ recordRevision }: Look, record: PrimaryRecord): Promise<boolean> {
+    return this.#turns.take(async () => (await this.#write(record, recordRevision)) !== undefined);
+  }
+
+  async #write(record: PrimaryRecord, revision: number): Promise<number | undefined> {
+    const { clock } = this.#parts;
+    const asked = clock();
+    const written = await this.#parts.record.write(record, revision);
+    if (written === undefined) return undefined;
+    this.#lease.written(written, asked, clock());
+    this.record = record;
+    return written;
+  }
+
+  get #expired(): boolean {
+    return this.#lease.unchangedFor >= takeOverMilliseconds(this.record?.lease_ms ?? this.#parts.settings().lease);
+  }
+
+  /** Whether some region is seen to renew its lease. */
+  get primaryAlive(): boolean {
+    return this.record !== null && this.#lease.holds(this.#parts.clock(), this.record.lease_ms);
+  }
+
+  /** Whether it has been seen that none does; a node that has just started has seen neither. */
+  get primarySilent(): boolean {
+    return this.record === null || this.#lease.unchangedFor >= this.record.lease_ms;
+  }
+
+  held(): number | undefined {
+    const { state } = this;
+    return state?.role === "primary" && isOwn(state, this.record) && this.primaryAlive ? state.revision : undefined;
+  }
+
+  shift(): number {
+    return this.state?.shift ?? 0;
+  }
+
+  /** For reads: a switch waits for no lease, so the state is asked too. @throws ApiProblem, StoreError */
+  async confirm(): Promise<void> {
+    const entry = await this.#parts.store.get(stateKey);
+    if (entry === null || entry.modRevision !== this.held()) throw this.refusal("not-applied");
+  }
+
+  refusal(outcome: WriteOutcome): ApiProblem {
+    const { region, regions } = this.#parts.settings();
+    const primary = regions.find(({ name }) => name === this.record?.region && name !== region);
+    const headers = { connection: "close", "retry-after": "1" };
+    if (primary !== undefined && this.primaryAlive && outcome === "not-applied") {
+      const detail = `${region} is a standby, and the primary is ${primary.name} (${primary.url}); here keys are read with ?consistency=stale`;
+      const members = { outcome, primary: primary.name, primary_url: primary.url };
+      return new ApiProblem("not-primary", detail, { headers, members });
+    }
+    const why = this.failure === undefined ? "" : ": it can't tell who is";
+    return new ApiProblem("no-primary", `${region} is not the primary now${why}; try again`, {
+      headers,
+      members: { outcome },
+    });
+  }
+}

@@ -1,0 +1,198 @@
+/**
+ * Three regions in mode standby, each a network namespace with a witness and a cluster: `east` has three members, `west` one
+ * on etcd, `eu` one on SQLite.
+ */
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { open, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { stringify } from "yaml";
+import type { RegionStatus } from "../../node-runtime/regions/forms.ts";
+import { type Host, Network, processesOf } from "../faults/network.ts";
+import { askJson } from "../support/ask.ts";
+import { testAuthority, writeCertificate } from "../support/certificates.ts";
+import { provideEtcd, root } from "../support/toolchain.ts";
+import { until } from "../support/until.ts";
+
+const adminToken = "the-admin-token-that-these-regions-share";
+const witnessToken = "the-token-of-the-witnesses-of-these-regions";
+export const headers = { authorization: `Bearer ${adminToken}` };
+
+const sizes = { east: 3, west: 1, eu: 1 };
+export type Name = keyof typeof sizes;
+export const names = Object.keys(sizes) as Name[];
+
+interface Node {
+  id: string;
+  region: Name;
+  host: Host;
+  /** Added to its ports. */
+  shift: number;
+  folder: string;
+}
+
+const urlOf = ({ host, shift }: Node): string => `http://${host.address}:${8080 + shift}`;
+const portsOf = ({ shift }: Node) => ({ client_port: 2379 + shift, peer_port: 2380 + shift });
+
+export class StandbyRegions {
+  readonly #network: Network;
+  readonly #etcd: string;
+  readonly #members: Node[];
+  readonly #witnesses: Node[];
+
+  private constructor(directory: string, network: Network, etcd: string) {
+    this.#network = network;
+    this.#etcd = etcd;
+    const node = (region: Name, id: string, shift: number): Node => {
+      return { id, region, shift, host: this.#host(region), folder: join(directory, region, id) };
+    };
+    this.#members = names.flatMap((region) =>
+      Array.from({ length: sizes[region] }, (_, index) => node(region, `orders-${index + 1}`, 10 * index)),
+    );
+    this.#witnesses = names.map((region) => node(region, `witness-${region}`, 100));
+  }
+
+  static async start(directory: string, disasterRecovery: object): Promise<StandbyRegions> {
+    const regions = new StandbyRegions(directory, await Network.make(names.length), await provideEtcd());
+    await regions.#writeConfigs(disasterRecovery);
+    for (const name of names) await regions.launch(name);
+    return regions;
+  }
+
+  async #writeConfigs(disasterRecovery: object): Promise<void> {
+    const authority = await testAuthority();
+    for (const node of [...this.#members, ...this.#witnesses]) {
+      const isWitness = this.#witnesses.includes(node);
+      const all = isWitness ? this.#witnesses : this.#members.filter(({ region }) => region === node.region);
+      const { id, region, shift, folder, host } = node;
+      const files = await writeCertificate(authority, folder, id, host.address);
+      const peers = all.filter((other) => other !== node);
+      const nearestFirst = this.#witnesses.toSorted((a, b) => Number(b.region === region) - Number(a.region === region));
+      const multiRegion = {
+        ...{ mode: "standby", region, primary: "east", disaster_recovery: disasterRecovery },
+        regions: names.map((name) => ({ name, url: this.url(name) })),
+        ...{ witnesses: nearestFirst.map(urlOf), witness_token: witnessToken },
+      };
+      const etcd = { engine: "etcd", ...portsOf(node), election_timeout: "2s", heartbeat_interval: "200ms" };
+      const config = {
+        system: "coordinator",
+        node: { id, address: host.address },
+        api: { host: host.address, port: 8080 + shift },
+        monitoring: { metrics_port: 9090 + shift },
+        cluster: {
+          name: isWitness ? "witnesses" : "orders",
+          join_token: `the-join-token-of-these-tests-for-${isWitness ? "witnesses" : region}`,
+          peers: peers.map((peer) => ({ id: peer.id, host: peer.host.address, port: 8080 + peer.shift, ...portsOf(peer) })),
+        },
+        consensus: region === "eu" && !isWitness ? {} : etcd,
+        storage: { data_dir: join(folder, "data") },
+        // It would move the leadership whenever the machine is busy.
+        fault_tolerance: { self_healing: { enabled: false } },
+        p2p: { tls: { enabled: true, cert_file: files.certificate, key_file: files.key, ca_file: files.authority } },
+        security: { admin_token: isWitness ? witnessToken : adminToken, auth: { enabled: true } },
+        ...(isWitness ? {} : { multi_region: multiRegion }),
+      };
+      await writeFile(join(folder, "node.yaml"), stringify(config), { mode: 0o600 });
+    }
+  }
+
+  /** Of each member. */
+  urls(name: Name): string[] {
+    return this.#members.filter(({ region }) => region === name).map(urlOf);
+  }
+
+  url(name: Name): string {
+    return this.urls(name)[0] ?? "";
+  }
+
+  metricsUrl(name: Name): string {
+    return `http://${this.#host(name).address}:9090/metrics`;
+  }
+
+  async launch(name: Name): Promise<void> {
+    for (const { folder, host } of [...this.#witnesses, ...this.#members].filter(({ region }) => region === name)) {
+      await using log = await open(join(folder, "log.jsonl"), "a");
+      const program = [process.execPath, join(root, "node-runtime/bin/quorumkit-node.ts")];
+      const child = spawn("ip", ["netns", "exec", host.namespace, ...program, "start", "--config", "node.yaml"], {
+        cwd: folder,
+        env: { PATH: process.env["PATH"], HOME: process.env["HOME"], QUORUMKIT_ETCD: this.#etcd },
+        stdio: ["ignore", log.fd, log.fd],
+      });
+      await once(child, "spawn");
+      child.unref();
+    }
+  }
+
+  /** To every process of a region, its witness too. */
+  async signal(name: Name, signal: NodeJS.Signals): Promise<void> {
+    for (const pid of await processesOf(this.#host(name))) {
+      try {
+        process.kill(pid, signal);
+      } catch {
+        // It has ended meanwhile.
+      }
+    }
+  }
+
+  async kill(name: Name): Promise<void> {
+    await until(`${name} is gone`, 10_000, async () => {
+      await this.signal(name, "SIGKILL");
+      return (await processesOf(this.#host(name))).length === 0 || undefined;
+    });
+  }
+
+  /** Loses what the one sends to the other. Clients reach both. */
+  silence(from: Name, to: Name): Promise<void> {
+    return this.#network.cut(this.#host(from), this.#host(to));
+  }
+
+  async cutOff(name: Name): Promise<void> {
+    for (const other of names.filter((each) => each !== name)) {
+      await this.silence(name, other);
+      await this.silence(other, name);
+    }
+  }
+
+  mend(): Promise<void> {
+    return this.#network.mend();
+  }
+
+  async status(name: Name): Promise<RegionStatus> {
+    const { status, body } = await askJson(`${this.url(name)}/api/v1/regions/status`, { headers });
+    if (status !== 200) throw new Error(`${name}: ${JSON.stringify(body)}`);
+    return body as RegionStatus;
+  }
+
+  /** Waits until one of these takes writes, and the others of them follow it closely. */
+  settled(among: readonly Name[] = names): Promise<Name> {
+    return until(`one of ${among.join(", ")} is the primary, and the others follow`, 120_000, async () => {
+      const all = await Promise.all(among.map((name) => this.status(name)));
+      const primary = all.find(({ writable }) => writable);
+      const follows = ({ position, lag_seconds: lag, reason }: RegionStatus) =>
+        position?.epoch === primary?.position?.epoch && lag !== null && lag < 2 && reason === null;
+      if (primary !== undefined && all.every(follows)) return primary.region as Name;
+      throw new Error(JSON.stringify(all));
+    });
+  }
+
+  /** `quorumkit regions …`, as a person calls it, at one region. */
+  command(at: Name, ...words: string[]): Promise<{ code: number; out: string; err: string }> {
+    const args = [join(root, "cli/quorumkit.mjs"), "regions", ...words, "--url", this.url(at)];
+    const env = { PATH: process.env["PATH"], QUORUMKIT_ADMIN_TOKEN: adminToken };
+    return new Promise((resolve) => {
+      execFile(process.execPath, args, { env, maxBuffer: 2 ** 28 }, (error, out, err) => {
+        resolve({ code: Number(error?.code ?? 0), out, err });
+      });
+    });
+  }
+
+  remove(): Promise<void> {
+    return this.#network.remove();
+  }
+
+  #host(name: Name): Host {
+    const host = this.#network.hosts[names.indexOf(name)];
+    if (host === undefined) throw new Error(`no host for ${name}`);
+    return host;
+  }
+}

@@ -1,0 +1,257 @@
+/** A primary and two standbys: real nodes in network namespaces, under numbered writes at every member of every region. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, test, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { regionChecks } from "@quorumkit/schema";
+import { askJson } from "../support/ask.ts";
+import { until } from "../support/until.ts";
+import { headers, type Name, names, StandbyRegions } from "./standby-regions.ts";
+
+/** Times are those of `performance.now()`. */
+interface Write {
+  key: string;
+  region: Name;
+  sent: number;
+  answered: number;
+  revision: number;
+}
+
+const timeout = 600_000;
+const directory = mkdtempSync(join(tmpdir(), "quorumkit-standby-"));
+const stop = new AbortController();
+const writes: Write[] = [];
+const listed = new Set<string>();
+let regions: StandbyRegions;
+let loops: Promise<unknown>;
+let numbered = 0;
+let failed = false;
+
+async function loop(region: Name, url: string): Promise<void> {
+  while (!stop.signal.aborted) {
+    const key = `loop/${String((numbered += 1)).padStart(8, "0")}`;
+    const sent = performance.now();
+    const question = { method: "PUT", headers, body: key, timeout: 120_000 };
+    const answer = await askJson(`${url}/api/v1/kv/${key}`, question).catch(() => undefined);
+    if (answer?.status === 200) {
+      const { mod_revision: revision } = answer.body as { mod_revision: number };
+      writes.push({ key, region, sent, answered: performance.now(), revision });
+    }
+    await delay(answer?.status === 200 ? 40 : 200);
+  }
+}
+
+before(async () => {
+  regions = await StandbyRegions.start(directory, {});
+  loops = Promise.all(names.flatMap((name) => regions.urls(name).map((url) => loop(name, url))));
+});
+
+after(async () => {
+  stop.abort();
+  await regions.remove();
+  await loops;
+  if (!failed) rmSync(directory, { recursive: true, force: true });
+});
+
+/** Each begins where the one before has ended. */
+function scene(title: string, play: (t: TestContext) => Promise<void>): void {
+  test(title, { timeout }, async (t) => {
+    if (failed) throw new Error("an earlier scene has failed");
+    try {
+      await play(t);
+      await requireNothingLost(t);
+    } catch (error) {
+      failed = true;
+      throw new Error(`logs are kept in ${directory}`, { cause: error });
+    }
+  });
+}
+
+const ask = (name: Name, path: string, method = "GET", body?: unknown) =>
+  askJson(regions.url(name) + path, { method, headers, body });
+const checks = (name: Name) =>
+  Promise.all([regionChecks.readable, regionChecks.primary].map(async (path) => (await askJson(regions.url(name) + path)).status));
+const others = (name: Name) => names.filter((each) => each !== name);
+const seconds = (milliseconds: number) => `${(milliseconds / 1000).toFixed(1)} s`;
+
+function writeAt(among: readonly Name[], since = performance.now()): Promise<Write> {
+  return until(`a write at ${among.join(" or ")}`, 60_000, () =>
+    Promise.resolve(writes.find(({ region, sent }) => among.includes(region) && sent > since)),
+  );
+}
+
+async function succeeds(at: Name, ...words: string[]): Promise<string> {
+  const { code, out, err } = await regions.command(at, ...words);
+  assert.equal(code, 0, err);
+  return out.trim();
+}
+
+/** @returns the answered writes that a failover has left behind since the last call */
+async function takeSetAside(): Promise<Write[]> {
+  const keys = new Set<string>();
+  for (const name of names) {
+    const { set_aside: count } = await regions.status(name);
+    if (count === 0) continue;
+    const lines = (await succeeds(name, "set-aside", "--region", name)).split("\n");
+    assert.equal(lines.length, count);
+    for (const line of lines) {
+      const { key, value } = JSON.parse(line) as { key: string; value: unknown };
+      if (key === `kv/${String(value)}`) keys.add(String(value));
+    }
+    await succeeds(name, "clear-set-aside", "--region", name, "--count", String(count));
+  }
+  for (const key of keys) listed.add(key);
+  return writes.filter(({ key }) => keys.has(key));
+}
+
+async function keysAt(name: Name): Promise<Set<string>> {
+  const keys = new Set<string>();
+  for (let cursor: string | null = ""; cursor !== null;) {
+    const query = `prefix=loop/&limit=1000&consistency=stale${cursor === "" ? "" : `&cursor=${cursor}`}`;
+    const page = (await ask(name, `/api/v1/kv?${query}`)).body as {
+      entries: { key: string; value: string }[];
+      next_cursor: string | null;
+    };
+    for (const { key, value } of page.entries) if (key === value) keys.add(key);
+    cursor = page.next_cursor;
+  }
+  return keys;
+}
+
+/** Every answered write is in every region or was listed; and the regions took writes one after the other. */
+async function requireNothingLost(t: TestContext): Promise<void> {
+  await writeAt([await regions.settled()]);
+  const answered = [...writes];
+  await takeSetAside();
+  for (const name of names) {
+    await until(`${name} has every write`, 20_000, async () => {
+      const keys = await keysAt(name);
+      const missing = answered.filter(({ key }) => !keys.has(key) && !listed.has(key));
+      if (missing.length === 0) return true;
+      throw new Error(`${name} lacks ${missing.length}: ${JSON.stringify(missing[0])}`);
+    });
+  }
+  // Revisions rise from primary to primary: none was sent to an old one after a new one had answered.
+  let firstAnswer = Number.POSITIVE_INFINITY;
+  for (const write of answered.toSorted((a, b) => b.revision - a.revision)) {
+    assert.ok(write.sent < firstAnswer, `${write.region} answered ${write.key} after a later write had been answered`);
+    firstAnswer = Math.min(firstAnswer, write.answered);
+  }
+  t.diagnostic(`${answered.length} writes answered so far, ${listed.size} listed, none missing`);
+}
+
+/** Loses the primary, waits for the next one, brings the old one back, and prints what it has cost. */
+async function losePrimary(t: TestContext, lose: (name: Name) => Promise<void>, bringBack: (name: Name) => Promise<void>) {
+  const old = await regions.settled();
+  await lose(old);
+  const lostAt = performance.now();
+  const first = await writeAt(others(old), lostAt);
+  assert.equal(await regions.settled(others(old)), first.region);
+  await bringBack(old);
+  assert.equal(await regions.settled(), first.region, "the old primary stays a standby");
+  assert.deepEqual(await checks(old), [200, 503]);
+  const last = writes.findLast(({ region }) => region === old);
+  assert.ok(last !== undefined && last.sent < first.sent);
+  const lost = await takeSetAside();
+  const rpo = lost[0] === undefined ? 0 : last.answered - lost[0].sent;
+  t.diagnostic(
+    `${old} to ${first.region}: RTO ${seconds(first.answered - lostAt)}, ` +
+      `${seconds(first.answered - last.answered)} without writes, RPO ${seconds(rpo)} (${lost.length} writes listed)`,
+  );
+  return { primary: first.region, lost };
+}
+
+scene("the first primary takes writes, and standbys say where to go", async (t) => {
+  assert.equal(await regions.settled(), "east");
+  assert.deepEqual(await Promise.all(names.map(checks)), [[200, 200], [200, 503], [200, 503]]);
+  for (const answer of [await ask("west", "/api/v1/kv/a", "PUT", 1), await ask("eu", "/api/v1/kv/a"), await ask("eu", "/api/v1/tasks")]) {
+    const { code, primary, primary_url: url } = answer.body as Record<string, unknown>;
+    assert.deepEqual([answer.status, answer.headers["connection"], code, primary, url], [421, "close", "not-primary", "east", regions.url("east")]);
+  }
+  const refused = await regions.command("west", "fail-over", "--to", "west");
+  assert.match(refused.err, /east is the primary, and alive\. Fix: quorumkit regions switch --to west/);
+  assert.match((await regions.command("west", "switch", "--to", "mars")).err, /there is no region "mars"/);
+  t.diagnostic(await succeeds("eu", "status"));
+});
+
+scene("switch and fail-back lose nothing, twice; tasks go on with higher fencing tokens", async (t) => {
+  const claim = async (name: Name): Promise<number> => {
+    const { body } = await ask(name, "/api/v1/tasks/claim", "POST", { worker_id: "worker" });
+    return Number(/"fencing_token":(\d+)/.exec(JSON.stringify(body))?.[1]);
+  };
+  for (let count = 0; count < 3; count += 1) assert.equal((await ask("east", "/api/v1/tasks", "POST", { type: "pack" })).status, 201);
+  let token = await claim("east");
+  const { mod_revision: revision } = (await ask("east", "/api/v1/kv/guarded", "PUT", 1)).body as { mod_revision: number };
+  for (const name of ["west", "eu"] as const) {
+    t.diagnostic(await succeeds("eu", "switch", "--to", name));
+    assert.equal(await regions.settled(), name);
+    const next = await claim(name);
+    assert.ok(next > token, `${next} comes after ${token}`);
+    token = next;
+    assert.equal((await ask(name, `/api/v1/kv/guarded?compare_revision=${revision}`, "PUT", 2)).status, 409);
+    t.diagnostic(await succeeds("eu", "fail-back"));
+    assert.equal(await regions.settled(), "east");
+  }
+  assert.deepEqual(await takeSetAside(), []);
+});
+
+scene("a drill fails over for real, and comes back", async (t) => {
+  const said = await succeeds("west", "drill");
+  t.diagnostic(said);
+  assert.match(said, /^RTO \d+\.\d s \(target 900 s\), RPO \d+\.\d s \(target 300 s\)/);
+  assert.equal(await regions.settled(), "east");
+  assert.deepEqual(await takeSetAside(), []);
+  await until("the drill is in the metrics of a standby", 20_000, async () => {
+    const text = await (await fetch(regions.metricsUrl("eu"))).text();
+    return text.includes("\ncoordinator_region_drill_succeeded 1\n") || undefined;
+  });
+});
+
+scene("a standby that is cut off shows its lag, changes nothing, and catches up", async () => {
+  const { primary } = await regions.status("east");
+  await regions.cutOff("west");
+  await until("west shows more lag than a lease", 30_000, async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined);
+  await writeAt(["east"]);
+  await regions.mend();
+  await regions.settled();
+  assert.deepEqual((await regions.status("east")).primary, primary);
+});
+
+scene("half a link is no reason to fail over; when the primary dies then, the newest copy takes over", async (t) => {
+  const { primary: before } = await regions.status("east");
+  await regions.silence("east", "west");
+  await until("west shows more lag than a lease", 30_000, async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined);
+  assert.deepEqual((await regions.status("eu")).primary, before);
+  await writeAt(["east"]);
+  await regions.kill("east");
+  const killed = performance.now();
+  await regions.mend();
+  const first = await writeAt(["west", "eu"], killed);
+  t.diagnostic(`east to ${first.region}: RTO ${seconds(first.answered - killed)}`);
+  assert.equal(first.region, "eu", "though west comes first in the list");
+  await regions.launch("east");
+  assert.equal(await regions.settled(), "eu");
+  await succeeds("west", "fail-back");
+});
+
+scene("the primary is killed", async (t) => {
+  await losePrimary(t, (name) => regions.kill(name), (name) => regions.launch(name));
+});
+
+scene("the primary is cut off: it stops by itself, and lists what it took meanwhile", async (t) => {
+  const { lost } = await losePrimary(t, (name) => regions.cutOff(name), () => regions.mend());
+  assert.notEqual(lost.length, 0);
+});
+
+scene("the primary can hear, and is not heard", async (t) => {
+  const lose = async (name: Name) => {
+    for (const other of others(name)) await regions.silence(name, other);
+  };
+  await losePrimary(t, lose, () => regions.mend());
+});
+
+scene("the primary stands still, and goes on as if nothing had happened", async (t) => {
+  await losePrimary(t, (name) => regions.signal(name, "SIGSTOP"), (name) => regions.signal(name, "SIGCONT"));
+});
