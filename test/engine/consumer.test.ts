@@ -139,6 +139,22 @@ for (const [version, source, format] of [
   });
 }
 
+test("with @pulumi/aws beside it, quorumkit/aws compiles and loads", async () => {
+  const text =
+    'import { BackupBucket, EksCluster } from "quorumkit/aws";\nconsole.log(BackupBucket.name, EksCluster.name);';
+  const project = await makeProject({ ...commonJs, "index.ts": text, "module.mjs": text });
+  try {
+    await install(project, sources.tarball);
+    await install(project, "@pulumi/aws@7.48.0");
+    await project.run("npx", "tsc", "-p", ".");
+    for (const file of ["bin/index.js", "module.mjs"]) {
+      assert.equal((await project.run("node", file)).trim(), "BackupBucket EksCluster");
+    }
+  } finally {
+    await project.remove();
+  }
+});
+
 test("neither the node's web framework nor its peer-to-peer stack is pulled in; wrong args don't compile", async () => {
   const wrong = [
     'import { SingleNode } from "quorumkit";',
@@ -150,6 +166,7 @@ test("neither the node's web framework nor its peer-to-peer stack is pulled in; 
     await install(project, sources.tarball);
     const installed = await readdir(join(project.directory, "node_modules"));
     assert.ok(installed.includes("quorumkit"));
+    assert.ok(!(await readdir(join(project.directory, "node_modules", "@pulumi"))).includes("aws"));
     assert.deepEqual(
       installed.filter((name) => /^(?:fastify|@fastify|libp2p|@libp2p|@chainsafe|prom-client|pino)$/.test(name)),
       [],

@@ -1,0 +1,59 @@
+/** What the global stack refuses, by the real engine. No plugin of AWS is there, or may be fetched. */
+import assert from "node:assert/strict";
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { attempt } from "../support/command.ts";
+import { makeProject } from "../support/pulumi-project.ts";
+
+/** A project on a machine that knows nothing of AWS. */
+async function withoutAccount(t: TestContext, stack: string) {
+  const project = await makeProject();
+  t.after(project.remove);
+  const { directory } = project;
+  const env = {
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("AWS_"))),
+    ...project.environment,
+    AWS_SHARED_CREDENTIALS_FILE: join(directory, "none"),
+    AWS_CONFIG_FILE: join(directory, "none"),
+    AWS_EC2_METADATA_DISABLED: "true",
+    PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION: "true",
+  };
+  const pulumi = async (...args: string[]) => {
+    const all = [...args, "--stack", stack, "--non-interactive", "--color", "never"];
+    const { code, stdout, stderr } = await attempt("pulumi", all, { cwd: directory, env, timeout: 600_000 });
+    return { code, text: stdout + stderr };
+  };
+  assert.equal((await pulumi("stack", "init")).code, 0);
+  return { directory, pulumi };
+}
+
+test("the preview of prod-global names missing credentials, and how to give them", async (t) => {
+  const { pulumi } = await withoutAccount(t, "prod-global");
+  const { code, text } = await pulumi("preview");
+  assert.notEqual(code, 0);
+  assert.match(text, /has 1 problem:\s+aws:profile: there are no credentials for AWS.*aws configure sso/);
+  assert.doesNotMatch(text, /plugin.*aws|aws.*plugin/i);
+});
+
+test("another region for what exists is refused in the preview, and the old one is taken again", async (t) => {
+  const { directory, pulumi } = await withoutAccount(t, "moved");
+  const program = join(directory, "stacks", "index.ts");
+  // It is a link to the repository's own.
+  await rm(program);
+  await writeFile(
+    program,
+    `import { Config } from "@pulumi/pulumi";
+import { FixedOptions } from "../components/resources/host/cloud.ts";
+new FixedOptions("fixed", { values: { "aws:region": new Config("aws").require("region") }, way: "Add a region." });
+`,
+  );
+  const inRegion = (region: string, ...command: string[]) => pulumi(...command, "--config", `aws:region=${region}`);
+  const made = await inRegion("us-west-2", "up", "--yes", "--skip-preview");
+  assert.equal(made.code, 0, made.text);
+  const moved = await inRegion("us-east-1", "preview");
+  assert.notEqual(moved.code, 0);
+  assert.match(moved.text, /aws:region was us-west-2 and is now us-east-1, .* Set it back\. Add a region\./);
+  const back = await inRegion("us-west-2", "preview", "--expect-no-changes");
+  assert.equal(back.code, 0, back.text);
+});
