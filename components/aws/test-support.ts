@@ -57,7 +57,7 @@ export async function run<Result>(program: () => Result): Promise<Made<Awaited<R
   };
   monitor.invoke = () => assert.fail("a component has asked a provider");
   const result = await program();
-  await pulumi.runtime.waitForRPCs();
+  await pulumi.runtime.disconnect();
 
   const of = (name: string) => {
     const [resource, given] = [resources.find((one) => one.name === name), options.get(name)];
