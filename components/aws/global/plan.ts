@@ -93,7 +93,7 @@ function planBucket(reading: Reading, region: Region): GlobalPlan["buckets"] {
     const message = `it or its copy has the name of the bucket of ${sharing.name}`;
     problems.push(problem(path("bucket"), message, "a name of its own"));
   }
-  const writer = { namespace: namespaceOf(spec), serviceAccount: accountName({ spec, part: undefined }) };
+  const writer = { namespace: namespaceOf(spec), serviceAccount: accountName({ spec }) };
   const args = { bucket, region: place, prefix, writer, ...(copy === undefined ? {} : { copy }) };
   return [{ of: region.name, copyTo: copies ? copyTo : undefined, args }];
 }
