@@ -123,12 +123,14 @@ export function configOfResource({ type, urn, name, parent, props }: Resource): 
   const { config, secretConfig } = props;
   if (!type.startsWith("quorumkit:") || !isMap(config) || !("system" in config)) return undefined;
   const { wire, unknown } = withoutUnknown(isMap(secretConfig) ? layer(config, secretConfig) : config);
+  // On Kubernetes such a resource has no secrets, and a node of several regions can't do without its own.
+  const apart = type.startsWith("quorumkit:kubernetes:") && "multi_region" in config;
   return {
     node: textAt(config, "node", "id") ?? name,
     cluster: `${parent ?? type}/${textAt(config, "cluster", "name") ?? name}`,
     parts: [{ urn, title: "", file: "", values: isMap(secretConfig) ? layer(config, secretConfig) : config }],
     wire,
-    unknown: at(props, "secretConfig") === unknownValue ? [...unknown, ...secretOptions] : unknown,
+    unknown: apart || at(props, "secretConfig") === unknownValue ? [...unknown, ...secretOptions] : unknown,
   };
 }
 

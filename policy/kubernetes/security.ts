@@ -198,6 +198,7 @@ export const deniedByDefault: Policy = {
     const guarded = new Set(policies.map(keyOf));
     return objects
       .filter((object) => guarded.has(keyOf(object)) && podTemplateOf(object) !== undefined)
+      .filter(({ manifest }) => manifest["spec"] !== unknownValue)
       .filter((object) => !policies.some((policy) => denies(policy, object)))
       .map((object) => ({
         urn: object.resource.urn,

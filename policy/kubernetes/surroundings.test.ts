@@ -161,6 +161,13 @@ describe("network", () => {
     const without = clusterResources().filter((resource) => resource.name !== "policy-deny");
     assert.deepEqual(refusedBy(without), [name]);
   });
+
+  test("is not judged for pods that a preview doesn't know yet", () => {
+    const resources = clusterResources().map((resource) =>
+      resource.name === "nodes" ? { ...resource, props: { ...resource.props, spec: unknownValue } } : resource,
+    );
+    assert.deepEqual(findingsOf(name, resources), []);
+  });
 });
 
 describe("ConfigMaps", () => {

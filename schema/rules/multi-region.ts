@@ -18,7 +18,7 @@ export const multiRegionRules: readonly Rule<NodeConfig>[] = [
     id: "own-region-is-listed",
     severity: "error",
     description: "In mode standby the node's own region and the first primary are among the regions.",
-    reads: ["multiRegion"],
+    reads: ["multiRegion.mode", "multiRegion.region", "multiRegion.primary", "multiRegion.regions"],
     check: ({ multiRegion }) => {
       if (multiRegion?.mode !== "standby") return [];
       const names = multiRegion.regions.map(({ name }) => name);
