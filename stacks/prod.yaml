@@ -20,11 +20,13 @@ target:
   kind: kubernetes
 regions:
   mode: standby
+  # Checks of Route 53 come from the internet, so each load balancer is public; it asks for TLS and a credential.
   dns: { host: coordinator.example.com }
   list:
     - name: us-west
       role: primary
       provider: aws
+      exposure: public
       machines: { region: us-west-2 }
       zones: [us-west-2a, us-west-2b, us-west-2c]
       networks: [10.1.0.0/16]
@@ -33,6 +35,7 @@ regions:
       backups: { bucket: coordinator-backups-us-west, copy_to: us-east }
     - name: us-east
       provider: aws
+      exposure: public
       machines: { region: us-east-1 }
       zones: [us-east-1a, us-east-1b, us-east-1c]
       networks: [10.2.0.0/16]
@@ -41,6 +44,7 @@ regions:
       backups: { bucket: coordinator-backups-us-east, copy_to: us-west }
     - name: eu-west
       provider: aws
+      exposure: public
       machines: { region: eu-west-1 }
       zones: [eu-west-1a, eu-west-1b, eu-west-1c]
       networks: [10.3.0.0/16]

@@ -1,6 +1,8 @@
 /** The stacks of prod.yaml through the real engine, on a machine without a cluster or an account. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { makeProject, type Project } from "../support/pulumi-project.ts";
@@ -80,4 +82,24 @@ test("with it an update names the cluster that is missing, and the secret is sho
   assert.doesNotMatch(text, /stand-in/);
   assert.ok(!text.includes(secret));
   await assertNothingMade();
+});
+
+test("an update of a region whose cluster stays silent ends in its preview, with the cause", async (context) => {
+  const silent = createServer((socket) => socket.on("error", () => socket.destroy()).resume()).listen(0, "127.0.0.1");
+  context.after(() => silent.close());
+  await once(silent, "listening");
+  const server = `https://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+  const config = {
+    "current-context": "west",
+    contexts: [{ name: "west", context: { cluster: "west", user: "nobody" } }],
+    clusters: [{ name: "west", cluster: { server } }],
+    users: [{ name: "nobody", user: {} }],
+  };
+  const kubeconfig = join(project.directory, "silent-kubeconfig");
+  await writeFile(kubeconfig, JSON.stringify(config));
+  const kind = "  kind: kubernetes";
+  const { code, text } = await withSpec(kind, `${kind}\n  kubernetes: { kubeconfig: ${kubeconfig} }`, "up", "--yes");
+  assert.notEqual(code, 0);
+  assert.match(text, /error: target\.kubernetes\.context: .* context west did not answer within 5 s\. Fix: /);
+  assert.doesNotMatch(text, /Updating \(/);
 });

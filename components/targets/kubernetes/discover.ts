@@ -37,16 +37,18 @@ export interface KubernetesSight {
 }
 
 /**
- * As {@link discoverKubernetes}, but a preview goes on where no cluster answers, and says so in one line:
+ * As {@link discoverKubernetes}, but a preview goes on where there is no way to a cluster, and says so in one line:
  * `new KubernetesCluster(name, { ...spec, ...args }, options)`. An update fails there as ever.
  */
 export async function discoverOrPreviewUnseen(connection: KubernetesConnection): Promise<KubernetesSight> {
   try {
-    return { args: { discovered: await discoverKubernetes(connection) }, options: {} };
+    return { args: { discovered: await ask(connection) }, options: {} };
   } catch (error) {
-    if (!pulumi.runtime.isDryRun()) throw error;
+    const { message } = error as Error;
+    // The provider of Kubernetes would wait for a silent one, too, and an update would be late in naming the cause.
+    if (!pulumi.runtime.isDryRun() || error instanceof SilenceError) throw new pulumi.RunError(message);
     const what = "its version, storage classes, operators and what runs there";
-    void pulumi.log.warn(`${unseenMark} ${what}. An update needs it: ${(error as Error).message}`);
+    void pulumi.log.warn(`${unseenMark} ${what}. An update needs it: ${message}`);
     return { args: {}, options: { transformations: [askNothing] } };
   }
 }
@@ -57,6 +59,9 @@ const askNothing: pulumi.ResourceTransformation = ({ type, props, opts }) =>
     ? { props: { ...props, connection: pulumi.output(pulumi.unknown) }, opts }
     : undefined;
 
+/** A cluster that may be there, and doesn't answer. */
+class SilenceError extends Error {}
+
 async function ask(connection: KubernetesConnection): Promise<DiscoveredKubernetes> {
   requireZstandard();
   const kubernetes = await connectKubernetes(connection);
@@ -65,7 +70,7 @@ async function ask(connection: KubernetesConnection): Promise<DiscoveredKubernet
     return await discover(kubernetes, timeout);
   } catch (error) {
     if (!timeout.aborted) throw error;
-    throw new Error(
+    throw new SilenceError(
       `target.kubernetes.context: the Kubernetes cluster of the context ${kubernetes.context} did not answer within ${limit / 1_000} s. ` +
         "Fix: start it, or set target.kubernetes.context to another",
       { cause: error },
