@@ -1,0 +1,160 @@
+/** Both ends of the stream, on real stores. */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { pino } from "pino";
+import type { Store } from "../store/store.ts";
+import { openTestStore } from "../workloads/tasks/test-support.ts";
+import { copiedPages } from "./copied.ts";
+import { Copy } from "./copy.ts";
+import { feed } from "./feed.ts";
+import { follow } from "./follow.ts";
+import { type Line, lineForm } from "./forms.ts";
+import { listSetAside } from "./set-aside.ts";
+import { readState, stopWrites } from "./state.ts";
+
+const stateOf = async (store: Store) => (await readState(store)).state;
+
+async function write(store: Store, values: Record<string, string | null>): Promise<void> {
+  const then = Object.entries(values).map(([key, value]) =>
+    value === null ? ({ operation: "delete", key } as const) : ({ operation: "put", key, value } as const),
+  );
+  await store.txn({ then });
+}
+
+async function keysOf(store: Store): Promise<Record<string, string>> {
+  const pages = await Array.fromAsync(copiedPages(store));
+  return Object.fromEntries(pages.flatMap(({ entries }) => entries.map(({ key, value }) => [key, value])));
+}
+
+async function promote(store: Store, epoch: number): Promise<Store> {
+  const copy = await Copy.take(store, await stateOf(store));
+  const { life, position, forks } = copy.state;
+  await copy.change({
+    ...{ role: "primary", as_of_now: true, position: { epoch, life, revision: 0, shift: 0, beat: 0 } },
+    forks: position === null ? forks : [...forks, position],
+  });
+  return store;
+}
+
+/** Follows until the standby has all that the primary has now. @returns whether all keys were sent */
+async function catchUp(standby: Store, primary: Store, onLine?: (line: Line) => Promise<void>): Promise<boolean> {
+  let image = false;
+  const state = await stateOf(primary);
+  const { position: own } = state;
+  assert.ok(own);
+  await follow({
+    ...{ store: standby, state: await stateOf(standby), log: pino({ level: "silent" }) },
+    async *open(position) {
+      for await (const line of feed(primary, { ...state, position: own }, position, new AbortController().signal)) {
+        await onLine?.(line);
+        image ||= line.type === "head" && line.image;
+        yield [lineForm.parse(JSON.parse(JSON.stringify(line)))];
+        if (line.type === "changes" && line.position?.revision === (await readState(primary)).now) return;
+      }
+    },
+  });
+  return image;
+}
+
+async function pair(t: TestContext, values: Record<string, string> = { "kv/a": "1" }) {
+  const [east, west] = [await promote(await openTestStore(t), 1), await openTestStore(t)];
+  await write(east, values);
+  await catchUp(west, east);
+  return { east, west };
+}
+
+const many = (count: number, value: string) =>
+  Object.fromEntries(Array.from({ length: count }, (_, index) => [`kv/${index}`, value]));
+
+const lostIn = async (store: Store) =>
+  Object.fromEntries((await listSetAside(store)).writes.map(({ key, value }) => [key, value]));
+
+test("keys and tasks are copied, also the largest, and nothing that is a region's own", async (t) => {
+  const { east, west } = await pair(t, { "kv/a": "1", "tasks/task/1": "{}", "quotas/a": "1" });
+  await write(east, { [`kv/${"k".repeat(4_093)}`]: `a${"😀".repeat(262_143)}`, "kv/a": null });
+  await write(east, { "kv/quotes": '"\n'.repeat(524_288), "cluster/events/1": "{}" });
+  assert.equal(await catchUp(west, east), false);
+  assert.deepEqual(await keysOf(west), await keysOf(east));
+  assert.deepEqual([await west.get("quotas/a"), await west.get("cluster/events/1")], [null, null]);
+});
+
+test("a first copy is right though keys change while it is read", async (t) => {
+  const [east, west] = [await promote(await openTestStore(t), 1), await openTestStore(t)];
+  await write(east, many(120, "old"));
+  let page = 0;
+  await catchUp(west, east, async ({ type }) => {
+    if (type !== "entries") return;
+    page += 1;
+    await write(east, { "kv/0": `${page}`, "kv/99": `${page}`, [`kv/${page}`]: null, [`kv/new-${page}`]: "new" });
+  });
+  assert.ok(page > 2);
+  assert.deepEqual(await keysOf(west), await keysOf(east));
+});
+
+for (const compacted of [false, true]) {
+  test(`cut short at any write, a copy is the old state or the new one (${compacted ? "all keys" : "changes"})`, async (t) => {
+    const { east, west } = await pair(t, many(128, "0"));
+    const seen = new Set<string>();
+    for (let allowed = 1; ; allowed += 1) {
+      await write(east, many(128, `${allowed}`));
+      await write(east, { "regions/beat": "1" });
+      if (compacted) await east.compact((await readState(east)).now);
+      let left = allowed;
+      const failing = new Proxy(west, {
+        get: (store, name: keyof Store) => {
+          if (name === "txn" && (left -= 1) < 0) return () => Promise.reject(new Error("cut short"));
+          return name === "limits" ? store.limits : store[name].bind(store);
+        },
+      });
+      const whole = await catchUp(failing, east).then(() => true, () => false);
+      await Copy.take(west, await stateOf(west));
+      const values = new Set(Object.values(await keysOf(west)));
+      assert.equal(values.size, 1);
+      seen.add(values.has(`${allowed}`) ? "new" : "old");
+      assert.deepEqual((await west.range({ prefix: "regions/staged/" })).entries, []);
+      if (whole) break;
+      await catchUp(west, east);
+    }
+    assert.deepEqual([...seen], ["old", "new"]);
+    assert.deepEqual(await lostIn(west), {});
+  });
+}
+
+test("after a switch the old primary goes on where it stopped", async (t) => {
+  const { east, west } = await pair(t);
+  await write(east, { "kv/b": "2" });
+  await stopWrites(east, await stateOf(east), { role: "leaving" });
+  await catchUp(west, east);
+  await write(await promote(west, 2), { "kv/c": "3" });
+  assert.equal(await catchUp(east, west), false);
+  assert.deepEqual(await keysOf(east), { "kv/a": "1", "kv/b": "2", "kv/c": "3" });
+});
+
+test("the old primary, and a standby that had more, set aside just what the new primary never got", async (t) => {
+  const { east, west } = await pair(t, { "kv/a": "1", "kv/b": "1", "kv/c": "1", "kv/d": "1" });
+  const eu = await openTestStore(t);
+  await catchUp(eu, east);
+  await write(east, { "kv/a": "lost", "kv/b": null, "kv/e": "lost", "tasks/task/1": "lost", "tasks/queue/1": "" });
+  await catchUp(eu, east);
+  await write(await promote(west, 2), { "kv/c": "2", "kv/d": null, "kv/e": "2", "kv/f": "2" });
+  await stopWrites(east, await stateOf(east), { role: "standby" });
+  for (const store of [east, eu]) {
+    assert.equal(await catchUp(store, west), true);
+    assert.deepEqual(await keysOf(store), await keysOf(west));
+    assert.deepEqual(await lostIn(store), { "kv/a": "lost", "kv/b": null, "kv/e": "lost", "tasks/task/1": "lost" });
+  }
+});
+
+test("data that a standby had before it followed anybody is set aside, not dropped", async (t) => {
+  const [{ east }, eu] = [await pair(t), await openTestStore(t)];
+  await write(eu, { "kv/own": "1" });
+  await catchUp(eu, east);
+  assert.deepEqual([await keysOf(eu), await lostIn(eu)], [{ "kv/a": "1" }, { "kv/own": "1" }]);
+});
+
+test("a node that no longer leads writes nothing into the copy", async (t) => {
+  const { west } = await pair(t);
+  const old = await Copy.take(west, await stateOf(west));
+  await Copy.take(west, await stateOf(west));
+  await assert.rejects(old.commit([["kv/a", "late"]], {}), { name: "StateChangedError" });
+});

@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { takeOverMilliseconds } from "@quorumkit/schema";
+import { Lease } from "./lease.ts";
+
+const at = (steady: number, wall = steady) => ({ steady, wall });
+
+test("a first reading gives no lease: nobody knows how old the record is", () => {
+  const lease = new Lease();
+  assert.equal(lease.read(7, at(0), at(10), 2_000), false);
+  assert.equal(lease.holds(at(10), 15_000), false);
+});
+
+test("a renewal by another node counts from the question before it", () => {
+  const lease = new Lease();
+  lease.read(7, at(1_000), at(1_200), 2_000);
+  assert.equal(lease.read(8, at(2_000), at(2_200), 2_000), true);
+  assert.deepEqual([lease.holds(at(15_999), 15_000), lease.holds(at(16_000), 15_000)], [true, false]);
+});
+
+test("either clock ends it", () => {
+  const lease = new Lease();
+  lease.written(8, at(0), at(100));
+  assert.equal(lease.holds(at(1_000, 15_000), 15_000), false, "the machine has slept");
+  assert.equal(lease.holds(at(15_000, -60_000), 15_000), false, "the time was set back");
+});
+
+test("time without witnesses is no time of waiting", () => {
+  const lease = new Lease();
+  lease.read(7, at(0), at(0), 2_000);
+  lease.read(7, at(600_000), at(600_000), 2_000);
+  assert.equal(lease.unchangedFor, 2_000);
+});
+
+test("whatever takes how long, no node holds the lease once a standby has waited it out", () => {
+  const pause = fc.integer({ min: 0, max: 9_000 });
+  const step = fc.record({ who: fc.constantFrom(0, 1, 2), renews: fc.boolean(), before: pause, after: pause });
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), (steps) => {
+      const [standby, ...holders] = [new Lease(), new Lease(), new Lease()] as const;
+      let [now, revision] = [0, 1];
+      for (const { who, renews, before, after } of steps) {
+        const node = holders[who] ?? standby;
+        const asked = at(now);
+        now += before + after;
+        if (renews && node !== standby) node.written((revision += 1), asked, at(now));
+        else node.read(revision, asked, at(now), 20_000);
+        if (node !== standby || standby.unchangedFor < takeOverMilliseconds(15_000)) continue;
+        assert.ok(holders.every((holder) => !holder.holds(at(now), 15_000)));
+      }
+    }),
+    { numRuns: 500 },
+  );
+});

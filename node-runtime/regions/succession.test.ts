@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Position, RegionStatus } from "./forms.ts";
+import { nextRecord, objection } from "./succession.ts";
+
+const record = { epoch: 3, region: "east", life: "e", shift: 5_000, revision: 90, beat: 100_000, lease_ms: 15_000 };
+const position = (revision: number, more = {}): Position => ({ epoch: 3, life: "e", revision, shift: 5_000, beat: 99_000, ...more });
+const regions = ["east", "west", "eu"].map((name) => ({ name, url: "" }));
+const other = (region: string, at: Position | null, witnessed = true) => ({ region, position: at, witnessed }) as RegionStatus;
+const against = (region: string, own: Position | null, ...others: RegionStatus[]) =>
+  objection(record, own, others, { region, regions, rpo: 60_000 });
+
+test("the newest copy takes over, and of two that are as new the earlier", () => {
+  assert.match(against("west", position(80), other("eu", position(81))) ?? "", /^eu has a copy/);
+  assert.equal(against("eu", position(81), other("west", position(80))), undefined);
+  assert.equal(against("west", position(80), other("eu", position(80))), undefined);
+  assert.match(against("eu", position(80), other("west", position(80))) ?? "", /^west has a copy/);
+  assert.equal(against("eu", position(1), other("west", position(999, { epoch: 2 }))), undefined);
+});
+
+test("nobody waits for one that can't take over", () => {
+  assert.equal(against("west", position(80), other("eu", position(81), false)), undefined);
+  assert.equal(against("eu", position(80), other("west", null)), undefined);
+});
+
+test("a copy of unknown or too high an age doesn't", () => {
+  assert.equal(against("west", null), "west has no whole copy");
+  assert.equal(against("west", position(1, { beat: 39_000 })), "the copy of west is 1m1s behind, more than rpo_target allows (1m0s)");
+  assert.match(objection(null, position(1), [], { region: "west", regions, rpo: 1 }) ?? "", /no record/);
+});
+
+test("the next primary's epoch and revisions lie beyond all that is known", () => {
+  const west = { region: "west", life: "w", position: position(95) };
+  const next = { region: "west", life: "w", revision: 0, beat: 99_000, lease_ms: 9 };
+  assert.deepEqual(nextRecord(record, west, { lease: 9 }), { ...next, epoch: 4, shift: 1_000_005_095 });
+  const known = [null, position(1, { epoch: 7, shift: 9_000 })];
+  assert.deepEqual(nextRecord(null, west, { lease: 9, known }), { ...next, epoch: 8, shift: 1_000_009_001 });
+});
