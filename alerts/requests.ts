@@ -20,7 +20,10 @@ const waiting: Readonly<Record<Workload, readonly string[]>> = {
   artifacts: [],
 };
 
-const uncounted = [...probes, passedOn];
+/** A standby says 503 to checks of DNS for as long as it is one, and a switch takes its time. */
+const regions = "/api/v1/regions(/.*)?";
+
+const uncounted = [...probes, passedOn, regions];
 
 /** Requests of clients to a node. */
 export const clientRequests: Matchers = { route: { matchesNot: uncounted.join("|") } };

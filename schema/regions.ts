@@ -29,7 +29,7 @@ export function witnessesOf({ list }: Pick<Regions, "list">): Region[] {
 
 /** Voters by region in mode stretched: 1-1-1, 2-2-1 or 3-2-2, the most where the leader is. */
 export function votersOf({ list }: Pick<Regions, "list">, members: number): Map<string, number> {
-  const ordered = list.toSorted((a, b) => Number(b.role === "primary") - Number(a.role === "primary"));
+  const ordered = [...list].sort((a, b) => Number(b.role === "primary") - Number(a.role === "primary"));
   return new Map(ordered.map(({ name }, place) => [name, Math.ceil((members - place) / list.length)]));
 }
 

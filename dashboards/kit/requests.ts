@@ -10,7 +10,10 @@ const probes = "/health|/api/health(/.*)?|/api/v1/(health(/.*)?|ready|startup)";
 /** What nodes ask of each other in place of a client. */
 const passedOn = "/api/v1/inference/backends/[^/]+/forward/.*";
 
-const uncounted = `${probes}|${passedOn}`;
+/** Checks of DNS, and what regions ask of each other. */
+const regions = "/api/v1/regions(/.*)?";
+
+const uncounted = `${probes}|${passedOn}|${regions}`;
 
 /** Routes whose time is the client's choice, or a model's. */
 const waiting: Readonly<Record<Workload, string>> = {

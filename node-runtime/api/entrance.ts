@@ -109,7 +109,7 @@ export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
       const { statusCode } = reply.raw;
       meter.answered(request.method, route, statusCode, stream || untimed ? undefined : reply.elapsedTime);
       const says = !stream && !untimed && config.waits !== true;
-      load.answered(statusCode, says ? reply.elapsedTime : undefined);
+      if (config.saysNo !== true) load.answered(statusCode, says ? reply.elapsedTime : undefined);
       deps.audit.answered(request, route, config, statusCode);
     });
     let admitted: Promise<void> | undefined;

@@ -75,7 +75,7 @@ function checkRoutes(parent: FastifyInstance, deps: AppDeps): void {
     parent.get(
       path,
       {
-        config: { always: true, access: "public" },
+        config: { always: true, access: "public", saysNo: true },
         schema: { tags, summary, description: "For health checks of DNS.", response: { 200: answer, 503: answer } },
       },
       async (_request, reply) => {

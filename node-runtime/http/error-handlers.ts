@@ -178,11 +178,14 @@ function instanceOf(request: FastifyRequest): string {
   return `urn:quorumkit:request:${encodeURIComponent(request.id)}`;
 }
 
+/** States of the node, which it has logged once, and no failures of a request. */
+const unlogged: ReadonlySet<ProblemCode> = new Set<ProblemCode>(["workload-unavailable", "not-ready", "no-primary"]);
+
 /** Sets the handlers for errors, unknown paths and wrong methods. */
 export function registerErrorHandlers(app: FastifyInstance): void {
   app.setErrorHandler((error, request, reply) => {
     const problem = toProblem(error);
-    if (problem.statusCode >= 500 && problem.code !== "workload-unavailable" && problem.code !== "not-ready") {
+    if (problem.statusCode >= 500 && !unlogged.has(problem.code)) {
       request.log.error({ err: problem.cause ?? problem, code: problem.code }, "request failed");
     }
     return sendProblem(problem, request, reply);

@@ -24,6 +24,8 @@ declare module "fastify" {
     audited?: boolean;
     /** Answered also before the node is ready, and while it drains or is overloaded. */
     always?: boolean;
+    /** A question to which 503 means no: that is no failure of the node. */
+    saysNo?: boolean;
     /** A route of a workload that a standby answers too. */
     anyRegion?: boolean;
     /** The permission that is needed, where access and method don't say it: `search:execute`. */

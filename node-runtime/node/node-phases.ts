@@ -57,12 +57,9 @@ function recoveryPhase(watch: RecoveryWatch): StartPhase {
 function regionsPhase(regions: Regions): StartPhase {
   return {
     name: "regions",
-    startLimitMilliseconds: 1_000,
+    startLimitMilliseconds: 30_000,
     stopLimitMilliseconds: 10_000,
-    start: () => {
-      regions.start();
-      return Promise.resolve();
-    },
+    start: () => regions.start(),
     stop: () => regions.close(),
   };
 }

@@ -44,7 +44,13 @@ test("revisions are shifted on both ways, and those of before match nothing", as
   const holds = async (key: string, operator: Compare["operator"], value: number) =>
     (await store.txn({ compare: [{ key, target: "modRevision", operator, value }] })).succeeded;
   assert.deepEqual(
-    await Promise.all([holds("kv/a", "=", revision), holds("kv/a", "=", revision - shift), holds("kv/b", "=", shift), holds("kv/b", "=", 0), holds("kv/a", ">", 999)]),
+    await Promise.all([
+      holds("kv/a", "=", revision),
+      holds("kv/a", "=", revision - shift),
+      holds("kv/b", "=", shift),
+      holds("kv/b", "=", 0),
+      holds("kv/a", ">", 999),
+    ]),
     [true, false, false, true, true],
   );
   const failed = await store.txn({

@@ -106,7 +106,10 @@ for (const compacted of [false, true]) {
           return name === "limits" ? store.limits : store[name].bind(store);
         },
       });
-      const whole = await catchUp(failing, east).then(() => true, () => false);
+      const whole = await catchUp(failing, east).then(
+        () => true,
+        () => false,
+      );
       await Copy.take(west, await stateOf(west));
       const values = new Set(Object.values(await keysOf(west)));
       assert.equal(values.size, 1);

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { nodeMetrics } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
+import { within } from "../common/phases.ts";
 import { isDue } from "../common/schedule.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import { type Metrics, onceAScrape, type Unlabelled } from "../metrics/metrics.ts";
@@ -22,7 +23,8 @@ export interface Regions {
   /** The store as clients have it. */
   readonly store: Store;
   overview(): Promise<Overview>;
-  start(): void;
+  /** Gives the witnesses a moment, so that a node of the primary takes writes as soon as it is ready. */
+  start(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -55,7 +57,8 @@ export async function makeRegions({ config, store, metrics, log, leads, now }: R
     region,
     store: fencedStore(store, region.standing),
     overview: () => overviewOf(region),
-    start: () => {
+    start: async () => {
+      await within(region.standing.look(), settings().timeout).catch(() => undefined);
       region.start();
       drills = drillOnSchedule(region, new Date(now()));
     },

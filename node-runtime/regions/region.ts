@@ -60,7 +60,8 @@ export class Region {
   start(): void {
     const { settings, log } = this.parts;
     const onError = (error: unknown, row: number): void => {
-      if (row === 1) log.warn({ reason: (error as Error).message }, "the role of this region can't be settled");
+      if (row > 1 || error instanceof StateChangedError) return;
+      log.warn({ reason: (error as Error).message }, "the role of this region can't be settled");
     };
     const backoffMilliseconds = { first: 100, most: settings().round };
     this.#loops = [

@@ -44,7 +44,11 @@ async function startRegions(t: TestContext, recovery: object = {}) {
     return { code: await main(["regions", ...words, "--url", url(at)], output), said: said.join("\n") };
   };
   const has = (name: Name, key: string) =>
-    until(`${name} has ${key}`, 20_000, async () => (await ask(name, `kv/${key}?consistency=stale`)).status === 200 || undefined);
+    until(
+      `${name} has ${key}`,
+      20_000,
+      async () => (await ask(name, `kv/${key}?consistency=stale`)).status === 200 || undefined,
+    );
   for (const name of ["witness", "east", "west"] as const) await start(name);
   await reaches("east", ({ writable }) => writable);
   assert.equal((await ask("east", "kv/first", "PUT", 1)).status, 200);
@@ -80,7 +84,10 @@ test("without automated_failover a person fails over, and gets the writes that w
 });
 
 test("a copy that lacks more than rpo_target takes over only by force", async (t) => {
-  const { start, stop, reaches, command } = await startRegions(t, { rpo_target: "2s", replication_lag_threshold: "2s" });
+  const { start, stop, reaches, command } = await startRegions(t, {
+    rpo_target: "2s",
+    replication_lag_threshold: "2s",
+  });
   await stop("west");
   const since = Date.now();
   await reaches("east", ({ position }) => (position?.beat ?? 0) > since + 4_000);

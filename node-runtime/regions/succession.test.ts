@@ -4,9 +4,17 @@ import type { Position, RegionStatus } from "./forms.ts";
 import { nextRecord, objection } from "./succession.ts";
 
 const record = { epoch: 3, region: "east", life: "e", shift: 5_000, revision: 90, beat: 100_000, lease_ms: 15_000 };
-const position = (revision: number, more = {}): Position => ({ epoch: 3, life: "e", revision, shift: 5_000, beat: 99_000, ...more });
+const position = (revision: number, more = {}): Position => ({
+  epoch: 3,
+  life: "e",
+  revision,
+  shift: 5_000,
+  beat: 99_000,
+  ...more,
+});
 const regions = ["east", "west", "eu"].map((name) => ({ name, url: "" }));
-const other = (region: string, at: Position | null, witnessed = true) => ({ region, position: at, witnessed }) as RegionStatus;
+const other = (region: string, at: Position | null, witnessed = true) =>
+  ({ region, position: at, witnessed }) as RegionStatus;
 const against = (region: string, own: Position | null, ...others: RegionStatus[]) =>
   objection(record, own, others, { region, regions, rpo: 60_000 });
 
@@ -25,7 +33,10 @@ test("nobody waits for one that can't take over", () => {
 
 test("a copy of unknown or too high an age doesn't", () => {
   assert.equal(against("west", null), "west has no whole copy");
-  assert.equal(against("west", position(1, { beat: 39_000 })), "the copy of west is 1m1s behind, more than rpo_target allows (1m0s)");
+  assert.equal(
+    against("west", position(1, { beat: 39_000 })),
+    "the copy of west is 1m1s behind, more than rpo_target allows (1m0s)",
+  );
   assert.match(objection(null, position(1), [], { region: "west", regions, rpo: 1 }) ?? "", /no record/);
 });
 

@@ -67,7 +67,9 @@ export class StandbyRegions {
       const { id, region, shift, folder, host } = node;
       const files = await writeCertificate(authority, folder, id, host.address);
       const peers = all.filter((other) => other !== node);
-      const nearestFirst = this.#witnesses.toSorted((a, b) => Number(b.region === region) - Number(a.region === region));
+      const nearestFirst = this.#witnesses.toSorted(
+        (a, b) => Number(b.region === region) - Number(a.region === region),
+      );
       const multiRegion = {
         ...{ mode: "standby", region, primary: "east", disaster_recovery: disasterRecovery },
         regions: names.map((name) => ({ name, url: this.url(name) })),
@@ -82,7 +84,12 @@ export class StandbyRegions {
         cluster: {
           name: isWitness ? "witnesses" : "orders",
           join_token: `the-join-token-of-these-tests-for-${isWitness ? "witnesses" : region}`,
-          peers: peers.map((peer) => ({ id: peer.id, host: peer.host.address, port: 8080 + peer.shift, ...portsOf(peer) })),
+          peers: peers.map((peer) => ({
+            id: peer.id,
+            host: peer.host.address,
+            port: 8080 + peer.shift,
+            ...portsOf(peer),
+          })),
         },
         consensus: region === "eu" && !isWitness ? {} : etcd,
         storage: { data_dir: join(folder, "data") },

@@ -72,7 +72,9 @@ function scene(title: string, play: (t: TestContext) => Promise<void>): void {
 const ask = (name: Name, path: string, method = "GET", body?: unknown) =>
   askJson(regions.url(name) + path, { method, headers, body });
 const checks = (name: Name) =>
-  Promise.all([regionChecks.readable, regionChecks.primary].map(async (path) => (await askJson(regions.url(name) + path)).status));
+  Promise.all(
+    [regionChecks.readable, regionChecks.primary].map(async (path) => (await askJson(regions.url(name) + path)).status),
+  );
 const others = (name: Name) => names.filter((each) => each !== name);
 const seconds = (milliseconds: number) => `${(milliseconds / 1000).toFixed(1)} s`;
 
@@ -143,7 +145,11 @@ async function requireNothingLost(t: TestContext): Promise<void> {
 }
 
 /** Loses the primary, waits for the next one, brings the old one back, and prints what it has cost. */
-async function losePrimary(t: TestContext, lose: (name: Name) => Promise<void>, bringBack: (name: Name) => Promise<void>) {
+async function losePrimary(
+  t: TestContext,
+  lose: (name: Name) => Promise<void>,
+  bringBack: (name: Name) => Promise<void>,
+) {
   const old = await regions.settled();
   await lose(old);
   const lostAt = performance.now();
@@ -165,10 +171,21 @@ async function losePrimary(t: TestContext, lose: (name: Name) => Promise<void>, 
 
 scene("the first primary takes writes, and standbys say where to go", async (t) => {
   assert.equal(await regions.settled(), "east");
-  assert.deepEqual(await Promise.all(names.map(checks)), [[200, 200], [200, 503], [200, 503]]);
-  for (const answer of [await ask("west", "/api/v1/kv/a", "PUT", 1), await ask("eu", "/api/v1/kv/a"), await ask("eu", "/api/v1/tasks")]) {
+  assert.deepEqual(await Promise.all(names.map(checks)), [
+    [200, 200],
+    [200, 503],
+    [200, 503],
+  ]);
+  for (const answer of [
+    await ask("west", "/api/v1/kv/a", "PUT", 1),
+    await ask("eu", "/api/v1/kv/a"),
+    await ask("eu", "/api/v1/tasks"),
+  ]) {
     const { code, primary, primary_url: url } = answer.body as Record<string, unknown>;
-    assert.deepEqual([answer.status, answer.headers["connection"], code, primary, url], [421, "close", "not-primary", "east", regions.url("east")]);
+    assert.deepEqual(
+      [answer.status, answer.headers["connection"], code, primary, url],
+      [421, "close", "not-primary", "east", regions.url("east")],
+    );
   }
   const refused = await regions.command("west", "fail-over", "--to", "west");
   assert.match(refused.err, /east is the primary, and alive\. Fix: quorumkit regions switch --to west/);
@@ -181,9 +198,12 @@ scene("switch and fail-back lose nothing, twice; tasks go on with higher fencing
     const { body } = await ask(name, "/api/v1/tasks/claim", "POST", { worker_id: "worker" });
     return Number(/"fencing_token":(\d+)/.exec(JSON.stringify(body))?.[1]);
   };
-  for (let count = 0; count < 3; count += 1) assert.equal((await ask("east", "/api/v1/tasks", "POST", { type: "pack" })).status, 201);
+  for (let count = 0; count < 3; count += 1)
+    assert.equal((await ask("east", "/api/v1/tasks", "POST", { type: "pack" })).status, 201);
   let token = await claim("east");
-  const { mod_revision: revision } = (await ask("east", "/api/v1/kv/guarded", "PUT", 1)).body as { mod_revision: number };
+  const { mod_revision: revision } = (await ask("east", "/api/v1/kv/guarded", "PUT", 1)).body as {
+    mod_revision: number;
+  };
   for (const name of ["west", "eu"] as const) {
     t.diagnostic(await succeeds("eu", "switch", "--to", name));
     assert.equal(await regions.settled(), name);
@@ -212,7 +232,11 @@ scene("a drill fails over for real, and comes back", async (t) => {
 scene("a standby that is cut off shows its lag, changes nothing, and catches up", async () => {
   const { primary } = await regions.status("east");
   await regions.cutOff("west");
-  await until("west shows more lag than a lease", 30_000, async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined);
+  await until(
+    "west shows more lag than a lease",
+    30_000,
+    async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined,
+  );
   await writeAt(["east"]);
   await regions.mend();
   await regions.settled();
@@ -222,13 +246,18 @@ scene("a standby that is cut off shows its lag, changes nothing, and catches up"
 scene("half a link is no reason to fail over; when the primary dies then, the newest copy takes over", async (t) => {
   const { primary: before } = await regions.status("east");
   await regions.silence("east", "west");
-  await until("west shows more lag than a lease", 30_000, async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined);
+  await until(
+    "west shows more lag than a lease",
+    30_000,
+    async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined,
+  );
   assert.deepEqual((await regions.status("eu")).primary, before);
   await writeAt(["east"]);
   await regions.kill("east");
   const killed = performance.now();
-  await regions.mend();
   const first = await writeAt(["west", "eu"], killed);
+  // Not before: the kernel of east still has packets for west.
+  await regions.mend();
   t.diagnostic(`east to ${first.region}: RTO ${seconds(first.answered - killed)}`);
   assert.equal(first.region, "eu", "though west comes first in the list");
   await regions.launch("east");
@@ -237,11 +266,19 @@ scene("half a link is no reason to fail over; when the primary dies then, the ne
 });
 
 scene("the primary is killed", async (t) => {
-  await losePrimary(t, (name) => regions.kill(name), (name) => regions.launch(name));
+  await losePrimary(
+    t,
+    (name) => regions.kill(name),
+    (name) => regions.launch(name),
+  );
 });
 
 scene("the primary is cut off: it stops by itself, and lists what it took meanwhile", async (t) => {
-  const { lost } = await losePrimary(t, (name) => regions.cutOff(name), () => regions.mend());
+  const { lost } = await losePrimary(
+    t,
+    (name) => regions.cutOff(name),
+    () => regions.mend(),
+  );
   assert.notEqual(lost.length, 0);
 });
 
@@ -253,5 +290,9 @@ scene("the primary can hear, and is not heard", async (t) => {
 });
 
 scene("the primary stands still, and goes on as if nothing had happened", async (t) => {
-  await losePrimary(t, (name) => regions.signal(name, "SIGSTOP"), (name) => regions.signal(name, "SIGCONT"));
+  await losePrimary(
+    t,
+    (name) => regions.signal(name, "SIGSTOP"),
+    (name) => regions.signal(name, "SIGCONT"),
+  );
 });
