@@ -24,14 +24,14 @@ test("a spec needs no backups and no fault tolerance", () => {
 test("regions change the rules only where they have a mode", () => {
   const { value: spec } = readClusterSpec({ name: "orders", system: "coordinator", members: 3 });
   assert.ok(spec);
-  const alertsOf = (regions: Partial<typeof spec.regions>) =>
-    alertRules(alertInputOf({ ...spec, regions: { ...spec.regions, ...regions } }))
+  const alertsOf = (regions: Partial<typeof spec.regions>, members = spec.members) =>
+    alertRules(alertInputOf({ ...spec, members, regions: { ...spec.regions, ...regions } }))
       .flatMap(({ rules }) => rules)
       .filter((rule) => "alert" in rule);
   const usual = new Set(alertsOf({}).map(({ alert }) => alert));
   const [standby, stretched] = [
     alertsOf({ mode: "standby", here: "west" }),
-    alertsOf({ mode: "stretched", here: "eu" }),
+    alertsOf({ mode: "stretched", here: "eu" }, 1),
   ];
   const differing = (alerts: typeof standby) => {
     const names = new Set(alerts.map(({ alert }) => alert));

@@ -95,12 +95,14 @@ export type AlertSpec = Pick<
 export function alertInputOf(spec: AlertSpec): AlertInput {
   const { autoscaling, consensus, loadBalancer, monitoring, observability, regions } = spec;
   const gateways = autoscaling.enabled ? autoscaling.minGateways : spec.gateways;
+  // The spec of a region has the members that stand there; a stretched cluster has one in each of three at least.
+  const members = regions?.mode === "stretched" ? Math.max(3, spec.members) : spec.members;
   return {
     system: spec.system,
     cluster: spec.name,
-    members: spec.members,
+    members,
     gateways,
-    engine: engineOf(consensus, spec.members, gateways) === "embedded" ? "embedded" : consensus.mode,
+    engine: engineOf(consensus, members, gateways) === "embedded" ? "embedded" : consensus.mode,
     thresholds: observability.alerts.thresholds,
     objectives: observability.alerts.objectives,
     ...(spec.backup === undefined ? {} : { backups: backupPromises(spec.backup, observability.alerts.thresholds) }),

@@ -5,6 +5,9 @@ import type { AlertDefinitions } from "../rule.ts";
 /** The alerts. */
 export function nodeAlerts({ node, metrics, input, window }: RuleContext) {
   const expected = input.members + input.gateways;
+  // How many stand in other regions, only the nodes know.
+  const stretched = input.regions?.mode === "stretched";
+  const voters = `max by (cluster) (${node(metrics.node.clusterMembers, { role: "voter" })})`;
   return {
     "NodeDown/critical": {
       expression: `${node(metrics.exporter.up)} == 0`,
@@ -25,10 +28,10 @@ export function nodeAlerts({ node, metrics, input, window }: RuleContext) {
       keepFiringFor: "10m",
     },
     "ClusterSizeReduced/warning": {
-      expression: `max by (cluster) (${node(metrics.node.clusterSize)}) < ${expected}`,
+      expression: `max by (cluster) (${node(metrics.node.clusterSize)}) < ${stretched ? `${voters} + ${input.gateways}` : expected}`,
       for: "2m",
       summary: "Cluster {{ $labels.cluster }} has lost nodes",
-      description: `Cluster {{ $labels.cluster }} has {{ $value }} of ${expected} nodes.`,
+      description: `Cluster {{ $labels.cluster }} has {{ $value }} of ${stretched ? "its" : expected} nodes.`,
       when: expected > 1,
     },
     "VersionsDiffer/warning": {

@@ -2,8 +2,9 @@ import type { CasesOf } from "../case.ts";
 
 export const nodeCases: CasesOf<"nodes"> = ({ node, metrics, job, input }) => {
   const up = (instance: string) => node(metrics.exporter.up, { instance });
-  const { nodeStatus, clusterSize, buildInfo } = metrics.node;
+  const { nodeStatus, clusterSize, clusterMembers, buildInfo } = metrics.node;
   const expected = input.members + input.gateways;
+  const voters = { [node(clusterMembers, { role: "voter" })]: `${input.members}x7` };
   const status = node(nodeStatus, { node_id: "orders-1" });
   const started = node(metrics.process.startTime);
   const version = (instance: string, text: string) =>
@@ -53,6 +54,7 @@ export const nodeCases: CasesOf<"nodes"> = ({ node, metrics, job, input }) => {
         {
           about: "the nodes see one another but for one",
           series: {
+            ...voters,
             [node(clusterSize, { instance: "orders-1" })]: `${expected}x2 ${expected - 1}x5`,
             [node(clusterSize, { instance: "orders-2" })]: `${expected}x2 ${expected - 1}x5`,
           },
@@ -64,6 +66,7 @@ export const nodeCases: CasesOf<"nodes"> = ({ node, metrics, job, input }) => {
         {
           about: "a node that starts does not see the others yet",
           series: {
+            ...voters,
             [node(clusterSize, { instance: "orders-1" })]: `${expected}x7`,
             [node(clusterSize, { instance: "orders-2" })]: "1x7",
           },
