@@ -18,6 +18,9 @@ backup:
   storage: { type: s3, bucket: coordinator-backups, region: us-west-2 }
 target:
   kind: kubernetes
+  kubernetes:
+    # Where pods on EKS get the keys of their role.
+    network_policies: { egress_networks: [169.254.170.23/32] }
 regions:
   mode: standby
   # Checks of Route 53 come from the internet, so each load balancer is public; it asks for TLS and a credential.

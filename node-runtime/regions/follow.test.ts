@@ -22,8 +22,9 @@ async function write(store: Store, values: Record<string, string | null>): Promi
 }
 
 async function keysOf(store: Store): Promise<Record<string, string>> {
-  const pages = await Array.fromAsync(copiedPages(store));
-  return Object.fromEntries(pages.flatMap(({ entries }) => entries.map(({ key, value }) => [key, value])));
+  const keys: Record<string, string> = {};
+  for await (const { entries } of copiedPages(store)) for (const { key, value } of entries) keys[key] = value;
+  return keys;
 }
 
 async function promote(store: Store, epoch: number): Promise<Store> {

@@ -41,7 +41,7 @@ test("whatever takes how long, no node holds the lease once a standby has waited
       const [standby, ...holders] = [new Lease(), new Lease(), new Lease()] as const;
       let [now, revision] = [0, 1];
       for (const { who, renews, before, after } of steps) {
-        const node = holders[who] ?? standby;
+        const node = [...holders, standby][who] ?? standby;
         const asked = at(now);
         now += before + after;
         if (renews && node !== standby) node.written((revision += 1), asked, at(now));

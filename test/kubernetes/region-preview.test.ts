@@ -38,7 +38,7 @@ test("a preview has the plan, the planner's table, and one line for what it coul
   const { code, text } = await project.pulumi("preview", "--stack", stack, "--policy-pack", pack);
   assert.equal(code, 0, text);
   assert.match(text, /StatefulSet cluster-nodes create/);
-  assert.match(text, /region us-west \(primary\) +pause, up to 80 s +go on elsewhere +the lag, up to 5m/);
+  assert.match(text, /region us-west \(primary\) +pause, up to 80 s +stale meanwhile +the lag, up to 5m/);
   const diagnostics = text.slice(text.indexOf("Diagnostics:"));
   const unseen = diagnostics.split("\n").filter((line) => line.includes("kubeconfig"));
   assert.equal(unseen.length, 1, text);

@@ -87,9 +87,9 @@ test("standby: the primary's region takes the lag along, after take-over, checks
     "a member | pause, up to 4 s | go on | kept | none",
     "a witness | go on | go on | kept | no witness",
     "any zone | pause, up to 4 s | go on | kept | none",
-    "region west (primary) | pause, up to 80 s | go on elsewhere | the lag, up to 5m | no witness",
+    "region west (primary) | pause, up to 80 s | stale meanwhile | the lag, up to 5m | no witness",
     "region east or eu | go on | go on | kept | no witness",
-    "two witnesses | stop | go on | kept | none",
+    "two witnesses | stop | stale only | kept | none",
   ]);
   assert.equal(
     plan(spec).notes.at(-1),
@@ -105,7 +105,7 @@ test("standby: a zone that takes its region along is a failover, and isn't borne
     rows(spec).filter((row) => row.includes("until")),
     ["a member of east", "a zone of east", "region west (primary)"].map(
       (lost, index) =>
-        `${lost} | stop until fail-over | go on elsewhere | the lag | ${index === 2 ? "no witness" : "-"}`,
+        `${lost} | stop until fail-over | stale meanwhile | the lag | ${index === 2 ? "no witness" : "-"}`,
     ),
   );
   assert.equal(unborneZones(plan(spec)).length, 1);

@@ -79,7 +79,7 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
   const failover: Outcome = {
     borne: false,
     writes: automatedFailover ? `pause, up to ${inSeconds(failoverTimesOf(spec).total)}` : "stop until fail-over",
-    reads: "go on elsewhere",
+    reads: "stale meanwhile",
     data: automatedFailover ? `the lag, up to ${rpoTarget}` : "the lag",
     spare: "-",
   };
@@ -98,7 +98,7 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
       ...(region === first ? failover : unfelt),
       spare: spareWithout(region),
     })),
-    { kind: "other", name: "two witnesses", ...unfelt, borne: false, writes: "stop", spare: "none" },
+    { kind: "other", name: "two witnesses", ...unfelt, borne: false, writes: "stop", reads: "stale only", spare: "none" },
   ];
 }
 
