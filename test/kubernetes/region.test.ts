@@ -6,11 +6,13 @@ import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.
 import { until } from "../support/until.ts";
 import { type RunningBuckets, startBuckets } from "../support/versitygw.ts";
 import type { KubernetesStack } from "./kubernetes-stack.ts";
-import { clientOf, openRegion, publishNames, type RegionName, secret } from "./regions.ts";
+import { type Names, startNames } from "./names.ts";
+import { clientOf, openRegion, type RegionName, secret } from "./regions.ts";
 
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
 let buckets: RunningBuckets;
+let names: Names;
 let west: KubernetesStack;
 let east: KubernetesStack;
 
@@ -26,11 +28,12 @@ async function open(name: RegionName): Promise<KubernetesStack> {
 }
 
 before(async () => {
-  kubernetes = await startKubernetes({ nodes: 1 });
+  kubernetes = await startKubernetes({ nodes: 1, images: ["node", "load-balancer"] });
   resources.defer(() => kubernetes.stop());
   buckets = await startBuckets({ host: kubernetes.hostAddress });
   resources.defer(() => buckets.stop());
-  await publishNames(kubernetes);
+  names = await startNames(kubernetes);
+  resources.defer(names.stop);
   [west, east] = [await open("us-west"), await open("us-east")];
 });
 
@@ -44,9 +47,9 @@ test("a region comes up while no other exists, and says whom its witness waits f
   assert.ok(said.includes(`coordinator-witness-us-west-1 waits for ${ends.join(" and ")}`), said);
   assert.ok(!said.includes(secret));
   assert.ok(!(await west.kubectl("get", "configmaps,statefulsets", "--output", "yaml")).includes(secret));
-  const names = (await west.kubectl("get", "pods", "--selector", "quorumkit.io/node", "--output", "name")).trim();
+  const pods = (await west.kubectl("get", "pods", "--selector", "quorumkit.io/node", "--output", "name")).trim();
   assert.deepEqual(
-    names.split("\n"),
+    pods.split("\n"),
     ["1", "2", "3", "witness-us-west-1"].map((name) => `pod/coordinator-${name}`),
   );
 });
@@ -59,7 +62,7 @@ test("without witnesses it takes no write, and tells DNS so without a credential
 
 test("with the witnesses of the other places it becomes the primary, and takes a write", async () => {
   await Promise.all([east.up(), (await open("eu-west")).up()]);
-  await publishNames(kubernetes);
+  await names.publish();
   const ask = await clientOf(west);
   await until("us-west is the primary", 240_000, async () => {
     return (await ask(regionChecks.primary, { open: true })).status === 200 || undefined;

@@ -1,7 +1,6 @@
 /** The regions of stacks/prod.yaml side by side on one Kubernetes cluster of a test, a namespace each. */
 import { request } from "node:https";
 import { layer, mapAt } from "@quorumkit/schema";
-import { hostnameAnnotation } from "../../components/targets/kubernetes/nodes/index.ts";
 import type { Kubernetes } from "../support/kubernetes/cluster.ts";
 import { addressesOf } from "../support/kubernetes/network.ts";
 import type { Changes } from "../support/pulumi-project.ts";
@@ -33,31 +32,6 @@ export function openRegion(
     observability: { prometheus: { enabled: false } },
   };
   return KubernetesStack.open(kubernetes, layer(here, changes), { stack, cluster: name, regions: true }, {});
-}
-
-interface Service {
-  metadata: { annotations?: Record<string, string> };
-  status: { loadBalancer?: { ingress?: { ip: string }[] } };
-}
-
-/** Does what external-dns would: the names that Services ask for lead to their addresses, and no others are known. */
-export async function publishNames(kubernetes: Kubernetes): Promise<Map<string, string>> {
-  const json = await kubernetes.kubectl("get", "services", "--all-namespaces", "--output", "json");
-  const names = new Map(
-    (JSON.parse(json) as { items: Service[] }).items.flatMap(({ metadata, status }) => {
-      const [name, address] = [metadata.annotations?.[hostnameAnnotation], status.loadBalancer?.ingress?.[0]?.ip];
-      return name === undefined || address === undefined ? [] : [[name, address] as const];
-    }),
-  );
-  const inSystem = (...args: string[]) => kubernetes.kubectl("--namespace", "kube-system", ...args);
-  const before = await inSystem("get", "configmap", "coredns", "--output", "jsonpath={.data.Corefile}");
-  const hosts = [...names].map(([name, address]) => `        ${address} ${name}\n`).join("");
-  const zone = `example.com:53 {\n    hosts {\n${hosts}        ttl 1\n    }\n}\n`;
-  const data = { Corefile: `${zone}${before.slice(before.search(/^\.:53/m))}` };
-  await inSystem("patch", "configmap", "coredns", "--patch", JSON.stringify({ data }));
-  await inSystem("delete", "pods", "--selector", "k8s-app=kube-dns");
-  await inSystem("wait", "--for=condition=Ready", "--timeout=120s", "pods", "--selector", "k8s-app=kube-dns");
-  return names;
 }
 
 export async function outputOf(stack: KubernetesStack, name: string): Promise<string> {

@@ -4,10 +4,12 @@ import { after, before, test } from "node:test";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { until } from "../support/until.ts";
 import type { KubernetesStack } from "./kubernetes-stack.ts";
-import { clientOf, openRegion, outputOf, publishNames, type RegionName } from "./regions.ts";
+import { type Names, startNames } from "./names.ts";
+import { clientOf, openRegion, outputOf, type RegionName } from "./regions.ts";
 
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
+let names: Names;
 let west: KubernetesStack;
 let east: KubernetesStack;
 let eu: KubernetesStack;
@@ -19,9 +21,10 @@ async function open(name: RegionName): Promise<KubernetesStack> {
 }
 
 before(async () => {
-  kubernetes = await startKubernetes({ nodes: 1 });
+  kubernetes = await startKubernetes({ nodes: 1, images: ["node", "load-balancer"] });
   resources.defer(() => kubernetes.stop());
-  await publishNames(kubernetes);
+  names = await startNames(kubernetes);
+  resources.defer(names.stop);
   [west, east, eu] = [await open("us-west"), await open("us-east"), await open("eu-west")];
 });
 
@@ -48,7 +51,7 @@ test("each region comes up without the others, and then they are one cluster", a
     said,
     /coordinator-us-west-1 waits for .*coordinator-eu-west-1\.eu-west\.internal\.example\.com \(TCP \d+, 2380\)/,
   );
-  await publishNames(kubernetes);
+  await names.publish();
   await unreached(0);
   const [write, read] = [await clientOf(west), await clientOf(eu, west)];
   assert.equal((await write("/api/v1/kv/order", { value: "everywhere" })).status, 200);

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
+import { authorityKey, sharedToken } from "../../plan/regions/keys.ts";
 import { KubernetesCluster, type KubernetesClusterArgs } from "./kubernetes-cluster.ts";
 import { planKubernetes, resolveObjects } from "./plan.ts";
 
@@ -209,4 +210,44 @@ describe("args with Outputs", () => {
     const target = { kind: "kubernetes" as const, kubernetes: pulumi.output({ namespace: "a" }) as never };
     assert.throws(() => new KubernetesCluster("orders", { ...args, target }), /target\.kubernetes decides what exists/);
   });
+});
+
+test("a region has its witness beside it, and what is derived from the secret is a secret wherever it is", async () => {
+  const secret = "a-secret-that-is-long-enough-for-regions";
+  const list = ["west", "east", "eu"].map((name, index) => ({
+    name,
+    role: index === 0 ? ("primary" as const) : ("secondary" as const),
+    ...{ endpoint: `https://${name}.example.com`, domain: `${name}.internal`, networks: [`10.${index}.0.0/16`] },
+    backups: { bucket: `orders-${name}` },
+  }));
+  const cluster = await make({
+    backup: { enabled: true, storage: { type: "s3", bucket: "orders" } },
+    regions: { mode: "standby", here: "west", secret: pulumi.secret(secret), list },
+  });
+  await valueOf(pulumi.output(cluster.resources.witness?.ready.clusterId));
+  const source = { name: "orders", secret };
+  const tokens = {
+    "orders-token": "join-token",
+    "orders-admin-token": "admin-token",
+    "orders-backup-password": "backup-password",
+    "orders-witness-token": "witness-join-token",
+    "orders-witness-admin-token": "witness-token",
+  } as const;
+  for (const [name, purpose] of Object.entries(tokens)) {
+    assert.equal(shown(inputsOf(name)["given"]), sharedToken(source, purpose));
+  }
+  for (const name of ["orders-certificates", "orders-witness-certificates"]) {
+    const { clusterName, authorityKey: key } = inputsOf(name);
+    assert.deepEqual(shown([clusterName, key]), ["orders", authorityKey(source)]);
+  }
+  const open = JSON.stringify(
+    resources.map(({ inputs }) => inputs),
+    (_key, value: unknown) => (typeof value === "object" && value !== null && secretMark in value ? "" : value),
+  );
+  const hidden = [secret, "PRIVATE KEY", ...Object.values(tokens).map((purpose) => sharedToken(source, purpose))];
+  assert.deepEqual(
+    hidden.filter((text) => open.includes(text)),
+    [],
+  );
+  assert.equal(inputsOf("orders-witness-ready")["cluster"], "orders-witness");
 });
