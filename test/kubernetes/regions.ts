@@ -28,7 +28,10 @@ export function openRegion(
   );
   const here = {
     regions: { secret, list },
-    target: { kubernetes: { namespace: name, storage_class: "standard", balancers: 1 } },
+    // One admission policy shows that it takes a region's config; three at once are too much for a small API server.
+    target: {
+      kubernetes: { namespace: name, storage_class: "standard", balancers: 1, admission_policy: name === "us-west" },
+    },
     observability: { prometheus: { enabled: false } },
   };
   return KubernetesStack.open(kubernetes, layer(here, changes), { stack, cluster: name, regions: true }, {});
@@ -44,20 +47,25 @@ export async function clientOf(stack: KubernetesStack, trusted = stack) {
   const servername = `${stack.place.cluster}.coordinator.example.com`;
   const [ca, token] = [await outputOf(trusted, "caCertificate"), await outputOf(trusted, "adminToken")];
   return (path: string, { value, open = false }: { value?: string; open?: boolean } = {}) =>
-    new Promise<{ status: number; text: string }>((resolve, reject) => {
+    new Promise<{ status: number; text: string }>((resolve) => {
       const headers = {
         host: servername,
         ...(open ? {} : { authorization: `Bearer ${token}` }),
         ...(value === undefined ? {} : { "content-type": "application/json" }),
       };
       const method = value === undefined ? "GET" : "PUT";
-      const sent = request({ host, servername, ca, method, path, headers, agent: false }, (answer) => {
+      const signal = AbortSignal.timeout(30_000);
+      // Status 0 where none came: whoever waits for something asks again.
+      const fail = ({ message }: Error) => {
+        resolve({ status: 0, text: message });
+      };
+      const sent = request({ host, servername, ca, method, path, headers, agent: false, signal }, (answer) => {
         let text = "";
         answer.on("data", (chunk: Buffer) => (text += chunk.toString()));
-        answer.once("end", () => {
+        answer.on("error", fail).once("end", () => {
           resolve({ status: answer.statusCode ?? 0, text });
         });
       });
-      sent.once("error", reject).end(value === undefined ? undefined : JSON.stringify(value));
+      sent.on("error", fail).end(value === undefined ? undefined : JSON.stringify(value));
     });
 }

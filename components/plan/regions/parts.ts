@@ -147,6 +147,7 @@ function witnessPart(spec: ClusterSpec, region: Region): Part {
     api: { tls: { enabled: true }, plainHttp: "off" },
     security: { auth: { enabled: true } },
     resources: witnessResources,
+    storage: { maxSize: witnessResources.requests.storage },
     loadBalancer: { enabled: false, serviceType: "ClusterIP" },
     observability: { prometheus: { enabled: false } },
     target: { kind: "kubernetes" },

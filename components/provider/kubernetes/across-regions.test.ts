@@ -109,7 +109,7 @@ test("it is neither begun nor gone on with where they are none without it", asyn
 test("where the quorum is lost already, it rolls all the same", async () => {
   pod({ revision: "r0", rolls: "old" });
   away = elsewhere.map(({ id }) => id);
-  answer = { reasons: ["the store takes no writes: this node's etcd member knows of no leader"] };
+  answer = { ready: false, reasons: ["the store takes no writes: this node's etcd member knows of no leader"] };
   await before.create(context, inputs);
   await ready.create(context, inputs);
   assert.equal(kubernetes.removed.length, 1);

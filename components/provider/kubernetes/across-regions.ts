@@ -11,7 +11,7 @@ export const elsewhereInput = z
 
 export type Elsewhere = NonNullable<z.output<typeof elsewhereInput>>;
 
-/** Whether all that a node lacks is other members: before the founding, or without a majority, where it stays ready. */
+/** Whether all that a node lacks is other members: at its start, or since it has lost their majority. */
 export function waitsForOthers({ node, answer }: Sighting): boolean {
   if (answer?.nodeId !== node.id) return false;
   return answer.waitingForMembers || answer.reasons.some((reason) => reason.includes("knows of no leader"));

@@ -187,7 +187,7 @@ export class MembersWatch {
       .filter(({ metadata: { name } }) => next.includes(name) && (settled || !serving.includes(name)));
   }
 
-  /** A pod stays ready when the other regions are gone; the one that takes its place won't be. */
+  /** Kubernetes takes a pod for ready for some probes after the other regions have gone. */
   #serves(sighting: Sighting, pod: Pod | undefined): boolean {
     const alone = this.#watched.elsewhere !== undefined && waitsForOthers(sighting);
     return pod !== undefined && isPodReady(pod) && !alone;

@@ -175,6 +175,8 @@ function deployment(
     command: [program],
     args,
     readinessProbe,
+    // Without a request it gets next to nothing of a busy machine, and names time out.
+    resources: { requests: { cpu: "50m" } },
     volumeMounts: [
       { name: "programs", mountPath: dirname(program), readOnly: true },
       ...volumes.map(({ mountPath, name: volume }) => ({ mountPath, name: volume })),

@@ -126,6 +126,8 @@ export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: read
       terminationGracePeriodSeconds: secondsOf(stopTimeout),
       ...placementOf(spec, node.role),
       ...pullSecrets(spec),
+      // Names in other regions would be tried below each domain of the search path first, for every connection.
+      ...(layout.part === undefined ? {} : { dnsConfig: { options: [{ name: "ndots", value: "2" }] } }),
       ...(Object.keys(machines).length === 0 ? {} : { nodeSelector: machines }),
       ...(tolerations.length === 0 ? {} : { tolerations: tolerations.map(tolerationOf) }),
       ...(priorityClass === undefined ? {} : { priorityClassName: priorityClass }),
