@@ -81,7 +81,7 @@ export function elsewhereOf({ plan: { nodes }, part }: KubernetesPlan): MemberEl
   return peers.map(({ id, host, port, peerPort }) => ({
     id,
     host,
-    ports: [port, peerPort].filter((number) => number !== undefined),
+    ports: [port, peerPort],
   }));
 }
 
