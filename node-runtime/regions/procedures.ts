@@ -223,14 +223,16 @@ async function until<Result>(
   limit: number,
   ask: () => Promise<Result | undefined>,
 ): Promise<Result> {
+  const end = clock().steady + limit;
   let reason = "";
-  for (
-    const end = clock().steady + limit;
-    clock().steady < end;
-    await delay(pollMilliseconds, undefined, { ref: false })
-  ) {
-    const answer = await ask().catch((error: unknown) => void (reason = ` (${(error as Error).message})`));
-    if (answer !== undefined) return answer;
+  while (clock().steady < end) {
+    try {
+      const answer = await ask();
+      if (answer !== undefined) return answer;
+    } catch (error) {
+      reason = ` (${(error as Error).message})`;
+    }
+    await delay(pollMilliseconds, undefined, { ref: false });
   }
   throw new Error(`waited ${Math.round(limit / 1000)} s in vain until ${what}${reason}`);
 }
