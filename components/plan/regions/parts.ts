@@ -72,7 +72,7 @@ function standbyPart(spec: ClusterSpec, region: Region): Part {
     multiRegion: {
       ...data.multiRegion,
       regions: regionsWithData(regions).map(({ name, endpoint = "" }) => ({ name, url: endpoint })),
-      witnesses: places.toSorted((a, b) => distance(a) - distance(b)).map(urlOf),
+      witnesses: [...places].sort((a, b) => distance(a) - distance(b)).map(urlOf),
       witnessToken: sharedToken(data.keys, "witness-token"),
     },
     witnesses: { port, ...(places.includes(region) ? { name: witness.name } : {}) },
