@@ -19,7 +19,7 @@ function takes(matcher: Matcher | undefined, value: string): boolean {
   return !new RegExp(`^(?:${matcher.matchesNot})$`).test(value);
 }
 
-test("every request counts but probes", () => {
+test("every request counts but probes, and what is asked of regions", () => {
   const left = routes.filter((route) => !takes(clientRequests.route, route));
   assert.deepEqual(left.sort(), [
     "/api/health",
@@ -33,6 +33,7 @@ test("every request counts but probes", () => {
     "/api/v1/health/fault-tolerance",
     "/api/v1/health/operations",
     "/api/v1/ready",
+    ...routes.filter((route) => route.startsWith("/api/v1/regions")).sort(),
     "/api/v1/startup",
     "/health",
   ]);

@@ -73,7 +73,7 @@ test("with the witnesses of the other places it becomes the primary, and takes a
 test("the standby gets the write, refuses one, and is trusted by the authority and the token of the primary", async () => {
   const ask = await clientOf(east, west);
   await until("us-east has the write", 120_000, async () => {
-    return (await ask("/api/v1/kv/order")).text.includes("kept in both") || undefined;
+    return (await ask("/api/v1/kv/order?consistency=stale")).text.includes("kept in both") || undefined;
   });
   const refused = await ask("/api/v1/kv/order", { value: "no" });
   assert.equal(refused.status, 421);

@@ -98,7 +98,15 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
       ...(region === first ? failover : unfelt),
       spare: spareWithout(region),
     })),
-    { kind: "other", name: "two witnesses", ...unfelt, borne: false, writes: "stop", reads: "stale only", spare: "none" },
+    {
+      kind: "other",
+      name: "two witnesses",
+      ...unfelt,
+      borne: false,
+      writes: "stop",
+      reads: "stale only",
+      spare: "none",
+    },
   ];
 }
 

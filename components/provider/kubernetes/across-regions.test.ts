@@ -117,6 +117,6 @@ test("where the quorum is lost already, it rolls all the same", async () => {
 
 test("another number of voters is refused", async () => {
   const nodes = [...inputs.nodes, { id: "orders-west-2", port: 8080, secure: false }];
-  const failures = await before.check(context, inputs, { ...inputs, nodes });
-  assert.match(failures[0]?.reason ?? "", /can't change from orders-west-1 to orders-west-1, orders-west-2 in place/);
+  const failures = await before.check?.(context, inputs, { ...inputs, nodes });
+  assert.match(failures?.[0]?.reason ?? "", /can't change from orders-west-1 to orders-west-1, orders-west-2 in place/);
 });

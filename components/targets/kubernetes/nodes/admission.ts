@@ -32,14 +32,16 @@ interface OptionCheck {
 
 /** Every hot option with one value, a range or a list of values, and no secret, in the order of the model. */
 export function listChecks(): OptionCheck[] {
-  return listOptions(nodeConfigSchema)
-    .filter(({ path, details }) => details.apply === "hot" && details.secret !== true && isPlain(path))
-    // Most clusters have none, and each check counts against what a policy may cost.
-    .filter(({ path }) => path[0] !== "multiRegion")
-    .flatMap((option): OptionCheck[] => {
-      const check = checkOf(option);
-      return check === undefined ? [] : [{ path: wirePath(option.path), ...check }];
-    });
+  return (
+    listOptions(nodeConfigSchema)
+      .filter(({ path, details }) => details.apply === "hot" && details.secret !== true && isPlain(path))
+      // Most clusters have none, and each check counts against what a policy may cost.
+      .filter(({ path }) => path[0] !== "multiRegion")
+      .flatMap((option): OptionCheck[] => {
+        const check = checkOf(option);
+        return check === undefined ? [] : [{ path: wirePath(option.path), ...check }];
+      })
+  );
 }
 
 /** A path without lists and maps, in a section that is checked once for all nodes. */
