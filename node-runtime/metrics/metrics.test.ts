@@ -24,6 +24,16 @@ function valueOf(text: string, series: string): number | undefined {
 /** Metrics of the vectors workload, which no node has yet. */
 const notYet = /^[a-z]+_search_/;
 
+/** Only a node in this mode has those of regions. Nobody can listen on port 0. */
+const standby = {
+  security: { admin_token: "the-token-that-these-regions-share-0123" },
+  multi_region: {
+    ...{ mode: "standby", region: "east", primary: "east", witness_token: "the-token-of-witnesses-that-are-not-there" },
+    regions: ["east", "west"].map((name) => ({ name, url: "http://127.0.0.1:0" })),
+    witnesses: ["http://127.0.0.1:0"],
+  },
+};
+
 test("every metric of the registry is seen in a scrape as it is declared, and nothing else is", async (t) => {
   for (const system of ["coordinator", "grape", "ollamamax", "maif"] as const) {
     // A node without a cluster has no engine beside it, and here no peer-to-peer: the cluster's scrape has those.
@@ -32,7 +42,12 @@ test("every metric of the registry is seen in a scrape as it is declared, and no
       .filter(({ from, name }) => from === "node" && !notYet.test(name))
       .filter(({ definition }) => !elsewhere.includes(definition));
     // Without the option those of OpenTelemetry are not there.
-    const node = await startTestNode(t, { system, p2p: { enabled: false }, inference: { gen_ai_metrics: true } });
+    const node = await startTestNode(t, {
+      system,
+      p2p: { enabled: false },
+      inference: { gen_ai_metrics: true },
+      ...standby,
+    });
     await call(node.url, "/api/v1/ready");
     const text = await scrape(node.metricsPort);
     for (const { name, definition } of declared) {

@@ -48,6 +48,12 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
       config: {
         security: { ...common, admin_token: secrets["security.adminToken"] },
         cluster: { join_token: secrets["cluster.joinToken"] },
+        multi_region: {
+          mode: "stretched",
+          region: "a",
+          primary: "a",
+          witness_token: secrets["multiRegion.witnessToken"],
+        },
         backup: { storage: { ...bucket, access_key_id: accessKeyId, secret_access_key: secretKey } },
         artifacts: {
           storage: {

@@ -11,6 +11,7 @@ export const secrets = {
   "security.auth.providers.[].clientSecret": "SECRET-client-secret-Lc3Vt7eN",
   "security.users.[].passwordHash": hashSync("SECRET-password-Dk8Ju1oM", 4),
   "cluster.joinToken": "SECRET-join-token-Ph6Xw2iS-of-more-than-32-bytes",
+  "multiRegion.witnessToken": "SECRET-witness-token-Uo4Xd9hE-of-more-than-32-bytes",
   "backup.storage.accessKeyId": "SECRETBACKUPID1A2B3C",
   "backup.storage.secretAccessKey": "SECRET-backup-key-Tz9Bq4uF",
   "artifacts.storage.s3.accessKeyId": "SECRETOBJECTID4D5E6F",
