@@ -184,8 +184,9 @@ export function syntaxProblem({ message, line, column }: Location & { message: s
 
 /** A key that was meant to be one of ours. Pulumi takes it for something of the program, and says nothing. */
 function misspelledKey(key: string, document: LocatedDocument): PlacedProblem[] {
-  const known = [clusterKey, overridesKey, specKey];
-  const near = known.includes(key) || !key.startsWith("quorumkit:") ? undefined : nearest(key, known);
+  // Not quorumkit:spec: every short key that people have of their own is near to it.
+  const known = [clusterKey, overridesKey];
+  const near = [...known, specKey].includes(key) || !key.startsWith("quorumkit:") ? undefined : nearest(key, known);
   if (near === undefined) return [];
   const message = `${key} is read by nothing; did you mean ${near}?`;
   return [{ severity: "error", path: key, message, want: near, rule: "unknown-key", ...document.locate(key) }];
