@@ -97,8 +97,8 @@ test("an update of a region whose cluster stays silent ends in its preview, with
   };
   const kubeconfig = join(project.directory, "silent-kubeconfig");
   await writeFile(kubeconfig, JSON.stringify(config));
-  const kind = "  kind: kubernetes";
-  const { code, text } = await withSpec(kind, `${kind}\n  kubernetes: { kubeconfig: ${kubeconfig} }`, "up", "--yes");
+  const section = "  kubernetes:\n";
+  const { code, text } = await withSpec(section, `${section}    kubeconfig: ${kubeconfig}\n`, "up", "--yes");
   assert.notEqual(code, 0);
   assert.match(text, /error: target\.kubernetes\.context: .* context west did not answer within 5 s\. Fix: /);
   assert.doesNotMatch(text, /Updating \(/);
