@@ -78,8 +78,10 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
     }),
     checkConfig: unary((request: InstanceType<typeof providerMessages.CheckRequest>) => {
       const response = new providerMessages.CheckResponse();
-      const news = request.getNews();
-      if (news !== undefined) response.setInputs(news);
+      // Pulumi hands a default provider all config of its namespace, `quorumkit:cluster` too, and keeps the answer in the state.
+      // This one has no config, and a token in a plain stack file is not to get there.
+      const news = Object.entries(request.getNews()?.toJavaScript() ?? {});
+      response.setInputs(toStruct(Object.fromEntries(news.filter(([name]) => /^(?:version$|plugin|__)/.test(name)))));
       return response;
     }),
     diffConfig: unary(() => new providerMessages.DiffResponse()),
