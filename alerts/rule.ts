@@ -1,5 +1,5 @@
 /** Rules: as this package writes them, as code has them, and as Prometheus reads them. */
-import { stringify } from "yaml";
+import { writeYaml } from "@quorumkit/schema";
 
 /**
  * How urgent an alert is: `critical` wakes somebody, `warning` waits for the day, `info` is for the record, `none` for
@@ -129,7 +129,7 @@ export function wireGroups(groups: readonly RuleGroup[]): Record<string, unknown
 /** A rule file. */
 export function rulesYaml(groups: readonly RuleGroup[]): string {
   // Anchors would be valid YAML, but people and other tools read these files too.
-  return stringify({ groups: wireGroups(groups) }, { lineWidth: 0, aliasDuplicateObjects: false });
+  return writeYaml({ groups: wireGroups(groups) }, { lineWidth: 0 });
 }
 
 function wireRule(rule: RecordingRule | AlertRule): Record<string, unknown> {

@@ -431,3 +431,36 @@ describe("the command line", () => {
     assert.equal(modeOf("materials/join-token"), 0o600);
   });
 });
+
+describe("the file is read as Pulumi reads it", () => {
+  test("merge-key: what it brings is there", async () => {
+    const resources = '{ requests: &small { cpu: "1", memory: 3Gi }, limits: { <<: *small, cpu: "2" } }';
+    writeStack("test", { more: [`    resources: ${resources}`] });
+    assert.equal((await run(...usual())).code, 0);
+    const merged = tree(output);
+    writeStack("test", { more: [`    resources: ${resources.replace("<<: *small", "memory: 3Gi")}`] });
+    assert.equal((await run(...usual())).code, 0);
+    assert.deepEqual(tree(output), merged);
+  });
+
+  test("key-without-project-name: it is of the project, and its mistakes have their line", async () => {
+    const stack = (members: string) => {
+      const cluster = `    name: orders\n    system: coordinator\n    members: ${members}\n    target: { kind: compose }`;
+      writeFileSync(join(folder, "Pulumi.test.yaml"), `config:\n  cluster:\n${cluster}\n`);
+    };
+    writeFileSync(join(folder, "Pulumi.yaml"), "name: quorumkit\nruntime: nodejs\n");
+    stack("3");
+    assert.equal((await run(...usual())).code, 0);
+    stack("many");
+    assert.match((await run(...usual())).errors, /Pulumi\.test\.yaml:5:5 members: /);
+    writeFileSync(join(folder, "Pulumi.yaml"), "name: shop\nruntime: nodejs\n");
+    assert.match((await run(...usual())).errors, /quorumkit:cluster is required \(shop:cluster is another key/);
+  });
+
+  test("a number with a 0 before it is octal, and that is said", async () => {
+    writeStack("test", { more: ["    api: { port: 07001 }"] });
+    const { code, errors } = await run(...usual());
+    assert.equal(code, 0);
+    assert.match(errors, /Pulumi\.test\.yaml:8:12 api\.port: Pulumi reads a number .* as octal: this is 3585/);
+  });
+});

@@ -1,7 +1,7 @@
 /** `quorumkit compose-file`: writes the cluster of a stack file as a compose file, or as a stack of a Docker swarm. */
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { stringify } from "yaml";
+import { writeYaml } from "@quorumkit/schema";
 import { shellQuote } from "../components/plan/shell.ts";
 import {
   composeFile,
@@ -139,7 +139,7 @@ const notice = [
 function nodeConfigs({ plan }: ComposePlan): Record<string, string> {
   const texts = plan.nodes.map(({ id, content }) => [
     `node-config/${id}`,
-    `${notice}${stringify(joinSecrets(content), { lineWidth: 120 })}`,
+    `${notice}${writeYaml(joinSecrets(content), { lineWidth: 120 })}`,
   ]);
   return Object.fromEntries(texts) as Record<string, string>;
 }

@@ -43,3 +43,18 @@ test("a file that is rejected gives no stack file, and the exit code of quorumki
   const json = await importText("api: { prot: 1 }\n", "--json");
   assert.equal((JSON.parse(json.out) as { ok: boolean }).ok, false);
 });
+
+test("import-without-quotes: texts that Pulumi would take for something else are written in quotes", async () => {
+  const { code, out } = await importText('node: { id: node-1, region: "2024-01-01", zone: "1_2" }\n');
+  assert.equal(code, 0);
+  assert.match(out, / "2024-01-01"\n/);
+  assert.match(out, / "1_2"\n/);
+});
+
+test("import-error-shows-secret: a file with its Markdown fence gets one error, without content", async () => {
+  const fence = "```";
+  const { code, errors } = await importText(`${fence}yaml\napi_keys:\n  - key: "k7Qx2mVt9LpR4sWz"\n${fence}\n`);
+  assert.equal(code, 78);
+  assert.deepEqual(errors.match(/line \d+, column \d+/g), ["line 1, column 1"]);
+  assert.doesNotMatch(errors, /k7Qx/);
+});

@@ -1,6 +1,6 @@
 /** `quorumkit render`: writes the objects of a Kubernetes stack as plain manifests, for those who use GitOps. */
 import { join, resolve } from "node:path";
-import { stringify } from "yaml";
+import { writeYaml } from "@quorumkit/schema";
 import { reachedByOthers } from "../components/plan/access.ts";
 import { shellQuote } from "../components/plan/shell.ts";
 import { writtenFiles, type WrittenFile } from "../components/targets/compose/file/written-files.ts";
@@ -92,14 +92,14 @@ async function render({ stack, output, discover }: RenderOptions, surroundings: 
 function filesOf(objects: readonly PlannedObject[]) {
   const files = objects.map((object): WrittenFile => ({
     path: fileOf(object),
-    text: stringify(object.manifest, { lineWidth: 120 }),
+    text: writeYaml(object.manifest, { lineWidth: 120 }),
     secret: object.secret === true,
   }));
   const shown = files.filter(({ secret }) => !secret).map(({ path }) => path);
   const kustomization = { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", resources: shown };
   const notice =
     "# Written by `quorumkit render`. What is changed here by hand is undone by its next run: change the stack file.\n";
-  return writtenFiles({ path: mainFile, text: `${notice}${stringify(kustomization)}`, secret: false }, [
+  return writtenFiles({ path: mainFile, text: `${notice}${writeYaml(kustomization)}`, secret: false }, [
     ...files,
     { path: ignoredFile, text: `/${materialsDirectory}/\n/secrets/\n`, secret: false },
   ]);

@@ -3,45 +3,31 @@
  * that write its cluster. What takes long to load, as Pulumi and the targets do, is loaded when it is needed.
  */
 import { relative } from "node:path";
-import {
-  camelCase,
-  type ClusterSpec,
-  clusterSpecSchema,
-  fromWire,
-  isMap,
-  layer,
-  type LocatedDocument,
-  type Location,
-  mapAt,
-  nearest,
-  type Problem,
-  readClusterSpec,
-  readLocated,
-  schemaAt,
-  type Validation,
-} from "@quorumkit/schema";
+import { type ClusterSpec, layer, nearest, type Problem, readClusterSpec, type Validation } from "@quorumkit/schema";
 import { safeParse } from "zod";
 import type { Override } from "../components/plan/args/overrides.ts";
 import { argsFromWire } from "../components/plan/args/wire.ts";
 import type { Plan } from "../components/plan/plan.ts";
 import type { PlannedService, ServicePlan } from "../components/plan/service.ts";
+import { readCluster } from "../components/plan/stack-file/cluster.ts";
 import {
   clusterKey,
-  fromJson,
   isEncrypted,
+  optionsOf,
   overridesKey,
+  readStackText,
   specKey,
-  withoutQuotes,
+  type StackText,
+  textOf,
+  withLeaves,
 } from "../components/plan/stack-file/config.ts";
-import { listStacks, readTextFile, stackFile } from "../components/plan/stack-file/project.ts";
+import { listStacks, projectNameAt, readTextFile, stackFile } from "../components/plan/stack-file/project.ts";
 import {
   byPlace,
-  type FilePlace,
-  layOverShared,
   openShared,
   type PlacedProblem,
   type SharedFile,
-  specNamedIn,
+  syntaxProblem,
 } from "../components/plan/stack-file/shared-spec.ts";
 import { count, type Surroundings } from "./options.ts";
 
@@ -62,7 +48,8 @@ export function openStack(
 
 /** The text of a stack file with the spec that it names; `path` starts at `directory`. */
 export function withShared(path: string, text: string, directory: string): StackTexts {
-  return { text, shared: openShared(path, specNamedIn(text), directory) };
+  const project = projectNameAt(directory);
+  return { text, project, shared: openShared(path, readStackText(text, project).config[specKey], directory) };
 }
 
 function describeStacks(stacks: readonly string[]): string {
@@ -80,16 +67,16 @@ export async function openPlainStack(stack: string, wanted: "compose" | "kuberne
   const { path, text } = openStack(stack, surroundings);
   const read = plain.readPlainStack(path, text, surroundings.directory);
   const placed = (problem: Problem) => ({ ...problem, ...read.locate(problem.path) });
+  const warnOf = (warnings: readonly Problem[]) => {
+    for (const warning of warnings) surroundings.warn(`${placeOf(path, placed(warning))}: ${warning.message}`);
+  };
   plain.requireTarget(path, read, wanted);
+  warnOf(read.warnings);
   return {
     path,
     cluster: { ...read.cluster },
     overrides: read.overrides,
-    warnOf: (warnings: readonly Problem[]) => {
-      for (const warning of warnings) {
-        surroundings.warn(`${placeOf(path, placed(warning))}: ${warning.message}`);
-      }
-    },
+    warnOf,
     /** The value, or one error with everything that is in its way. */
     accept: <Value>({ value, errors }: Pick<Validation<Value>, "value" | "errors">): Value => {
       if (value === undefined) throw placedError(path, errors.map(placed));
@@ -112,34 +99,31 @@ interface StackReading {
 /** A stack file, and the spec that it names. */
 export interface StackTexts {
   text: string;
+  /** The name of its project. */
+  project?: string | undefined;
   shared?: SharedFile | undefined;
 }
 
 /** Reads it. `directory` is where the cluster would have its files on this machine. */
-export async function readStack({ text, shared }: StackTexts, directory = "/"): Promise<StackReading> {
-  const document = readLocated(text, ["config"]);
+export async function readStack({ text, project, shared }: StackTexts, directory = "/"): Promise<StackReading> {
+  const file = readStackText(text, project);
   const nothing = { hasCluster: false, encrypted: [], plan: undefined };
-  if (document.syntaxErrors.length > 0) return { ...nothing, problems: document.syntaxErrors.map(syntaxProblem) };
-  const config = mapAt(document.value, "config");
-  const misspelled = Object.keys(config).flatMap((key) => misspelledKey(key, document));
-  const own = fromJson(config[clusterKey]);
-  const layered = layOverShared(text, own, config[specKey], shared);
-  const cluster = layered.wire;
-  if (cluster === undefined || layered.problems.length > 0) {
-    return { ...nothing, problems: [...misspelled, ...layered.problems] };
-  }
+  if (file.syntaxErrors.length > 0) return { ...nothing, problems: file.syntaxErrors.map(syntaxProblem) };
+  const { wire, overrides, problems: misread, locate } = readCluster(file.config, file, shared);
+  const ofFile = [...Object.keys(file.config).flatMap((key) => misspelledKey(key, file)), ...misread];
+  if (wire === undefined) return { ...nothing, problems: ofFile };
   const hasCluster = true;
-  if (isEncrypted(own)) return { problems: misspelled, hasCluster, encrypted: [clusterKey], plan: undefined };
+  if (isEncrypted(file.config[clusterKey]))
+    return { problems: ofFile, hasCluster, encrypted: [clusterKey], plan: undefined };
 
-  const overrides = fromJson(config[overridesKey]);
-  const { value, encrypted } = withStandIns(cluster);
+  const { value, encrypted } = withStandIns(wire);
   const { problems, plan } = await planWire(value, isEncrypted(overrides) ? undefined : overrides, directory);
-  const locate = locator(text, layered.locate);
+  const refused = misread.filter(({ severity }) => severity === "error").map(({ path }) => path);
   const placed = problems
-    .filter(({ path }) => !leadsInto(path, encrypted))
+    .filter(({ path }) => !leadsInto(path, [...encrypted, ...refused]))
     .map((problem) => ({ ...problem, ...locate(problem.path) }));
-  const inOrder = [...misspelled, ...placed].sort(byPlace);
-  return { problems: inOrder, hasCluster, encrypted, plan };
+  const inOrder = [...ofFile, ...placed].sort(byPlace);
+  return { problems: inOrder, hasCluster, encrypted, plan: refused.length > 0 ? undefined : plan };
 }
 
 /** The problems and the plan of a cluster as files have it. */
@@ -170,26 +154,14 @@ export function isGlobal({ regions: { mode, here } }: ClusterSpec): boolean {
   return mode !== undefined && here === undefined;
 }
 
-/** Finds the options of a cluster, and what `overrides` says of its children. */
-function locator(text: string, inCluster: (path: string) => FilePlace): (path: string) => FilePlace {
-  const overrides = readLocated(text, ["config", overridesKey]);
-  return (path) => (/^overrides\b/.test(path) ? overrides.locate(path.replace(/^overrides\.?/, "")) : inCluster(path));
-}
-
-/** What is no YAML, with its place. */
-export function syntaxProblem({ message, line, column }: Location & { message: string }): PlacedProblem {
-  const want = "well-formed YAML or JSON";
-  return { severity: "error", path: "", message: withoutQuotes(message), want, rule: "syntax", line, column };
-}
-
 /** A key that was meant to be one of ours. Pulumi takes it for something of the program, and says nothing. */
-function misspelledKey(key: string, document: LocatedDocument): PlacedProblem[] {
+function misspelledKey(key: string, file: StackText): PlacedProblem[] {
   // Not quorumkit:spec: every short key that people have of their own is near to it.
   const known = [clusterKey, overridesKey];
   const near = [...known, specKey].includes(key) || !key.startsWith("quorumkit:") ? undefined : nearest(key, known);
   if (near === undefined) return [];
   const message = `${key} is read by nothing; did you mean ${near}?`;
-  return [{ severity: "error", path: key, message, want: near, rule: "unknown-key", ...document.locate(key) }];
+  return [{ severity: "error", path: key, message, want: near, rule: "unknown-key", ...file.locate(key) }];
 }
 
 /** What a cluster is made of. */
@@ -259,25 +231,17 @@ export function describePlan({ system, spec, nodes }: TargetPlan): string {
 
 // Encrypted values of stack files (`secure: …`). Only Pulumi has their key, so another text stands in for each. Pure.
 
-type Path = readonly (string | number)[];
-
 /** A cluster with a text that fits in the place of each encrypted value, and where those are. */
 function withStandIns(cluster: unknown): { value: unknown; encrypted: string[] } {
-  const named = fromWire(clusterSpecSchema, cluster).value;
+  const optionAt = optionsOf(cluster);
   const encrypted: string[] = [];
-  const walk = (value: unknown, path: Path): unknown => {
-    if (Array.isArray(value)) return value.map((item, index) => walk(item, [...path, index]));
-    if (!isMap(value)) return value;
-    if (!isEncrypted(value)) {
-      return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, walk(item, [...path, key])]));
-    }
+  const value = withLeaves(cluster, (leaf, path) => {
+    if (!isEncrypted(leaf)) return leaf;
     encrypted.push(textOf(path));
-    const keys = path.map((key) => (typeof key === "string" ? camelCase(key) : key));
-    const field = schemaAt(clusterSpecSchema, keys, named);
-    const fitting = standIns(encrypted.length).find((text) => field !== undefined && safeParse(field, text).success);
-    return fitting ?? value;
-  };
-  return { value: walk(cluster, []), encrypted };
+    const field = optionAt(path);
+    return standIns(encrypted.length).find((text) => field !== undefined && safeParse(field, text).success) ?? leaf;
+  });
+  return { value, encrypted };
 }
 
 /** Whether a path leads to one of these places, or into it. */
@@ -289,9 +253,4 @@ function leadsInto(path: string, places: readonly string[]): boolean {
 function standIns(number: number): string[] {
   const digits = String(number).padStart(53, "0");
   return [`encrypted${digits}`, `https://encrypted-${number}.example`, `$2b$12$${digits}`, digits.slice(-32)];
-}
-
-/** As problems have it: `security.api_keys[0].key`. */
-function textOf(path: Path): string {
-  return path.map((key, index) => (typeof key === "number" ? `[${key}]` : index === 0 ? key : `.${key}`)).join("");
 }

@@ -72,7 +72,7 @@ test("files are read as editors save them", async () => {
 test("an alias that leads nowhere is not quoted: it may be a part of a secret", async () => {
   write("node.yaml", "system: *pa55word\n");
   const { out } = await validate("node.yaml");
-  assert.match(out, /^node\.yaml: error: Unresolved alias /);
+  assert.match(out, /^node\.yaml:1:9: error: \* begins an alias/);
   assert.ok(!out.includes("pa55word"));
 });
 

@@ -1,10 +1,10 @@
 /** `quorumkit validate`: every mistake of stack files and config files of nodes at once. */
 import { basename, relative, resolve } from "node:path";
-import { describeProblem, readLocated, readNodeConfig, show } from "@quorumkit/schema";
-import { describePlan, openStack, readStack, type StackTexts, syntaxProblem, withShared } from "./stack.ts";
-import { clusterKey, withoutQuotes } from "../components/plan/stack-file/config.ts";
+import { describeProblem, dialectOf, readLocated, readNodeConfig, show } from "@quorumkit/schema";
+import { describePlan, openStack, readStack, type StackTexts, withShared } from "./stack.ts";
+import { clusterKey } from "../components/plan/stack-file/config.ts";
 import { listStacks, readTextFile, stackFile, whyUnreadable } from "../components/plan/stack-file/project.ts";
-import { describePlace, type PlacedProblem } from "../components/plan/stack-file/shared-spec.ts";
+import { describePlace, type PlacedProblem, syntaxProblem } from "../components/plan/stack-file/shared-spec.ts";
 import { count, type Surroundings } from "./options.ts";
 
 /** What the command is told. */
@@ -63,8 +63,7 @@ async function checkFile(directory: string, file: string, wanted: boolean): Prom
       ? await checkStack(file, withShared(file, text, directory), wanted)
       : checkNode(file, text);
   } catch (error) {
-    // Aliases that lead nowhere, or unfold to a huge value.
-    const message = withoutQuotes((error as Error).message);
+    const { message } = error as Error;
     return { file, kind: "unreadable", problems: whole(message, "a stack file or a node's config"), encrypted: [] };
   }
 }
@@ -93,7 +92,7 @@ async function checkStack(file: string, texts: StackTexts, wanted: boolean): Pro
 }
 
 function checkNode(file: string, text: string): CheckedFile {
-  const { value, syntaxErrors, locate } = readLocated(text);
+  const { value, syntaxErrors, locate } = readLocated(text, [], dialectOf(file));
   if (syntaxErrors.length > 0) {
     return { file, kind: "node", problems: syntaxErrors.map(syntaxProblem), encrypted: [] };
   }

@@ -62,8 +62,8 @@ async function openExamined(stack: string | undefined, surroundings: Surrounding
   if (stack === undefined)
     return { examined, title: "There is no stack file here: this is what every stack needs.", mistakes: undefined };
 
-  const { path, text, shared } = openStack(stack, surroundings);
-  const { plan, problems } = await readStack({ text, shared }, stateDirectory(name, stack, "cluster"));
+  const { path, ...texts } = openStack(stack, surroundings);
+  const { plan, problems } = await readStack(texts, stateDirectory(name, stack, "cluster"));
   const errors = problems.filter(({ severity }) => severity === "error").length;
   const mistakes: Finding = {
     name: "Stack file",
@@ -73,7 +73,7 @@ async function openExamined(stack: string | undefined, surroundings: Surrounding
   };
   const shown = relative(surroundings.directory, path) || path;
   return {
-    examined: { ...examined, plan, secretsProvider: secretsProviderOf(text) },
+    examined: { ...examined, plan, secretsProvider: secretsProviderOf(texts.text) },
     title: `Stack ${stack} (${shown})${plan === undefined ? "" : `: ${describePlan(plan)}`}`,
     mistakes: plan === undefined ? mistakes : undefined,
   };

@@ -1,10 +1,10 @@
 /** Chooses the stacks that a change touches, from what git says of its files. */
 import { existsSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { isMap } from "@quorumkit/schema";
-import { parse } from "yaml";
-import { fromJson } from "../../components/plan/stack-file/config.ts";
-import { sharedPathOf, specNamedIn } from "../../components/plan/stack-file/shared-spec.ts";
+import { isMap, readLocated } from "@quorumkit/schema";
+import { fromJson, readStackText, specKey } from "../../components/plan/stack-file/config.ts";
+import { projectNameAt } from "../../components/plan/stack-file/project.ts";
+import { sharedPathOf } from "../../components/plan/stack-file/shared-spec.ts";
 import { capture } from "../../toolchain/scripts.ts";
 import type { StackTexts } from "../stack.ts";
 
@@ -63,11 +63,13 @@ export interface StackFile extends StackTexts {
 export async function stackAt(git: Git, commit: string, file: string): Promise<StackTexts | undefined> {
   const text = await git.textAt(commit, file);
   if (text === undefined) return undefined;
-  const path = sharedPathOf(file, specNamedIn(text));
-  if (path === undefined) return { text };
+  const project = projectNameAt(dirname(file));
+  const path = sharedPathOf(file, readStackText(text, project).config[specKey]);
+  if (path === undefined) return { text, project };
   const shared = await git.textAt(commit, path);
   return {
     text,
+    project,
     shared: shared === undefined ? { path, unreadable: "it isn't in the commit" } : { path, text: shared },
   };
 }
@@ -132,11 +134,7 @@ function filesNamedIn({ path, text, shared }: StackFile, project: string): Reado
     if (typeof inner === "string") texts.push(inner);
     else if (Array.isArray(inner) || isMap(inner)) Object.values(inner).forEach(collect);
   };
-  try {
-    collect(parse(text));
-    if (shared !== undefined && "text" in shared) collect(parse(shared.text));
-  } catch {
-    // `pulumi preview` will say what is wrong with it.
-  }
+  collect(readStackText(text).config);
+  if (shared !== undefined && "text" in shared) collect(readLocated(shared.text).value);
   return new Set(texts.flatMap((name) => [resolve(project, name), resolve(dirname(path), name)]));
 }

@@ -33,7 +33,7 @@ export interface Looked {
 /** Previews a stack that has a file. `before` is the text of that in the commit to compare with, if there is one. */
 export async function lookAtStack(file: StackFile, before: StackTexts | undefined, lookout: Lookout): Promise<Looked> {
   const { backend, project, pulumi } = lookout;
-  const { elsewhere, warnings, secrets } = await readState(pulumi, file.stack, file.text);
+  const { elsewhere, warnings, secrets } = await readState(pulumi, file.stack, file.text, file.project);
   const look = lookout.look && !elsewhere;
   const run = await previewStack(pulumi, file.stack, { look });
   const preview =
@@ -90,12 +90,12 @@ function describeNew(stack: string, plan: TargetPlan | undefined): StackPreview 
 
 /** Looks whether a stack is as declared. */
 export async function lookForDrift(
-  { stack, text }: StackFile,
+  { stack, text, project: name }: StackFile,
   lookout: Lookout,
   git: Git,
 ): Promise<{ drift: StackDrift; secrets: string[] }> {
   const { pulumi, backend, project } = lookout;
-  const { elsewhere, secrets } = await readState(pulumi, stack, text);
+  const { elsewhere, secrets } = await readState(pulumi, stack, text, name);
   const say = (answer: StackDrift["answer"], reason: string, differences: Difference[] = []) => {
     return { drift: { stack, answer, reason, differences }, secrets };
   };

@@ -1,7 +1,6 @@
 /** Alertmanager, one without peers: its config, by which alerts go to receivers or are kept back, and the service. Pure. */
 import { inhibitions, promDuration } from "@quorumkit/alerts";
-import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
-import { stringify } from "yaml";
+import { type ClusterSpec, parseDuration, writeYaml } from "@quorumkit/schema";
 import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts, publishedAt, type WatcherPlace } from "./prometheus/service.ts";
 import { externalAddress, httpHealthCheck, type Published, publishedUrl, watcherService } from "./watcher.ts";
@@ -57,7 +56,7 @@ export function alertmanagerConfig({ observability }: AlertmanagerSpec): { text:
     ],
   };
   return {
-    text: stringify(config, { lineWidth: 0, aliasDuplicateObjects: false }),
+    text: writeYaml(config, { lineWidth: 0 }),
     secret: watchdogUrl !== undefined || receivers.some(({ url, key }) => url !== undefined || key !== undefined),
   };
 }

@@ -1,8 +1,7 @@
 /** Grafana as a service, for a cluster or for anything else that a Prometheus watches. Pure. */
 import { runbookBase } from "@quorumkit/alerts";
 import { type Dashboard, dashboardsFor, datasourceUid } from "@quorumkit/dashboards";
-import { type ClusterSpec, usesP2p } from "@quorumkit/schema";
-import { stringify } from "yaml";
+import { type ClusterSpec, usesP2p, writeYaml } from "@quorumkit/schema";
 import { fixedChecksum, type PlannedService, type ServiceFile } from "../plan/service.ts";
 import { publishedAt, type WatcherPlace } from "./prometheus/service.ts";
 import { httpHealthCheck, type Published, publishedUrl } from "./watcher.ts";
@@ -96,7 +95,7 @@ const emptyFiles: readonly ServiceFile[] = [
 ];
 
 function yamlFile(name: string, content: unknown): ServiceFile {
-  return { name, content: { text: stringify(content) } };
+  return { name, content: { text: writeYaml(content) } };
 }
 
 /** The port of its pages within the cluster's network. */

@@ -64,5 +64,29 @@ test("refuses duplicate keys and unfolding aliases", async (t) => {
         .join(",")}]`,
   );
   await writeFile(bomb, rows.join("\n"));
-  assert.match((await refusal(bomb))[0] ?? "", /can't be parsed/);
+  assert.match((await refusal(bomb))[0] ?? "", /aliases can't be resolved/);
+});
+
+test("json-byte-order-mark: JSON as Notepad and PowerShell save it is read", async (t) => {
+  const path = join(await temporaryDirectory(t), "node.json");
+  for (const encoding of ["utf8", "utf16le"] as const) {
+    await writeFile(path, '\ufeff{"system": "grape"}\r\n', encoding);
+    assert.deepEqual((await readConfigFile(path)).value, { system: "grape" });
+  }
+});
+
+test("json-error-shows-secret: a comma too many is told by line and column, and by nothing else", async (t) => {
+  const path = join(await temporaryDirectory(t), "node.json");
+  await writeFile(path, '{"system": "grape",\n "security": {"api_keys": [{"key": "k7Qx2mVt9LpR4sWz"},]\n}}\n');
+  assert.deepEqual(await refusal(path), [
+    `${path}:2:56: not JSON from here on: it has no comments, single quotes, or comma before ] or }; want well-formed YAML or JSON`,
+  ]);
+});
+
+test("merge-key: a node's config may have one", async (t) => {
+  const path = join(await temporaryDirectory(t), "node.yaml");
+  await writeFile(path, 'resources: { requests: &small { cpu: "1", memory: 1Gi }, limits: { <<: *small, cpu: "2" } }');
+  assert.deepEqual((await readConfigFile(path)).value, {
+    resources: { requests: { cpu: "1", memory: "1Gi" }, limits: { cpu: "2", memory: "1Gi" } },
+  });
 });

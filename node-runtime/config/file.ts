@@ -1,8 +1,7 @@
 /** Reads a config file: YAML, or JSON, which YAML includes. */
 import { constants } from "node:fs";
 import { open } from "node:fs/promises";
-import { extname } from "node:path";
-import { readLocated, type LocatedDocument } from "@quorumkit/schema";
+import { decodeText, dialectOf, readLocated, type LocatedDocument } from "@quorumkit/schema";
 import { ConfigError, fileProblem } from "./problems.ts";
 
 /** Larger files are refused before they are parsed. */
@@ -13,6 +12,8 @@ export interface ConfigFile {
   path: string;
   text: string;
   value: unknown;
+  /** With its comments, for those who change it. */
+  tree: LocatedDocument["tree"];
   /** `node.yaml:12:3` for the path of an option. */
   where: (path: string) => string;
 }
@@ -28,6 +29,7 @@ export async function readConfigFile(path: string): Promise<ConfigFile> {
     path,
     text,
     value: located.value,
+    tree: located.tree,
     where: (option) => {
       const { line, column } = located.locate(option);
       return `${path}:${line}:${column}`;
@@ -54,24 +56,18 @@ export async function readText(path: string, limitBytes: number): Promise<string
     const problem = fileProblem(path, `can't be read: ${reasonOf(error)}`, "a readable file");
     throw new ConfigError([{ ...problem, passing: true }]);
   }
-  const text = bytes.toString("utf8");
-  if (text.includes("\u{fffd}") && !bytes.includes("\u{fffd}")) throw unreadable(path, "is not UTF-8 text");
+  const text = decodeText(bytes);
+  if (text === undefined) throw unreadable(path, "is not UTF-8 text");
   return text;
 }
 
 function parse(path: string, text: string): LocatedDocument {
-  if (extname(path) === ".json") refuseBadJson(path, text);
-  let located: LocatedDocument;
-  try {
-    located = readLocated(text);
-  } catch (error) {
-    // Too many aliases: a small text that would unfold to a huge value.
-    throw unreadable(path, `can't be parsed: ${withoutContent(reasonOf(error))}`);
-  }
+  // YAML takes more than JSON does; a file named `.json` must be JSON for everyone else who reads it.
+  const located = readLocated(text, [], dialectOf(path));
   if (located.syntaxErrors.length > 0) {
     throw new ConfigError(
       located.syntaxErrors.map(({ message, line, column }) =>
-        fileProblem(`${path}:${line}:${column}`, withoutContent(message), "well-formed YAML or JSON"),
+        fileProblem(`${path}:${line}:${column}`, message, "well-formed YAML or JSON"),
       ),
     );
   }
@@ -80,27 +76,6 @@ function parse(path: string, text: string): LocatedDocument {
     throw new ConfigError([{ ...problem, passing: true }]);
   }
   return located;
-}
-
-/** YAML takes more than JSON does; a file named `.json` must be JSON for everyone else who reads it. */
-function refuseBadJson(path: string, text: string): void {
-  try {
-    JSON.parse(text);
-  } catch (error) {
-    throw new ConfigError([
-      fileProblem(path, `not JSON: ${withoutContent(reasonOf(error))}`, "JSON, or a file named .yaml"),
-    ]);
-  }
-}
-
-/**
- * What a parser says without what it quotes from the file, which may be a part of a secret: everything after a colon
- * (`Unresolved alias …: pa55word`), and the piece of text that JSON.parse shows.
- */
-function withoutContent(message: string): string {
-  return message.includes("is not valid JSON")
-    ? "it has something that JSON doesn't have"
-    : message.replace(/: .*$/s, "");
 }
 
 function unreadable(path: string, message: string): ConfigError {

@@ -1,6 +1,5 @@
 /** Sets a section of a config file back to its defaults, keeping comments and everything else as it is. */
 import { realpath, stat } from "node:fs/promises";
-import { extname } from "node:path";
 import {
   configChecksum,
   isMap as isPlainMap,
@@ -12,8 +11,10 @@ import {
   toWire,
   type Change,
   type NodeConfig,
+  dialectOf,
+  documentText,
 } from "@quorumkit/schema";
-import { isMap, isScalar, parseDocument, type Document } from "yaml";
+import { isMap, isScalar, type Document } from "yaml";
 import { replaceFile } from "../common/files.ts";
 import { readConfigFile } from "./file.ts";
 import { type LocatedProblem, requireConfig } from "./problems.ts";
@@ -53,10 +54,9 @@ export async function resetComponent(
   }
   // A link (as in mounted Kubernetes volumes) stays a link: what it points to is replaced.
   const path = await realpath(file).catch(() => file);
-  const { text, value, where } = await readConfigFile(path);
+  const { tree: document, value, where } = await readConfigFile(path);
   const before = requireConfig(value, where);
   const section = name.replaceAll("-", "_");
-  const document = parseDocument(text);
   const defaults = toWire(nodeConfigSchema, defaultsOf(before)) as Record<string, unknown>;
   const present = document.get(section, true);
   if (isMap(present)) resetMap(document, [section], defaults[section]);
@@ -106,6 +106,8 @@ function valueIn(map: unknown, name: string): unknown {
 /** Replaces a file by a document, as the file holds it: JSON stays JSON. */
 export async function writeDocument(path: string, document: Document, replace = replaceFile): Promise<void> {
   const text =
-    extname(path) === ".json" ? `${JSON.stringify(document.toJS(), null, 2)}\n` : document.toString({ lineWidth: 0 });
+    dialectOf(path) === "json"
+      ? `${JSON.stringify(document.toJS(), null, 2)}\n`
+      : documentText(document, { lineWidth: 0 });
   await replace(path, text, (await stat(path)).mode & 0o777);
 }

@@ -1,7 +1,13 @@
 /** What a managed etcd is started with, worked out from the node's config. Pure. */
 import { join } from "node:path";
-import { defaultEnginePorts, isLoopback, type NodeConfig, parseDuration, parseSize } from "@quorumkit/schema";
-import { stringify } from "yaml";
+import {
+  defaultEnginePorts,
+  isLoopback,
+  type NodeConfig,
+  parseDuration,
+  parseSize,
+  writeYaml,
+} from "@quorumkit/schema";
 import { EtcdError } from "./errors.ts";
 
 /** A member that the cluster starts with. */
@@ -258,7 +264,7 @@ export function etcdConfigYaml(plan: EtcdPlan, surroundings: EtcdSurroundings = 
     "log-level": "warn",
     "log-outputs": ["stderr"],
   };
-  return stringify(options, { aliasDuplicateObjects: false });
+  return writeYaml(options);
 }
 
 /**

@@ -2,7 +2,6 @@
 import { realpath } from "node:fs/promises";
 import { basename } from "node:path";
 import type { Change, NodeConfig } from "@quorumkit/schema";
-import { parseDocument } from "yaml";
 import type { replaceFile } from "../common/files.ts";
 import { readConfigFile } from "../config/file.ts";
 import type { ConfigOverlay, LiveConfig, ReloadResult } from "../config/live-config.ts";
@@ -120,8 +119,7 @@ export async function switchFaultTolerance(
 async function write(file: string, enabled: boolean, replace?: typeof replaceFile): Promise<void> {
   // A link (as in mounted Kubernetes volumes) stays a link: what it points to is replaced.
   const path = await realpath(file);
-  const { text } = await readConfigFile(path);
-  const document = parseDocument(text);
+  const { tree: document } = await readConfigFile(path);
   document.setIn(["fault_tolerance", "enabled"], enabled);
   await writeDocument(path, document, replace);
 }

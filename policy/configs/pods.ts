@@ -2,8 +2,7 @@
  * Node configs on Kubernetes, as pods read them: the files that a container is started with (`--config`), each from the
  * volume that is mounted there. So they are found whoever made the objects, and whatever those are named. Pure.
  */
-import { isMap, layer, listOptions, mapAt, nodeConfigSchema } from "@quorumkit/schema";
-import { parse } from "yaml";
+import { isMap, layer, listOptions, mapAt, nodeConfigSchema, readLocated } from "@quorumkit/schema";
 import {
   containersOf,
   isOurs,
@@ -215,12 +214,9 @@ export function readConfigText(text: string): Values | undefined {
 }
 
 function parseConfig(text: string): Values | undefined {
-  try {
-    const value: unknown = parse(text) ?? {};
-    return isMap(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const { value, syntaxErrors } = readLocated(text);
+  if (syntaxErrors.length > 0) return undefined;
+  return value === null ? {} : isMap(value) ? value : undefined;
 }
 
 const byVariable = listOptions(nodeConfigSchema).flatMap(({ path, details }) =>

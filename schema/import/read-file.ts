@@ -1,7 +1,7 @@
 /** Reads the text of a config file: YAML or JSON, on its own or inside a Kubernetes ConfigMap. */
 import { isMap } from "../kit/maps.ts";
-import { LineCounter, parseAllDocuments } from "yaml";
 import { valueAt } from "../kit/problems.ts";
+import { duplicateKey, readDocuments } from "../kit/read-yaml.ts";
 import type { ImportNote, ImportProblem } from "./types.ts";
 
 /** What a text holds. */
@@ -26,29 +26,16 @@ const deploymentFiles: readonly { kind: string; keys: readonly string[] }[] = [
 
 /** Reads a text. Duplicate keys are errors. */
 export function readFile(text: string): FileContent {
-  const lines = new LineCounter();
-  const documents = parseAllDocuments(text, { lineCounter: lines, uniqueKeys: true, prettyErrors: false });
-  if (!Array.isArray(documents)) return fail("the file is empty", "a config file");
-  const problems = documents.flatMap(({ errors }) =>
-    errors.map((error): ImportProblem => {
-      const { line, col } = lines.linePos(error.pos[0]);
-      const rule = error.code === "DUPLICATE_KEY" ? "duplicate-key" : "syntax";
-      const message = `line ${line}, column ${col}: ${error.message}`;
-      return { severity: "error", path: "", message, want: "YAML or JSON in which every key stands once", rule };
-    }),
-  );
+  const { documents, syntaxErrors } = readDocuments(text);
+  const problems = syntaxErrors.map(({ line, column, message }): ImportProblem => ({
+    severity: "error",
+    path: "",
+    message: `line ${line}, column ${column}: ${message}`,
+    want: "YAML or JSON in which every key stands once",
+    rule: message === duplicateKey ? "duplicate-key" : "syntax",
+  }));
   if (problems.length > 0) return { config: undefined, problems, notes: [] };
-  try {
-    const values = documents
-      .map((document) => document.toJS({ maxAliasCount: 100 }) as unknown)
-      .filter((value) => value !== null && value !== undefined);
-    // Refuses a value that holds itself.
-    JSON.stringify(values);
-    return readValues(values);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message.split("\n")[0] : String(error);
-    return fail(`the aliases of the file can't be resolved: ${reason ?? ""}`, "a file without aliases");
-  }
+  return readValues(documents.map(({ value }) => value).filter((value) => value !== null));
 }
 
 function readValues(values: readonly unknown[]): FileContent {

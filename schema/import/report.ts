@@ -1,6 +1,6 @@
 /** What an import says to people and programs. Pure. */
-import { stringify } from "yaml";
 import { describeProblem } from "../kit/problems.ts";
+import { writeYaml } from "../kit/write-yaml.ts";
 import { importConfig, type ImportOptions } from "./import-config.ts";
 import type { ImportNote, ImportProblem } from "./types.ts";
 
@@ -28,7 +28,7 @@ export function reportImport(file: string, text: string, options: ImportOptions)
     ...notes.map((note) => ({ word: note.kind, text: describeNote(note) })),
   ];
   if (spec === undefined) return { lines, stack: undefined, document: { format, problems, notes } };
-  const stack = `${schemaComment}${stringify({ config: { "quorumkit:cluster": spec } })}`.trimEnd();
+  const stack = `${schemaComment}${writeYaml({ config: { "quorumkit:cluster": spec } })}`.trimEnd();
   return { lines, stack, document: { ok: true, format, spec, problems, notes } };
 }
 

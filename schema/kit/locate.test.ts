@@ -18,3 +18,17 @@ test("refuses duplicate keys and broken texts with their place", () => {
   assert.equal(duplicate.value, undefined);
   assert.deepEqual(duplicate.syntaxErrors, [{ message: "Map keys must be unique", line: 2, column: 1 }]);
 });
+
+test("follows aliases and merge keys to where a value is written", () => {
+  const { value, locate } = readLocated("a: &a\n  x: 1\nb:\n  <<: *a\n  y: 2\nc: *a\n");
+  assert.deepEqual(value, { a: { x: 1 }, b: { x: 1, y: 2 }, c: { x: 1 } });
+  assert.deepEqual(
+    ["b.x", "b.y", "c.x"].map((path) => locate(path).line),
+    [2, 5, 2],
+  );
+});
+
+test("a second document is refused, a line of dashes at the end isn't", () => {
+  assert.equal(readLocated("a: 1\n---\nb: 2\n").syntaxErrors[0]?.line, 2);
+  assert.deepEqual(readLocated("a: 1\n---\n").value, { a: 1 });
+});

@@ -3,8 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isMap } from "@quorumkit/schema";
-import { parse } from "yaml";
-import { isEncrypted } from "../../../components/plan/stack-file/config.ts";
+import { hasEncrypted, isEncrypted, readStackText } from "../../../components/plan/stack-file/config.ts";
 import { secretSignature, signatureKey } from "../../../components/provider/core/values.ts";
 import { askPulumi, type Pulumi } from "./pulumi.ts";
 import { kindOf, nameOf } from "./steps.ts";
@@ -17,11 +16,11 @@ export interface RecordedState {
   secrets: string[];
 }
 
-/** Reads it. `file` is the text of the stack file. */
-export async function readState(pulumi: Pulumi, stack: string, file: string): Promise<RecordedState> {
+/** Reads it. `file` is the text of the stack file, `project` the name of its project. */
+export async function readState(pulumi: Pulumi, stack: string, file: string, project?: string): Promise<RecordedState> {
   const exported = await askPulumi(pulumi, ["stack", "export", "--stack", stack, "--show-secrets"]);
   const deployment = isMap(exported) && isMap(exported["deployment"]) ? exported["deployment"] : {};
-  const given = parseConfig(file);
+  const given = readStackText(file, project).config;
   const open = hasEncrypted(given)
     ? await askPulumi(pulumi, ["config", "--stack", stack, "--show-secrets", "--json"])
     : undefined;
@@ -42,15 +41,6 @@ function runsElsewhere({ resources }: Readonly<Record<string, unknown>>): boolea
     : [];
   const files = processes.map(({ inputs }) => (isMap(inputs) ? String(inputs["configFile"]) : ""));
   return files.length > 0 && !files.some((file) => existsSync(dirname(file)));
-}
-
-function parseConfig(file: string): unknown {
-  try {
-    const document = parse(file) as unknown;
-    return isMap(document) ? document["config"] : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** What an update was at when it was killed. */
@@ -74,11 +64,6 @@ function textsIn(value: unknown): string[] {
   if (typeof value === "string") return [value];
   if (Array.isArray(value)) return value.flatMap(textsIn);
   return isMap(value) ? Object.values(value).flatMap(textsIn) : [];
-}
-
-function hasEncrypted(given: unknown): boolean {
-  if (isEncrypted(given)) return true;
-  return typeof given === "object" && given !== null && Object.values(given).some(hasEncrypted);
 }
 
 /** The values of config that are encrypted in its file. */

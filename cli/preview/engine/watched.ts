@@ -1,6 +1,5 @@
 /** The alerts and dashboards that change: they stand in files and objects of what watches a cluster. */
-import { canonicalJson, isMap } from "@quorumkit/schema";
-import { parse } from "yaml";
+import { canonicalJson, isMap, readLocated } from "@quorumkit/schema";
 import type { NamedChanges } from "../report.ts";
 import type { Step } from "./steps.ts";
 
@@ -55,20 +54,12 @@ function definedIn({ files, data, spec }: Step["old"]): Defined[] {
 }
 
 function definedInFile(name: string, text: string): Defined[] {
-  if (/\.ya?ml$/.test(name) && text.includes("alert:")) return alertsOf(read(text));
+  if (/\.ya?ml$/.test(name) && text.includes("alert:")) return alertsOf(readLocated(text).value);
   if (!name.endsWith(".json") || !text.includes('"panels"')) return [];
-  const board = read(text);
+  const board = readLocated(text).value;
   return isMap(board) && typeof board["title"] === "string"
     ? [{ kind: "dashboard", name: board["title"], text: canonicalJson(board) }]
     : [];
-}
-
-function read(text: string): unknown {
-  try {
-    return parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
 }
 
 function alertsOf(rules: unknown): Defined[] {

@@ -1,30 +1,41 @@
-/** Reads a stack file into the plan of its services, as `pulumi up` does; there is no Pulumi around. */
-import { isMap, readLocated, type LocatedDocument } from "@quorumkit/schema";
+/** Reads a stack file into the args of its cluster, as `pulumi up` does; there is no Pulumi around. */
 import type { Override } from "../args/overrides.ts";
-import { clusterKey, fromJson, isEncrypted, overridesKey, specKey } from "./config.ts";
-import { type FilePlace, layOverShared, openShared } from "./shared-spec.ts";
-import { placedError, readStackFile, type StackArgs } from "./stack-file.ts";
+import { argsFromWire } from "../args/wire.ts";
+import { readCluster } from "./cluster.ts";
+import {
+  clusterKey,
+  fromJson,
+  isEncrypted,
+  leavesOf,
+  overridesKey,
+  readStackText,
+  specKey,
+  type StackText,
+  textOf,
+} from "./config.ts";
+import { projectNameAt } from "./project.ts";
+import { describePlace, type FilePlace, openShared, type PlacedProblem } from "./shared-spec.ts";
+import { placedError, requireCluster, type StackArgs } from "./stack-file.ts";
 
 /** The args of a stack file that is read without Pulumi. */
 interface PlainStack {
   cluster: Omit<StackArgs, "overrides">;
   overrides: Record<string, Override>;
+  /** About the file; those about the cluster come with its plan. */
+  warnings: PlacedProblem[];
   /** Finds the place of an option. */
   locate: (path: string) => FilePlace;
 }
 
 /** Reads and checks it; `path` starts at `directory`. Throws one error with every problem and its place in the file. */
 export function readPlainStack(path: string, text: string, directory = "."): PlainStack {
-  const document = readLocated(text, ["config", clusterKey]);
-  requireSyntax(path, document);
-  const config = configOf(document.value);
-  requirePlainValues(path, text, config);
-  const texts = Object.entries(config).map(([key, value]) => [key, JSON.stringify(value)]);
-  const shared = openShared(path, config[specKey], directory);
-  const { args } = readStackFile({ path, text, shared, config: Object.fromEntries(texts) as Record<string, string> });
-  const { overrides = {}, ...cluster } = args;
-  const { locate } = layOverShared(text, fromJson(config[clusterKey]), config[specKey], shared);
-  return { cluster, overrides, locate };
+  const file = readStackText(text, projectNameAt(directory));
+  requireSyntax(path, file);
+  requirePlainValues(path, file);
+  const read = readCluster(file.config, file, openShared(path, file.config[specKey], directory));
+  const warnings = requireCluster(path, read, file.config);
+  const overrides = (read.overrides ?? {}) as PlainStack["overrides"];
+  return { cluster: argsFromWire(read.wire) as StackArgs, overrides, warnings, locate: read.locate };
 }
 
 /** Throws where the stack is for another target than the command. */
@@ -38,41 +49,26 @@ export function requireTarget(path: string, { cluster, locate }: PlainStack, wan
   throw placedError(path, [{ severity: "error", ...problem, ...locate(problem.path) }]);
 }
 
-function requireSyntax(path: string, { syntaxErrors }: LocatedDocument): void {
+function requireSyntax(path: string, { syntaxErrors }: StackText): void {
   if (syntaxErrors.length === 0) return;
-  const lines = syntaxErrors.map(({ line, column, message }) => `  ${path}:${line}:${column} ${message}`);
+  const lines = syntaxErrors.map((error) => `  ${describePlace(path, error)} ${error.message}`);
   throw new Error([`${path} is no YAML:`, ...lines].join("\n"));
 }
 
-function configOf(value: unknown): Record<string, unknown> {
-  const config = isMap(value) ? value["config"] : undefined;
-  return isMap(config) ? config : {};
-}
-
 /** Only Pulumi can decrypt, with the passphrase of the stack. */
-function requirePlainValues(path: string, text: string, config: Readonly<Record<string, unknown>>): void {
-  const lines = [clusterKey, overridesKey].flatMap((key) => {
-    const found = listEncrypted(config[key], "");
-    if (found.length === 0) return [];
-    const document = readLocated(text, ["config", key]);
-    return found.map((option) => {
-      const { line, column } = document.locate(option);
-      const name = key === clusterKey ? option : `${key} ${option}`;
-      return `  ${path}:${line}:${column} ${name} is encrypted (secure: …), and only Pulumi has its key`;
-    });
-  });
+function requirePlainValues(path: string, { config, locate }: StackText): void {
+  const lines = [clusterKey, overridesKey].flatMap((key) =>
+    leavesOf(fromJson(config[key]))
+      .filter(({ leaf }) => isEncrypted(leaf))
+      .map((found) => {
+        const option = textOf(found.path);
+        const name = key === clusterKey && option !== "" ? option : `${key} ${option}`.trimEnd();
+        return `  ${describePlace(path, locate(key, option))} ${name} is encrypted (secure: …), and only Pulumi has its key`;
+      }),
+  );
   if (lines.length === 0) return;
   const fix =
     `name a file that holds the value where there is an option for it (security.admin_token_file), or write the value ` +
     `itself into a stack file of its own that only you can read`;
   throw new Error([`${path} can't be read without Pulumi:`, ...lines, `What to do: ${fix}.`].join("\n"));
-}
-
-function listEncrypted(value: unknown, path: string): string[] {
-  if (Array.isArray(value)) {
-    return value.flatMap((item: unknown, index) => listEncrypted(item, `${path}[${index}]`));
-  }
-  if (!isMap(value)) return [];
-  if (isEncrypted(value)) return [path];
-  return Object.entries(value).flatMap(([key, item]) => listEncrypted(item, path === "" ? key : `${path}.${key}`));
 }

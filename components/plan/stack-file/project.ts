@@ -1,22 +1,21 @@
 /** Finds the files of stacks, as Pulumi does: beside Pulumi.yaml, or in the `stackConfigDir` that it names. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { type Dirent, existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
-import { parse } from "yaml";
+import { decodeText, mapAt, readLocated } from "@quorumkit/schema";
 
 const reasons: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
   EISDIR: "it is a directory",
   ENOTDIR: "a part of its path is no directory",
+  EILSEQ: "it is not UTF-8 text",
   EACCES: "this account may not read it",
 };
 
-/** Its text, without the mark that some editors put first. Editors of Windows write UTF-16, too. */
+/** Its text, however an editor has saved it. */
 export function readTextFile(path: string): string {
-  const bytes = readFileSync(path);
-  const [first, second] = bytes;
-  const encoding =
-    first === 0xff && second === 0xfe ? "utf-16le" : first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
-  return new TextDecoder(encoding).decode(bytes);
+  const text = decodeText(readFileSync(path));
+  if (text === undefined) throw Object.assign(new Error(`${path} is not UTF-8 text`), { code: "EILSEQ" });
+  return text;
 }
 
 /** Why a file can't be read, in a few words. */
@@ -51,7 +50,9 @@ export function findProject(from: string): Project | undefined {
   for (let directory = resolve(from); ; directory = dirname(directory)) {
     const file = projectFiles.map((name) => join(directory, name)).find((path) => existsSync(path));
     if (file !== undefined) {
-      const { name, stackConfigDir, plugins } = (parse(readTextFile(file)) ?? {}) as ProjectFile;
+      const { value, syntaxErrors } = readLocated(readTextFile(file), [], "pulumi");
+      for (const { line, column, message } of syntaxErrors) throw new Error(`${file}:${line}:${column}: ${message}`);
+      const { name, stackConfigDir, plugins } = mapAt(value) as ProjectFile;
       return {
         name: typeof name === "string" ? name : undefined,
         providers: plugins?.providers?.map((provider) => String(provider.name)) ?? [],
@@ -62,6 +63,11 @@ export function findProject(from: string): Project | undefined {
     }
     if (dirname(directory) === directory) return undefined;
   }
+}
+
+/** Its name, which keys of stack files get where they have no namespace; empty where there is no project. */
+export function projectNameAt(from: string): string {
+  return findProject(from)?.name ?? "";
 }
 
 /** The stacks that have a file, by their names. */
@@ -77,4 +83,17 @@ export function listStacks(from: string): string[] {
 export function stackFile(stack: string, from: string): string {
   const { stackDirectory = from, extension = ".yaml" } = findProject(from) ?? {};
   return join(stackDirectory, `Pulumi.${stack}${extension}`);
+}
+
+/** Files that `--config-file` may have named, which Pulumi tells no program: those of a project, the nearest first. */
+export function* configFilesIn(directory: string, depth = 3): Generator<string> {
+  let entries: Dirent[];
+  try {
+    entries = readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !/^(?:\.|node_modules$)/.test(name));
+  } catch {
+    return;
+  }
+  yield* entries.filter(({ name }) => /\.(?:ya?ml|json)$/.test(name)).map(({ name }) => join(directory, name));
+  if (depth === 0) return;
+  for (const entry of entries) if (entry.isDirectory()) yield* configFilesIn(join(directory, entry.name), depth - 1);
 }

@@ -1,26 +1,22 @@
 /** A spec that several stacks share: `quorumkit:spec` names its file, and `quorumkit:cluster` is laid over it. */
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import {
-  camelCase,
-  clusterSpecSchema,
   findDetails,
-  fromWire,
   isMap,
   layer,
   type Location,
   mapAt,
   type Problem,
   readLocated,
-  schemaAt,
-  wirePath,
+  type SyntaxProblem,
 } from "@quorumkit/schema";
-import { clusterKey, isEncrypted, specKey, withoutQuotes } from "./config.ts";
+import { clusterKey, isEncrypted, leavesOf, optionsOf, type Path, specKey, type StackText, textOf } from "./config.ts";
 import { readTextFile, whyUnreadable } from "./project.ts";
 
 /** The file of a shared spec, by the path that people are shown: its text, or why there is none. */
 export type SharedFile = { path: string; text: string } | { path: string; unreadable: string };
 
-/** A place in the stack file, or in the shared one. */
+/** A place in the stack file, or in the shared one. Its line is 0 where the config has no file. */
 export interface FilePlace extends Location {
   /** Path of the shared file, where the place is in that. */
   file?: string;
@@ -33,16 +29,6 @@ export interface PlacedProblem extends Problem, FilePlace {}
 export function sharedPathOf(stackPath: string, name: unknown): string | undefined {
   if (typeof name !== "string" || name === "") return undefined;
   return isAbsolute(name) ? name : join(dirname(stackPath), name);
-}
-
-/** What `quorumkit:spec` of a stack file says. */
-export function specNamedIn(text: string): unknown {
-  try {
-    return mapAt(readLocated(text).value, "config")[specKey];
-  } catch {
-    // Aliases that lead nowhere: who reads the whole file says so.
-    return undefined;
-  }
 }
 
 /** Reads the file that `name` leads to from a stack file; `stackPath` starts at `directory`. */
@@ -66,25 +52,32 @@ interface Layered {
   locate: (path: string) => FilePlace;
 }
 
-/** Lays `own`, the cluster of the stack file `text`, over the spec that `name` leads to. Lists are replaced as a whole. */
-export function layOverShared(text: string, own: unknown, name: unknown, shared: SharedFile | undefined): Layered {
-  const { locate } = readLocated(text, ["config", clusterKey]);
+/** What is no YAML, with its place. */
+export function syntaxProblem({ message, ...place }: SyntaxProblem): PlacedProblem {
+  return { severity: "error", path: "", message, want: "well-formed YAML or JSON", rule: "syntax", ...place };
+}
+
+/** Lays `own`, the cluster of a stack, over the spec that `name` leads to. Lists are replaced as a whole. */
+export function layOverShared(
+  inStack: StackText["locate"],
+  own: unknown,
+  name: unknown,
+  shared: SharedFile | undefined,
+): Layered {
+  const locate = (path: string) => inStack(clusterKey, path);
   const alone = (problems: PlacedProblem[]): Layered => ({ wire: own, problems, locate });
   if (name === undefined) return alone([]);
   if (shared === undefined || "unreadable" in shared) {
     const message =
       shared === undefined ? `${specKey} must name a file` : `${shared.path} can't be read: ${shared.unreadable}`;
-    const place = readLocated(text, ["config"]).locate(specKey);
+    const place = inStack(specKey);
     return alone([{ ...problemOf(specKey, message, "a path from the stack file, for example prod.yaml"), ...place }]);
   }
   const file = shared.path;
   const document = readLocated(shared.text);
   const { value } = document;
   const problems = [
-    ...document.syntaxErrors.map(({ message, ...place }) => ({
-      ...problemOf("", withoutQuotes(message), "well-formed YAML or JSON"),
-      ...place,
-    })),
+    ...document.syntaxErrors.map(syntaxProblem),
     ...(document.syntaxErrors.length > 0 ? [] : problemsOf(value)).map((problem) => ({
       ...problem,
       ...document.locate(problem.path),
@@ -105,7 +98,7 @@ export function byPlace(a: FilePlace, b: FilePlace): number {
 
 /** `stacks/prod.yaml:12:7`. */
 export function describePlace(stackPath: string, { file = stackPath, line, column }: FilePlace): string {
-  return `${file}:${line}:${column}`;
+  return line === 0 ? file : `${file}:${line}:${column}`;
 }
 
 /** What neither file has is missed in the shared one: there it is mended for all stacks. */
@@ -119,7 +112,7 @@ function problemsOf(value: unknown): Problem[] {
   if (!isMap(value) || "config" in value) {
     return [problemOf("", "a shared spec holds the options of a cluster at its top", "name: orders, and so on")];
   }
-  return listSecrets(value, [], fromWire(clusterSpecSchema, value).value).map((path) =>
+  return listSecrets(value).map((path) =>
     problemOf(
       path,
       "secrets belong in stack files, for Pulumi encrypts and decrypts only those",
@@ -128,12 +121,17 @@ function problemsOf(value: unknown): Problem[] {
   );
 }
 
-function listSecrets(value: unknown, path: readonly (string | number)[], named: unknown): string[] {
-  const keys = path.map((key) => (typeof key === "string" ? camelCase(key) : key));
-  const schema = schemaAt(clusterSpecSchema, keys, named);
-  if (isEncrypted(value) || (schema !== undefined && findDetails(schema)?.secret === true)) return [wirePath(path)];
-  if (Array.isArray(value)) return value.flatMap((item, index) => listSecrets(item, [...path, index], named));
-  return Object.entries(mapAt(value)).flatMap(([key, item]) => listSecrets(item, [...path, key], named));
+function listSecrets(value: unknown): string[] {
+  const optionAt = optionsOf(value);
+  const isSecret = (path: Path) => {
+    const option = optionAt(path);
+    return option !== undefined && findDetails(option)?.secret === true;
+  };
+  const places = leavesOf(value).flatMap(({ path, leaf }) => {
+    const around = path.map((_, index) => path.slice(0, index + 1)).find(isSecret);
+    return around !== undefined || isEncrypted(leaf) ? [textOf(around ?? path)] : [];
+  });
+  return [...new Set(places)];
 }
 
 function problemOf(path: string, message: string, want: string): Problem {

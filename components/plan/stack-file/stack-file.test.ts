@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { test } from "node:test";
+import { dirname, join } from "node:path";
+import { test, type TestContext } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
+import { findOutputs } from "../args/problems.ts";
 import { reveal } from "../args/secrets.ts";
 import { loadStack, readStackFile } from "./stack-file.ts";
 
@@ -99,50 +100,110 @@ test("a missing cluster is named", () => {
   );
 });
 
-async function runStack(name: string): Promise<void> {
-  const mocks = { newResource: (made: { name: string }) => ({ id: made.name, state: {} }), call: () => ({}) };
-  await pulumi.runtime.setMocks(mocks, "orders", name);
-}
-
-test("config that Pulumi has from elsewhere needs no file, and is told by name where it is missing", async () => {
-  await runStack("elsewhere");
-  assert.throws(loadStack, /Pulumi\.elsewhere\.yaml:1:1 quorumkit:cluster/);
-  pulumi.runtime.setAllConfig({
-    "quorumkit:cluster": '{ "name": "orders", "system": "coordinator" }',
-    "quorumkit:overrides": '{ "process": { "merge": { "motto": "psst" } } }',
+test("date-without-quotes: a time is a time again, and a text that Pulumi has changed is refused", () => {
+  const key = {
+    name: "ci",
+    key: "k".repeat(32),
+    permissions: ["reader"],
+    expires_at: "2027-12-31 23:59:59 +0200 +0200",
+  };
+  const cluster = { name: "a", system: "coordinator", security: { api_keys: [key] } };
+  const { security } = read("{}", cluster).args;
+  assert.deepEqual(security, {
+    apiKeys: [{ name: "ci", key: key.key, permissions: ["reader"], expiresAt: "2027-12-31T23:59:59+02:00" }],
   });
-  const { overrides, ...args } = loadStack();
-  assert.deepEqual(args, { name: "orders", system: "coordinator" });
-  const { motto } = overrides?.["process"]?.merge ?? {};
-  assert.ok(await pulumi.isSecret(motto as pulumi.Output<unknown>));
+
+  const backup = { storage: { type: "s3", bucket: "copies", prefix: "2027-01-01 00:00:00 +0000 UTC" } };
+  // Before Pulumi has written the file anew, and after it.
+  for (const prefix of ["2027-01-01", backup.storage.prefix]) {
+    const text = `name: a\nsystem: coordinator\nbackup:\n  storage:\n    type: s3\n    bucket: copies\n    prefix: ${prefix}`;
+    assert.throws(
+      () => read(text, { name: "a", system: "coordinator", backup }),
+      /has 1 problem:\n.*:9:9 backup\.storage\.prefix: Pulumi takes a date .*; want it in quotes: "2027-01-01"$/,
+    );
+  }
+  const overrides = { process: { merge: { labels: { [backup.storage.prefix]: "a" } } } };
+  assert.throws(() => read("{}", cluster, { "quorumkit:overrides": JSON.stringify(overrides) }), /without quotes/);
 });
 
-test("of a stack's file that Pulumi has not read, neither places nor marks of secrets are taken", async (t) => {
+/** Runs as the program of a stack, in a project with these files. */
+async function inProject(t: TestContext, files: Record<string, string>, project = "quorumkit"): Promise<void> {
   const [directory, before] = [mkdtempSync(join(tmpdir(), "quorumkit-stack-")), process.cwd()];
   t.after(() => {
     process.chdir(before);
     rmSync(directory, { recursive: true });
   });
   process.chdir(directory);
-  await runStack("both");
-  writeFileSync("Pulumi.yaml", "name: orders\nruntime: nodejs\n");
-  const file = (port: number) => `config:
-  quorumkit:cluster: { name: orders, system: coordinator, api: { port: ${port} }, security: { admin_token: { secure: v1:abc } } }
-  quorumkit:overrides: { process: { merge: { motto: psst } } }
-`;
-  const security = { admin_token: "t".repeat(40) };
-  const configure = (port: number) => {
-    pulumi.runtime.setAllConfig({
-      "quorumkit:cluster": JSON.stringify({ name: "orders", system: "coordinator", api: { port }, security }),
-      "quorumkit:overrides": '{ "process": { "merge": { "motto": "psst" } } }',
-    });
+  for (const [name, text] of Object.entries({ "Pulumi.yaml": `name: ${project}\nruntime: nodejs\n`, ...files })) {
+    mkdirSync(dirname(name), { recursive: true });
+    writeFileSync(name, text);
+  }
+  const mocks = { newResource: (made: { name: string }) => ({ id: made.name, state: {} }), call: () => ({}) };
+  await pulumi.runtime.setMocks(mocks, project, "dev");
+}
+
+const storage = { type: "s3", bucket: "hidden-bucket", prefix: "nightly" };
+
+/** Gives Pulumi a cluster that holds a secret. */
+function configure(more: Record<string, unknown> = {}): void {
+  const cluster = { name: "orders", system: "coordinator", backup: { storage }, ...more };
+  pulumi.runtime.setAllConfig({ "quorumkit:cluster": JSON.stringify(cluster) }, ["quorumkit:cluster"]);
+}
+
+function fileWith(backup: string, { key = "quorumkit:cluster", more = "" } = {}): string {
+  return `config:\n  ${key}:\n    name: orders\n    system: coordinator\n    backup: { storage: ${backup} }\n${more}`;
+}
+
+const encrypted = "{ type: s3, bucket: { secure: v1:abc }, prefix: nightly }";
+const secretPaths = () => findOutputs(loadStack()).map((found) => found.path.join("."));
+
+for (const [form, files] of Object.entries({
+  "a key without the project's name": { "Pulumi.dev.yaml": fileWith(encrypted, { key: "cluster" }) },
+  "a merge key": {
+    "Pulumi.dev.yaml": fileWith("{ <<: { type: s3, bucket: { secure: v1:abc } }, prefix: nightly }"),
+  },
+  "another file": { "Pulumi.dev.yaml": "encryptionsalt: v1:abc\n", "ci/short-lived.yaml": fileWith(encrypted) },
+  "another file, while the stack's own has it in plain text": {
+    "Pulumi.dev.yaml": fileWith(JSON.stringify(storage)),
+    "other.yaml": fileWith(encrypted),
+  },
+})) {
+  test(`secret-in-plain-state: what is encrypted, and nothing else, is a secret with ${form}`, async (t) => {
+    await inProject(t, files);
+    configure();
+    assert.deepEqual(secretPaths(), ["backup.storage.bucket"]);
+  });
+}
+
+test("where config holds a secret, every text that no file shows is one, but those that decide what exists", async (t) => {
+  await inProject(t, {});
+  configure({ members: 1, monitoring: { log_level: "debug" } });
+  assert.deepEqual(secretPaths(), ["backup.storage.bucket", "backup.storage.prefix"]);
+  writeFileSync("Pulumi.dev.yaml", fileWith("{ prefix: nightly }"));
+  assert.deepEqual(secretPaths(), ["backup.storage.bucket"]);
+  writeFileSync("Pulumi.dev.yaml", "config: { cluster: { secure: v1:abc } }");
+  assert.deepEqual(secretPaths(), ["backup.storage.bucket", "backup.storage.prefix"]);
+});
+
+test("config from elsewhere needs no file; its overrides are secrets where Pulumi says that they hold one", async (t) => {
+  await inProject(t, {}, "orders");
+  const config = {
+    "quorumkit:cluster": '{ "name": "orders", "system": "coordinator" }',
+    "quorumkit:overrides": '{ "process": { "merge": { "motto": "psst" } } }',
   };
-  const motto = () => loadStack().overrides?.["process"]?.merge?.["motto"];
-  configure(8080);
-  writeFileSync("Pulumi.both.yaml", file(8080));
-  assert.equal(motto(), "psst");
-  writeFileSync("Pulumi.both.yaml", file(8081));
-  assert.ok(await pulumi.isSecret(motto() as pulumi.Output<unknown>));
-  configure(0);
-  assert.throws(loadStack, /\n {2}config of stack both:1:1 api\.port: /);
+  pulumi.runtime.setAllConfig(config);
+  assert.deepEqual(secretPaths(), []);
+  pulumi.runtime.setAllConfig(config, ["quorumkit:overrides"]);
+  assert.deepEqual(secretPaths(), ["overrides.process.merge.motto"]);
+  pulumi.runtime.setAllConfig({});
+  assert.throws(loadStack, /quorumkit:cluster is required/);
+});
+
+test("config-file-option: a mistake is placed in the file that has it, and nowhere where none has", async (t) => {
+  const wrong = fileWith(encrypted, { more: "    api: { port: 0 }\n" });
+  await inProject(t, { "Pulumi.dev.yaml": fileWith(encrypted), "stacks/Pulumi.wrong.yaml": wrong });
+  configure({ api: { port: 0 } });
+  assert.throws(loadStack, /\n {2}stacks\/Pulumi\.wrong\.yaml:6:12 api\.port: /);
+  configure({ api: { port: -1 } });
+  assert.throws(loadStack, /: the config of the stack has 1 problem:\n {2}api\.port: /);
 });

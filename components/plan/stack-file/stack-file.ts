@@ -1,23 +1,17 @@
 /** Reads a stack file into the args of a cluster. Problems are located in the file. */
-import { existsSync } from "node:fs";
+import { statSync } from "node:fs";
 import { relative } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { isMap, type Problem, readClusterSpec, readLocated } from "@quorumkit/schema";
+import { type Problem, readClusterSpec } from "@quorumkit/schema";
 import type { ClusterArgs } from "../../generated/args.ts";
 import type { Override } from "../args/overrides.ts";
 import { problemsError } from "../args/problems.ts";
-import { hide, mapOverrides } from "../args/secrets.ts";
 import { argsFromWire } from "../args/wire.ts";
-import { clusterKey, fromJson, isEncrypted, overridesKey, specKey } from "./config.ts";
-import { findProject, readTextFile, stackFile } from "./project.ts";
-import {
-  byPlace,
-  describePlace,
-  layOverShared,
-  openShared,
-  type PlacedProblem,
-  type SharedFile,
-} from "./shared-spec.ts";
+import { missingCluster, readCluster, type StackCluster } from "./cluster.ts";
+import { clusterKey, overridesKey, readStackText, specKey } from "./config.ts";
+import { type Given, hideInCluster, hideInOverrides, isSourceOf } from "./encrypted.ts";
+import { configFilesIn, findProject, readTextFile, stackFile } from "./project.ts";
+import { byPlace, describePlace, openShared, type PlacedProblem, type SharedFile } from "./shared-spec.ts";
 
 /** What a stack file holds. Which children there are to override is the component's to check. */
 export interface StackArgs extends ClusterArgs {
@@ -31,27 +25,49 @@ export interface StackFile {
   text: string;
   /** The config of the stack, secrets decrypted, as `pulumi.runtime.allConfig()` has it. */
   config: Readonly<Record<string, string>>;
+  /** The keys of it that hold a secret. */
+  secretKeys?: readonly string[];
+  /** The name of the project, which keys without a namespace get. */
+  project?: string;
   /** The file that `quorumkit:spec` names. */
   shared?: SharedFile | undefined;
 }
 
 /** Checks a stack file and returns the args. Throws one `pulumi.InputPropertiesError` with every problem and its place. */
-export function readStackFile({ path, text, config, shared }: StackFile): { args: StackArgs } {
-  const { wire, problems, locate } = layOverShared(text, fromJson(config[clusterKey]), config[specKey], shared);
-  if (problems.length > 0) throw placedError(path, problems);
-  if (wire === undefined) throw placedError(path, [{ ...missingCluster, line: 1, column: 1 }]);
-  const errors = readClusterSpec(wire).errors.map((problem) => ({ ...problem, ...locate(problem.path) }));
-  if (errors.length > 0) throw placedError(path, errors.sort(byPlace));
-  const document = readLocated(text);
-  const encrypted = valueAt(document.value, ["config", clusterKey]);
-  const overrides = config[overridesKey];
+export function readStackFile({ path, text, config, secretKeys = [], project, shared }: StackFile): {
+  args: StackArgs;
+} {
+  const file = readStackText(text, project);
+  const given = { config, secretKeys };
+  const isSource = isSourceOf(file, given);
+  const shown = isSource ? path : "the config of the stack";
+  const cluster = readCluster(config, isSource ? file : undefined, shared);
+  for (const warning of requireCluster(shown, cluster, config)) {
+    void pulumi.log.warn(`${placeOf(shown, warning)}: ${warning.message}`);
+  }
+  const overrides = cluster.overrides as StackArgs["overrides"];
   return {
     args: {
       // The schema has just accepted the value, so it has the shape of the args.
-      ...(argsFromWire(markSecrets(wire, encrypted)) as StackArgs),
-      ...(overrides === undefined ? {} : { overrides: hideEncrypted(fromJson(overrides), document.value) }),
+      ...(argsFromWire(hideInCluster(cluster.wire, file, given)) as StackArgs),
+      ...(overrides === undefined ? {} : { overrides: hideInOverrides(overrides, file, given) }),
     },
   };
+}
+
+/** Throws one error with every problem of a cluster, and its place. Returns the warnings about its files. */
+export function requireCluster(
+  path: string,
+  { wire, problems, locate }: StackCluster,
+  config: Readonly<Record<string, unknown>>,
+): PlacedProblem[] {
+  const errors = problems.filter(({ severity }) => severity === "error");
+  const ofCluster: readonly Problem[] =
+    wire !== undefined ? readClusterSpec(wire).errors : errors.length === 0 ? [missingCluster(config)] : [];
+  const others = ofCluster.filter((problem) => !errors.some((error) => error.path === problem.path));
+  errors.push(...others.map((problem) => ({ ...problem, ...locate(problem.path) })));
+  if (errors.length > 0) throw placedError(path, errors.sort(byPlace));
+  return problems;
 }
 
 /** One error of problems with their places. */
@@ -67,57 +83,9 @@ export function placedError(path: string, problems: readonly PlacedProblem[]): E
 /** `stacks/Pulumi.dev.yaml:12:7 api.port`. */
 export function placeOf(path: string, problem: PlacedProblem): string {
   const whole = problem.file === undefined ? clusterKey : specKey;
-  return `${describePlace(path, problem)} ${problem.path === "" ? whole : problem.path}`;
+  const option = problem.path === "" ? whole : problem.path;
+  return problem.line === 0 ? option : `${describePlace(path, problem)} ${option}`;
 }
-
-const missingCluster: Problem = {
-  severity: "error",
-  path: "",
-  message: `${clusterKey} is required: name and system at least, for example {name: orders, system: coordinator}`,
-  want: "a map",
-  rule: "required",
-};
-
-/** Marks what is encrypted in the file (`secure: …`) as secret. */
-function markSecrets(value: unknown, encrypted: unknown): unknown {
-  if (isEncrypted(encrypted)) return pulumi.secret(value);
-  if (Array.isArray(value)) {
-    return value.map((item: unknown, index) =>
-      markSecrets(item, Array.isArray(encrypted) ? encrypted[index] : undefined),
-    );
-  }
-  if (!isMap(value)) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [key, markSecrets(item, isMap(encrypted) ? encrypted[key] : undefined)]),
-  );
-}
-
-/** The same for overrides, whose secrets the kit has to compare with others. */
-function hideEncrypted(overrides: unknown, file: unknown): NonNullable<StackArgs["overrides"]> {
-  return mapOverrides(overrides, (value, { path }) =>
-    isInEncrypted(file, ["config", overridesKey, ...path]) ? hide(value) : value,
-  ) as NonNullable<StackArgs["overrides"]>;
-}
-
-/** Whether a place of a file lies in something encrypted. */
-function isInEncrypted(value: unknown, path: readonly string[]): boolean {
-  if (isEncrypted(value)) return true;
-  const [key, ...rest] = path;
-  if (key === undefined || typeof value !== "object" || value === null) return false;
-  return isInEncrypted((value as Record<string, unknown>)[key], rest);
-}
-
-function valueAt(value: unknown, path: readonly string[]): unknown {
-  return path.reduce<unknown>((current, key) => (isMap(current) ? current[key] : undefined), value);
-}
-
-// Reads the file of the stack that a program runs for.
-
-/**
- * Stands for a file that Pulumi doesn't have the config from: it may have it from another one (`--config-file`), or from its
- * service. Which overrides are encrypted is not known then, so all count as such.
- */
-const elsewhere = 'config: { "quorumkit:overrides": { secure: "" } }';
 
 /**
  * The args that `quorumkit:cluster` of the stack's file has, over those of the file that `quorumkit:spec` names:
@@ -126,26 +94,40 @@ const elsewhere = 'config: { "quorumkit:overrides": { secure: "" } }';
  */
 export function loadStack(): StackArgs {
   const from = process.cwd();
-  const config = pulumi.runtime.allConfig();
-  const file = stackFile(pulumi.getStack(), from);
-  const project = findProject(from)?.directory ?? from;
-  const path = relative(project, file);
-  const shared = openShared(path, config[specKey], project);
-  if (!existsSync(file)) return readStackFile({ path, text: elsewhere, config, shared }).args;
-  const text = readTextFile(file);
-  const filed = readLocated(text, ["config"]).value;
-  const isSource = [clusterKey, overridesKey].every((key) =>
-    agree(fromJson(valueAt(filed, ["config", key])), fromJson(config[key])),
-  );
-  if (isSource) return readStackFile({ path, text, config, shared }).args;
-  return readStackFile({ path: `config of stack ${pulumi.getStack()}`, text: elsewhere, config, shared }).args;
+  const project = pulumi.getProject();
+  const directory = findProject(from)?.directory ?? from;
+  const given = { config: pulumi.runtime.allConfig(), secretKeys: [clusterKey, overridesKey].filter(holdsSecret) };
+  const own = stackFile(pulumi.getStack(), from);
+  const file = findSource(own, directory, project, given);
+  const path = relative(directory, file);
+  const shared = openShared(path, given.config[specKey], directory);
+  return readStackFile({ path, text: textOf(file), ...given, project, shared }).args;
 }
 
-/** Whether a file says what Pulumi has, as far as it isn't encrypted. The two read numbers in different ways. */
-function agree(filed: unknown, known: unknown): boolean {
-  if (isEncrypted(filed)) return true;
-  if (typeof filed !== "object" || filed === null) return String(filed) === String(known);
-  if (typeof known !== "object" || known === null) return false;
-  const [ours, theirs] = [filed, known].map((value) => new Map(Object.entries(value)));
-  return ours?.size === theirs?.size && [...(ours ?? [])].every(([key, value]) => agree(value, theirs?.get(key)));
+/** The SDK has the function, but leaves it out of its types. Should it go, every key counts as one with a secret. */
+function holdsSecret(key: string): boolean {
+  return (pulumi.runtime as { isConfigSecret?: (key: string) => boolean }).isConfigSecret?.(key) ?? true;
+}
+
+/** The stack's own file, unless another one of the project has what Pulumi has (`--config-file`). */
+function findSource(own: string, directory: string, project: string, given: Given): string {
+  const isSource = (file: string) => {
+    const text = textOf(file);
+    if (!text.includes("config")) return false;
+    const read = readStackText(text, project);
+    return isSourceOf(read, given) && read.config[specKey] === given.config[specKey];
+  };
+  if (given.config[clusterKey] === undefined || isSource(own)) return own;
+  for (const file of configFilesIn(directory)) if (isSource(file)) return file;
+  return own;
+}
+
+/** Empty where there is none to be had: it serves only to find lines and marks of secrets. */
+function textOf(file: string): string {
+  try {
+    const found = statSync(file);
+    return found.isFile() && found.size <= 1024 * 1024 ? readTextFile(file) : "";
+  } catch {
+    return "";
+  }
 }

@@ -1,8 +1,7 @@
 /** The files of a node: its config, and beside it join token, certificates and passwords. */
 import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { nodeConfigSchema, readNodeConfig, toWire, type NodeConfig } from "@quorumkit/schema";
-import { parse, stringify } from "yaml";
+import { nodeConfigSchema, readNodeConfig, toWire, type NodeConfig, writeYaml, readLocated } from "@quorumkit/schema";
 import { z } from "zod";
 import { splitSecrets, type ConfigParts } from "../../plan/secrets.ts";
 import { readIfThere, writePrivately } from "../core/files.ts";
@@ -16,17 +15,12 @@ const notice = [
 
 /** The text of a config file. */
 export function configText(config: NodeConfig): string {
-  return `${notice}${stringify(toWire(nodeConfigSchema, config), { lineWidth: 120 })}`;
+  return `${notice}${writeYaml(toWire(nodeConfigSchema, config), { lineWidth: 120 })}`;
 }
 
 /** The config in a text; undefined where the text is missing or holds no valid config. */
 export function parseConfig(content: string | undefined): NodeConfig | undefined {
-  if (content === undefined) return undefined;
-  try {
-    return readNodeConfig(parse(content)).value;
-  } catch {
-    return undefined;
-  }
+  return readNodeConfig(readLocated(content ?? "").value).value;
 }
 
 /** A config the way resources carry it. */

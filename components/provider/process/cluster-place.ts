@@ -4,7 +4,7 @@
  */
 import { access, constants, mkdir, readdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { parse } from "yaml";
+import { mapAt, readLocated } from "@quorumkit/schema";
 import { z } from "zod";
 import { nodeIdOf } from "../../plan/plan.ts";
 import { refuseOtherName } from "../cluster/other-name.ts";
@@ -93,11 +93,7 @@ async function hasNode(directory: string, cluster: string, alone = placesAlone):
 }
 
 function idIn(config: string): unknown {
-  try {
-    return (parse(config) as { node?: { id?: unknown } } | null)?.node?.id;
-  } catch {
-    return undefined;
-  }
+  return mapAt(readLocated(config).value, "node")["id"];
 }
 
 /** The directories of the project's other stacks. */

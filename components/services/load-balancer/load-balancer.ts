@@ -1,6 +1,5 @@
 /** The load balancer of a cluster as a service: nginx and the balancer beside it, in one container. Pure. */
-import { checksumOf, type ClusterSpec, parseDuration, parseSize } from "@quorumkit/schema";
-import { stringify } from "yaml";
+import { checksumOf, type ClusterSpec, parseDuration, parseSize, writeYaml } from "@quorumkit/schema";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
 import { configDirectory, nodeAccount } from "../../resources/containers.ts";
 import { nginxConfig, workers } from "./nginx-config.ts";
@@ -91,7 +90,7 @@ export function balancerConfig(
 ): string {
   const place = placeOf(given);
   const { healthCheck, strategy, connections, tls } = spec.loadBalancer;
-  return stringify({
+  return writeYaml({
     system: spec.system,
     cluster: spec.name,
     log_level: spec.monitoring.logLevel,

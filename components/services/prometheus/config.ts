@@ -1,6 +1,5 @@
 /** The config of a Prometheus, for any service: what it collects, and where its rules and its Alertmanagers are. Pure. */
-import { parseDuration, show } from "@quorumkit/schema";
-import { stringify } from "yaml";
+import { parseDuration, show, writeYaml } from "@quorumkit/schema";
 
 /** Host and port, without a scheme and a path. */
 const addressPattern = /^(?:[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\]):\d{1,5}$/;
@@ -207,8 +206,7 @@ export function prometheusConfig(config: PrometheusConfig): string {
       : { alerting: { alertmanagers: [{ static_configs: [{ targets: alertmanagers }] }] } }),
     scrape_configs: jobs.map(scrapeConfig),
   };
-  // Prometheus reads YAML 1.1, in which `on`, `no` and `0o17` are no texts unless they are quoted.
-  return stringify(document, { version: "1.1", lineWidth: 0, aliasDuplicateObjects: false });
+  return writeYaml(document, { lineWidth: 0 });
 }
 
 function scrapeConfig(job: ScrapeJob): Record<string, unknown> {

@@ -3,8 +3,7 @@ import { randomBytes } from "node:crypto";
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { freemem } from "node:os";
 import { dirname, join } from "node:path";
-import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
-import { stringify } from "yaml";
+import { engineOfNode, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { limitFiles, limitIn } from "../../metrics/memory.ts";
 import { BackupError } from "../errors.ts";
 import type { DrillResult } from "../latest.ts";
@@ -139,7 +138,7 @@ class Drill {
 
     onProgress(`${built.keys} keys restored; starting a node on them`);
     const file = join(directory, "node.yaml");
-    await writeFile(file, stringify(throwaway.wire), { mode: 0o600 });
+    await writeFile(file, writeYaml(throwaway.wire), { mode: 0o600 });
     const node = await startThrowaway(file, environment);
     try {
       await node.ready(signal);

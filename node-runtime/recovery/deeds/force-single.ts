@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { cp, mkdir, readdir, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { parseDuration, type NodeConfig } from "@quorumkit/schema";
-import { parse, stringify } from "yaml";
+import { parseDuration, type NodeConfig, writeYaml } from "@quorumkit/schema";
+import { parse } from "yaml";
 import { foundOn } from "../../backup/restore/build-etcd.ts";
 import { dataPlacesOf } from "../../backup/restore/data-places.ts";
 import { noteRestore } from "../../backup/restore/build.ts";
@@ -152,7 +152,7 @@ async function runAlone(
     "feature-gates": "",
   };
   const file = join(folder, "etcd.yaml");
-  await writeFile(file, stringify(config), { mode: 0o600 });
+  await writeFile(file, writeYaml(config), { mode: 0o600 });
   const child = spawn(program, ["--config-file", file], { cwd: folder, stdio: ["ignore", "ignore", "pipe"] });
   let said = "";
   child.stderr.on("data", (chunk: Buffer) => {

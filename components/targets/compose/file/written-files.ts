@@ -1,4 +1,5 @@
 /** What a compose file or a swarm stack is written from, and the files that come out of it. */
+import { documentText } from "@quorumkit/schema";
 import { Document, isMap, isScalar, isSeq, type Node, Scalar } from "yaml";
 import type { PlannedService, ServiceFile } from "../../../plan/service.ts";
 
@@ -77,7 +78,7 @@ export function yamlText(comment: readonly string[], value: YamlValue): string {
   const document = new Document(value, { aliasDuplicateObjects: false });
   quote(document.contents);
   const lines = comment.map((line) => (line === "" ? "#" : `# ${line}`));
-  return `${lines.join("\n")}\n${document.toString({ lineWidth: 0 })}`;
+  return `${lines.join("\n")}\n${documentText(document, { lineWidth: 0 })}`;
 }
 
 /** Texts that no reader takes for anything else; `e0` and `e-0` are numbers to some. */

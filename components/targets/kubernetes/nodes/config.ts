@@ -1,6 +1,5 @@
 /** Config and secrets of the nodes, as the files that pods see. Pure. */
-import { checksumOf, type ClusterSpec } from "@quorumkit/schema";
-import { stringify } from "yaml";
+import { checksumOf, type ClusterSpec, writeYaml } from "@quorumkit/schema";
 import { backupPassword, backupPasswordFile, drawsBackupPassword } from "../../../plan/backups.ts";
 import { adminToken, drawsAdminToken } from "../../../plan/credentials.ts";
 import { fileNames, isClustered, isIssued } from "../../../plan/clustered.ts";
@@ -109,7 +108,7 @@ export const sharedHeading = "# Options of all nodes";
 
 /** YAML with sorted keys, an option a line: an immutable ConfigMap can't take the same options in another order. */
 function yamlText(value: Readonly<WireMap>): string {
-  return stringify(value, { sortMapEntries: true, lineWidth: 0, aliasDuplicateObjects: false });
+  return writeYaml(value, { sortMapEntries: true, lineWidth: 0 });
 }
 
 /** The text of a hot file. */

@@ -1,0 +1,95 @@
+/** From the config of a stack to its cluster: the one way for `pulumi up` and for the commands that do without Pulumi. Pure. */
+import { fromPulumiTime, isMap, type Problem } from "@quorumkit/schema";
+import { safeParse } from "zod";
+import {
+  clusterKey,
+  fromJson,
+  leavesOf,
+  optionsOf,
+  overridesKey,
+  type Path,
+  specKey,
+  type StackText,
+  textOf,
+  withLeaves,
+} from "./config.ts";
+import { type FilePlace, layOverShared, type PlacedProblem, type SharedFile } from "./shared-spec.ts";
+
+/** What a stack says. */
+export interface StackCluster {
+  /** As files have it, not yet checked; undefined where the stack has none, or its shared spec is of no use. */
+  wire: unknown;
+  overrides: unknown;
+  /** What is wrong with the files, rather than with the cluster. */
+  problems: PlacedProblem[];
+  /** The place of an option, or of a path that begins with `overrides`. */
+  locate: (path: string) => FilePlace;
+}
+
+/** Reads it. The values are those of `config`; `file`, where they are from one, gives nothing but places. */
+export function readCluster(
+  config: Readonly<Record<string, unknown>>,
+  file: StackText | undefined,
+  shared: SharedFile | undefined,
+): StackCluster {
+  const inStack = file?.locate ?? (() => ({ line: 0, column: 0 }));
+  const given = fromJson(config[clusterKey]);
+  const own = withTimes(given);
+  const overrides = fromJson(config[overridesKey]);
+  const layered = layOverShared(inStack, own, config[specKey], shared);
+  const locate = (path: string) =>
+    /^overrides\b/.test(path) ? inStack(overridesKey, path.replace(/^overrides\.?/, "")) : layered.locate(path);
+  const misread = [
+    ...changedTexts(own, []),
+    ...changedTexts(overrides, ["overrides"]),
+    ...(file?.octals ?? []).map(octal),
+  ];
+  return {
+    wire: layered.problems.length > 0 ? undefined : layered.wire,
+    overrides,
+    problems: [...layered.problems, ...misread.map((problem) => ({ ...problem, ...locate(problem.path) }))],
+    locate,
+  };
+}
+
+/** An option that takes a time gets it back, in a form that it knows. */
+function withTimes(cluster: unknown): unknown {
+  const optionAt = optionsOf(cluster);
+  return withLeaves(cluster, (leaf, path) => {
+    const time = typeof leaf === "string" ? fromPulumiTime(leaf) : undefined;
+    const option = time === undefined ? undefined : optionAt(path);
+    if (option === undefined) return leaf;
+    // One that takes any text takes this too, but is no time.
+    return safeParse(option, time).success && !safeParse(option, "2027-13-32T00:00:00Z").success ? time : leaf;
+  });
+}
+
+/** How such a text was written is lost, also in the file, which Pulumi writes anew. */
+function changedTexts(value: unknown, start: Path): Problem[] {
+  return leavesOf(isMap(value) ? value : {}, start).flatMap(({ path, leaf }) => {
+    const got = [leaf, ...path].find((text) => typeof text === "string" && fromPulumiTime(text) !== undefined);
+    if (typeof got !== "string") return [];
+    const meant = (fromPulumiTime(got) ?? "").replace("T00:00:00Z", "");
+    const message = `Pulumi takes a date without quotes for a time, and makes "${got}" of it`;
+    return [{ severity: "error", path: textOf(path), message, want: `it in quotes: "${meant}"`, rule: "quoted-dates" }];
+  });
+}
+
+function octal({ path, value }: StackText["octals"][number]): Problem {
+  const message = `Pulumi reads a number that begins with 0 as octal: this is ${value}`;
+  return { severity: "warning", path, message, want: "no 0 before it, or quotes around a text", rule: "octal" };
+}
+
+/** The problem of a stack without a cluster. */
+export function missingCluster(config: Readonly<Record<string, unknown>>): Problem {
+  const other = Object.keys(config).find((key) => key.endsWith(":cluster"));
+  const hint =
+    other === undefined ? "" : ` (${other} is another key: one without a namespace gets that of the project)`;
+  return {
+    severity: "error",
+    path: "",
+    message: `${clusterKey} is required${hint}: name and system at least, for example {name: orders, system: coordinator}`,
+    want: "a map",
+    rule: "required",
+  };
+}

@@ -1,0 +1,64 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { decodeText, type Dialect, readDocuments } from "./read-yaml.ts";
+import { fromPulumiTime } from "./yaml-scalars.ts";
+
+const key = "k7Qx2mVt9LpR4sWz";
+
+function mistakes(text: string, dialect?: Dialect): string[] {
+  return readDocuments(text, dialect).syntaxErrors.map(({ line, column, message }) => `${line}:${column} ${message}`);
+}
+
+test("no message has anything of the file, and no warning is printed", (t) => {
+  const warn = t.mock.method(process, "emitWarning");
+  const values = [
+    `*${key}`,
+    `"\\${key}"`,
+    `@${key}`,
+    `|${key}`,
+    `${key}: a`,
+    `"a" ${key}`,
+    `[${key}`,
+    `!a!${key} a`,
+    `&a [*a]`,
+  ];
+  for (const value of values) {
+    const found = mistakes(`name: a\ntoken: ${value}\n`);
+    assert.equal(found.length, 1, value);
+    assert.doesNotMatch(found.join(), /k7|Wz|@/);
+  }
+  for (const value of [`!${key}`, `{{ ${key} }}`]) readDocuments(`token: ${value}\n`);
+  assert.equal(warn.mock.callCount(), 0);
+  assert.match(mistakes(`name: a\ntoken: *${key}\n`).join(), /^2:8 \* begins an alias/);
+});
+
+test("a mistake of JSON has its place", () => {
+  const placeOf = (text: string) => mistakes(text, "json").join().split(" ")[0];
+  assert.equal(placeOf('{\n "a": [1,]\n}'), "2:10");
+  assert.equal(placeOf('{\n "a": 1,\n}'), "3:1");
+  assert.equal(placeOf('{\n // why\n "a": 1}'), "2:2");
+  assert.equal(placeOf('{"a": tru}'), "1:10");
+  assert.deepEqual(mistakes('{"a": "b', "json"), ["1:9 not JSON from here on: it ends too early"]);
+  assert.deepEqual(mistakes('\ufeff{\r\n\t"a": 1\r\n}', "json"), []);
+});
+
+test("words are to the reader of stack files what they are to Pulumi", () => {
+  const read = (word: string) => readDocuments(`- ${word}`, "pulumi").documents[0]?.value;
+  const expected = {
+    ...{ "07001": 3585, "08001": 8001, "1_2": 12, "0x1F": 31, "1e3": 1000, "1.10": 1.1, "0b11": 3, True: true },
+    ...{ no: "no", "1:30": "1:30", "2027-02-30": "2027-02-30", "1e99999": "1e99999", "~": null },
+    "2027-1-2": "2027-01-02 00:00:00 +0000 UTC",
+    "2027-12-31T23:59:59.120+02:00": "2027-12-31 23:59:59.12 +0200 +0200",
+  };
+  for (const [word, value] of Object.entries(expected)) assert.deepEqual(read(word), [value], word);
+  assert.deepEqual(read('"07001"'), ["07001"]);
+  assert.equal(fromPulumiTime("2027-12-31 23:59:59.12 +0100 CET"), "2027-12-31T23:59:59.12+01:00");
+});
+
+test("a text is read however Windows has saved it", () => {
+  const wide = Buffer.from("\ufeffa: é", "utf16le");
+  for (const bytes of [Buffer.from("\ufeffa: é"), wide, Buffer.from(wide).swap16()]) {
+    assert.equal(decodeText(bytes), "a: é");
+  }
+  assert.equal(decodeText(Buffer.from("a: é", "latin1")), undefined);
+});

@@ -1,0 +1,152 @@
+/** Reads YAML and JSON that people wrote. What is wrong is told by its place, never by its content: that may be a secret. */
+import { type Document, type ErrorCode, LineCounter, parseAllDocuments, visit } from "yaml";
+import { pulumiScalar } from "./yaml-scalars.ts";
+
+/** A place in a text; both count from 1. */
+export interface Location {
+  line: number;
+  column: number;
+}
+
+/** Why a text can't be read. */
+export interface SyntaxProblem extends Location {
+  message: string;
+}
+
+/** `yaml` is 1.2 with merge keys; `pulumi` is YAML as Pulumi reads it; `json` is JSON and no more. */
+export type Dialect = "yaml" | "pulumi" | "json";
+
+/** The dialect of a file that Pulumi doesn't read. */
+export function dialectOf(path: string): Dialect {
+  return /\.json$/i.test(path) ? "json" : "yaml";
+}
+
+/** A text that was read. */
+export interface ReadText {
+  /** None where there are syntax errors. */
+  documents: readonly { tree: Document; value: unknown }[];
+  /** Every key that stands twice, or else the first mistake: what a parser finds after it follows from it. */
+  syntaxErrors: readonly SyntaxProblem[];
+  placeOf: (offset: number) => Location;
+}
+
+/** The text of a file, in UTF-8 or, as Windows writes it, UTF-16, without the mark that comes first; undefined for other bytes. */
+export function decodeText(bytes: Uint8Array): string | undefined {
+  const [first, second] = bytes;
+  const encoding =
+    first === 0xff && second === 0xfe ? "utf-16le" : first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    return undefined;
+  }
+}
+
+/** What is said of a key that stands twice. */
+export const duplicateKey = "Map keys must be unique";
+
+const quoteIt = "a text with such characters needs quotes";
+const reasons: Partial<Record<ErrorCode, string>> = {
+  BAD_DQ_ESCAPE: "a backslash in double quotes begins an escape, and this is none; single quotes keep it as it is",
+  BAD_INDENT: "the indentation doesn't fit, or a bracket before isn't closed",
+  BAD_SCALAR_START: `no value can begin with this character; ${quoteIt}`,
+  BLOCK_AS_IMPLICIT_KEY: `a second key in one line, or a line that is indented too far; ${quoteIt}`,
+  DUPLICATE_KEY: duplicateKey,
+  MISSING_CHAR: "something is missing: a closing quote or bracket, a comma, a colon or a space",
+  MULTILINE_IMPLICIT_KEY: "a key without its colon, or without the space after it",
+  RESOURCE_EXHAUSTION: "it is nested too deep",
+  TAB_AS_INDENT: "tabs can't indent; use spaces",
+};
+
+/** Reads all documents of a text. It never throws. */
+export function readDocuments(marked: string, dialect: Dialect = "yaml"): ReadText {
+  const text = marked.replace(/^\ufeff/, "");
+  const lineCounter = new LineCounter();
+  // Its warnings go to the terminal, and quote the file.
+  const trees = parseAllDocuments(text, { lineCounter, merge: true, prettyErrors: false, logLevel: "error" });
+  const placeOf = (offset: number): Location => {
+    const { line, col } = lineCounter.linePos(offset);
+    return { line: Math.max(line, 1), column: Math.max(col, 1) };
+  };
+  const mistakes = dialect === "json" && text.trim() !== "" ? [...notJson(text)] : [];
+  if (mistakes.length === 0) mistakes.push(...syntaxMistakes(trees));
+  const documents = (mistakes.length > 0 ? [] : trees).flatMap((tree) => {
+    const result = valueOf(tree, dialect);
+    if ("value" in result) return [{ tree, value: result.value }];
+    mistakes.push(result);
+    return [];
+  });
+  const syntaxErrors = mistakes.map(({ message, offset }) => ({ message, ...placeOf(offset) }));
+  return { documents: mistakes.length > 0 ? [] : documents, syntaxErrors, placeOf };
+}
+
+interface Mistake {
+  message: string;
+  offset: number;
+}
+
+function syntaxMistakes(trees: readonly Document[]): Mistake[] {
+  const errors = trees.flatMap((tree) => tree.errors).sort((a, b) => a.pos[0] - b.pos[0]);
+  const first = errors.find(({ code }) => code !== "DUPLICATE_KEY");
+  return (first === undefined ? errors : [first]).map(({ code, pos }) => ({
+    message: reasons[code] ?? `YAML has no place for what stands here; ${quoteIt}`,
+    offset: pos[0],
+  }));
+}
+
+function valueOf(tree: Document, dialect: Dialect): { value: unknown } | Mistake {
+  const anchors = new Set<string>();
+  let unresolved: number | undefined;
+  visit(tree, {
+    Alias(_, { source, range }) {
+      if (!anchors.has(source)) unresolved ??= range?.[0] ?? 0;
+    },
+    Value(_, { anchor }) {
+      if (anchor !== undefined) anchors.add(anchor);
+    },
+    Scalar(_, scalar) {
+      const { anchor, type, tag, source, value } = scalar;
+      if (anchor !== undefined) anchors.add(anchor);
+      const isWord = type === "PLAIN" && tag === undefined && typeof value !== "symbol";
+      if (dialect === "pulumi" && isWord && source !== undefined) scalar.value = pulumiScalar(source);
+    },
+  });
+  if (unresolved !== undefined) {
+    return { message: `* begins an alias, and no anchor before it has that name; ${quoteIt}`, offset: unresolved };
+  }
+  try {
+    const value: unknown = tree.toJS({ maxAliasCount: 100 });
+    // Refuses a value that holds itself.
+    if (anchors.size > 0) JSON.stringify(value);
+    return { value };
+  } catch {
+    const message = "its aliases can't be resolved: they unfold too far, hold themselves, or merge what is no map";
+    return { message, offset: 0 };
+  }
+}
+
+/** `JSON.parse` says where it stopped for some mistakes only, so it is found as the shortest beginning that is wrong by itself. */
+function* notJson(text: string): Generator<Mistake> {
+  if (whyNotJson(text) === undefined) return;
+  let [good, bad] = [0, text.length + 1];
+  while (bad - good > 1) {
+    const length = Math.floor((good + bad) / 2);
+    const reason = whyNotJson(text.slice(0, length));
+    const isCutShort =
+      reason === undefined || new RegExp(`^Unexpected end| position ${length}(?: \\(.*\\))?$`).test(reason);
+    if (isCutShort) good = length;
+    else bad = length;
+  }
+  const message =
+    good === text.length ? "it ends too early" : "it has no comments, single quotes, or comma before ] or }";
+  yield { message: `not JSON from here on: ${message}`, offset: good };
+}
+
+function whyNotJson(text: string): string | undefined {
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * What a word without quotes is to Pulumi, whose reader of YAML (Go's) stands between 1.1 and 1.2: `no` is a text, but `017` is
+ * 15, `1_2` is 12, and `2027-01-01` is a time, which it hands on as another text.
+ */
+
+const words: Readonly<Record<string, boolean | number | null>> = {
+  ...Object.fromEntries(["true", "True", "TRUE"].map((word) => [word, true])),
+  ...Object.fromEntries(["false", "False", "FALSE"].map((word) => [word, false])),
+  ...Object.fromEntries(["", "~", "null", "Null", "NULL"].map((word) => [word, null])),
+};
+
+/** The value that a program gets for it. */
+export function pulumiScalar(word: string): string | number | boolean | null {
+  if (Object.hasOwn(words, word)) return words[word] ?? null;
+  return timeOf(word) ?? numberOf(word) ?? word;
+}
+
+function numberOf(word: string): number | undefined {
+  if (!/^[-+.\d]/.test(word)) return undefined;
+  const [, sign, digits = ""] = /^([-+]?)(.*)$/s.exec(word.replaceAll("_", "")) ?? [];
+  const isNumber = /^(?:0x[\da-f]+|0o[0-7]+|0b[01]+|(?:\.\d+|\d+(?:\.\d*)?)(?:e[-+]?\d+)?)$/i.test(digits);
+  const size = isNumber ? Number(digits.replace(/^0([0-7]+)$/, "0o$1")) : NaN;
+  // Too large for Go is a text: the id of a commit may be 1e99999.
+  if (!Number.isFinite(size)) return undefined;
+  return sign === "-" ? -size : size;
+}
+
+const writtenTime = /^(\d{4})-(\d\d?)-(\d\d?)(?:([Tt]| +)(\d\d?):(\d\d?):(\d\d?)(?:[.,](\d+))?(Z|[-+]\d\d:\d\d)?)?$/;
+
+function timeOf(word: string): string | undefined {
+  const [, year, month, day, between, hour, minute, second, fraction = "", zone] = writtenTime.exec(word) ?? [];
+  // A time has a T and a zone, or neither.
+  if (year === undefined || /t/i.test(between ?? "") !== (zone !== undefined)) return undefined;
+  const two = (digits = "") => digits.padStart(2, "0");
+  const date = `${year}-${two(month)}-${two(day)}`;
+  const clock = [hour, minute, second].map(two).join(":");
+  const moment = new Date(`${date}T${clock}Z`);
+  if (Number.isNaN(moment.getTime()) || !moment.toISOString().startsWith(date)) return undefined;
+  const offset = zone === undefined || zone === "Z" ? undefined : zone.replace(":", "");
+  const rest = `.${fraction.slice(0, 9)}`.replace(/\.?0*$/, "");
+  return `${date} ${clock}${rest} ${offset ?? "+0000"} ${offset ?? "UTC"}`;
+}
+
+/** A time as Pulumi hands it on (`2027-12-31 23:59:59 +0000 UTC`) in the form of ISO 8601; undefined for other texts. */
+export function fromPulumiTime(text: string): string | undefined {
+  const [, date, clock, hours, minutes] =
+    /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d(?:\.\d+)?) ([-+]\d\d)(\d\d) \S+$/.exec(text) ?? [];
+  return date === undefined
+    ? undefined
+    : `${date}T${clock ?? ""}${`${hours ?? ""}:${minutes ?? ""}`.replace("+00:00", "Z")}`;
+}
