@@ -1,9 +1,10 @@
 /** From the args of a component to its plan: at once where everything is known, else as soon as it is. */
 import * as pulumi from "@pulumi/pulumi";
 import type { Problem, Validation } from "@quorumkit/schema";
+import { openPlan } from "./cluster-component.ts";
 import { ClusterPlace } from "./host/cluster.ts";
 import { checkOverrides, overrideProblem } from "../plan/args/overrides.ts";
-import { findOutputs, hasStraySecret, problemsError } from "../plan/args/problems.ts";
+import { findOutputs, problemsError } from "../plan/args/problems.ts";
 import { stateDirectory } from "./state-directory.ts";
 import { argsPath } from "../plan/args/wire.ts";
 
@@ -35,10 +36,7 @@ export function planArgs<Plan>(
   const resolved: pulumi.Output<unknown> = pulumi.output<unknown>(known ?? args);
   if (known !== undefined) return { known, plan: resolved as pulumi.Output<Plan> };
   const plan: pulumi.Output<unknown> = resolved.apply(accept);
-  const shown: pulumi.Output<unknown> = hasStraySecret(outputs).apply((stray) =>
-    stray ? plan : pulumi.unsecret(plan),
-  );
-  return { known, plan: shown as pulumi.Output<Plan> };
+  return { known, plan: openPlan(component, args, plan as pulumi.Output<Plan>) };
 }
 
 /** Makes the place of a cluster. `directory` is the one that it gets if it has none. */

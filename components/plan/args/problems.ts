@@ -1,6 +1,6 @@
 /** What is wrong with args, as the one error that Pulumi has for it; which of them have to be known, and may be shown. */
 import * as pulumi from "@pulumi/pulumi";
-import { clusterSpecSchema, describeProblem, findDetails, type Problem, schemaAt, snakeCase } from "@quorumkit/schema";
+import { describeProblem, type Problem, snakeCase } from "@quorumkit/schema";
 
 /** Where a problem is, for people: `stacks/Pulumi.dev.yaml:12:7 api.port`. */
 type Locate = (problem: Problem) => string;
@@ -75,18 +75,4 @@ export function findOutputs(value: unknown, path: readonly (string | number)[] =
   if (Array.isArray(value)) return value.flatMap((item, index) => findOutputs(item, [...path, index]));
   if (typeof value !== "object" || value === null) return [];
   return Object.entries(value).flatMap(([key, item]) => findOutputs(item, [...path, key]));
-}
-
-/**
- * True where a secret stands in a place that isn't known to hold one, so that it can't be told apart from what may be
- * shown. Secrets in secret options are carried apart by the plan.
- */
-export function hasStraySecret(outputs: readonly FoundOutput[]): pulumi.Output<boolean> {
-  const stray = outputs.filter(({ path }) => {
-    const schema = schemaAt(clusterSpecSchema, path);
-    return schema === undefined || findDetails(schema)?.secret !== true;
-  });
-  return pulumi.output(
-    Promise.all(stray.map(({ output }) => pulumi.isSecret(output))).then((secret) => secret.includes(true)),
-  );
 }

@@ -4,6 +4,7 @@ import { mapAt, type Problem, readClusterArgs } from "@quorumkit/schema";
 import { decidingEverywhere, isOutput, mustBePlain, problemsError } from "../../plan/args/problems.ts";
 import { openingsOfServices } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { argsPath } from "../../plan/args/wire.ts";
@@ -38,7 +39,7 @@ const type = "quorumkit:compose:ComposeCluster";
  *
  * Cost: containers of the machine that runs Pulumi; nothing is rented.
  */
-export class ComposeCluster extends pulumi.ComponentResource {
+export class ComposeCluster extends ClusterComponent {
   static override readonly isInstance = instancesOf<ComposeCluster>(type);
 
   /** Where clients reach the cluster: its load balancer, or the first node where there is none. */
@@ -82,7 +83,7 @@ export class ComposeCluster extends pulumi.ComponentResource {
     const subject = `${name} (${type})`;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
-    super(type, name, recordedArgs(cluster, overrides), opts);
+    super(type, name, { cluster, recorded: recordedArgs(cluster, overrides) }, opts);
     const { known, plan } = planArgs(this, subject, cluster, planCompose);
     const { value: deciding, problems } = decide(cluster);
     if (deciding === undefined) {

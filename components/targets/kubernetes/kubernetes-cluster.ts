@@ -4,6 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { drawnBackupPassword, drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
 import { publicOpenings } from "./around/index.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { planArgs } from "../../resources/planning.ts";
@@ -57,7 +58,7 @@ const type = "quorumkit:kubernetes:KubernetesCluster";
  * Cost: what the pods request (`resources.requests` for each node), a volume for each member, and the address of the
  * LoadBalancer service.
  */
-export class KubernetesCluster extends pulumi.ComponentResource {
+export class KubernetesCluster extends ClusterComponent {
   static override readonly isInstance = instancesOf<KubernetesCluster>(type);
 
   /** Where clients reach the cluster from outside; from inside where it has no address of its own (ClusterIP). */
@@ -97,7 +98,12 @@ export class KubernetesCluster extends pulumi.ComponentResource {
     const counted = planShape(cluster, discovered, overrides);
     const { value: shape } = counted;
     if (shape === undefined) throw problemsError(subject, counted.errors, argsPath, argsPath);
-    super(type, name, recordedArgs(cluster, hidden, { discovered }), withProvider(name, connectionOf(shape), opts));
+    super(
+      type,
+      name,
+      { cluster, recorded: recordedArgs(cluster, hidden, { discovered }) },
+      withProvider(name, connectionOf(shape), opts),
+    );
     const outputs = outputPaths(cluster);
     const { known, plan } = planArgs(this, subject, cluster, (resolved) => {
       // Without Outputs it is what was counted.

@@ -6,7 +6,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { clusterSpecSchema, findDetails, schemaAt, type Validation } from "@quorumkit/schema";
 import type { Override } from "../../plan/args/overrides.ts";
 import { decidingEverywhere, findOutputs, isOutput, mustBePlain } from "../../plan/args/problems.ts";
-import { mapOverrides } from "../../plan/args/secrets.ts";
+import { holdsHidden, mapOverrides, reveal } from "../../plan/args/secrets.ts";
 import { deferred, type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
 import { type Discovered, type KubernetesPlan, planKubernetes, witnessPrefix } from "./plan.ts";
 
@@ -92,10 +92,15 @@ export function outputPaths(args: object): string[] {
   return findOutputs(args).map(({ path }) => path.join("."));
 }
 
+/** That of a stack file's secret is known; an option that is required with others must not be missed for it. */
+function knownValueOf(output: unknown): unknown {
+  return holdsHidden(output) ? reveal(output) : undefined;
+}
+
 function replaced(value: unknown, path: readonly (string | number)[]): unknown {
   if (isOutput(value)) {
     const schema = schemaAt(clusterSpecSchema, path);
-    return schema !== undefined && findDetails(schema)?.secret === true ? someSecret : undefined;
+    return schema !== undefined && findDetails(schema)?.secret === true ? someSecret : knownValueOf(value);
   }
   if (Array.isArray(value)) {
     return value.map((item, index) => replaced(item, [...path, index])).filter((item) => item !== undefined);

@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { drawnBackupPassword, onceThere } from "../../resources/children.ts";
 import { openingsOfNodes } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { planInPlace, requireOverrides } from "../../resources/planning.ts";
@@ -30,7 +31,7 @@ const type = "quorumkit:local-cluster:LocalCluster";
  *
  * Cost: processes of the machine that runs Pulumi; nothing is rented.
  */
-export class LocalCluster extends pulumi.ComponentResource {
+export class LocalCluster extends ClusterComponent {
   static override readonly isInstance = instancesOf<LocalCluster>(type);
 
   /** Where the APIs are reached, in the order of the nodes. */
@@ -68,7 +69,7 @@ export class LocalCluster extends pulumi.ComponentResource {
     const subject = `${name} (${type})`;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
-    super(type, name, recordedArgs(cluster, overrides, { runtime }), opts);
+    super(type, name, { cluster, recorded: recordedArgs(cluster, overrides, { runtime }) }, opts);
     const { known, plan, place } = planInPlace({ component: this, name, subject }, cluster, planLocalCluster);
 
     this.nodes = createChildren({

@@ -2,6 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { drawnBackupPassword, onceThere } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { planArgs, planInPlace, requireOverrides } from "../../resources/planning.ts";
@@ -35,7 +36,7 @@ const type = "quorumkit:single-node:SingleNode";
  *
  * Cost: a process, container or unit on a machine that you have; nothing is rented.
  */
-export class SingleNode extends pulumi.ComponentResource {
+export class SingleNode extends ClusterComponent {
   static override readonly isInstance = instancesOf<SingleNode>(type);
 
   /** Where the API is reached, for example `http://127.0.0.1:8080`. */
@@ -70,7 +71,7 @@ export class SingleNode extends pulumi.ComponentResource {
     const subject = `${name} (${type})`;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
-    super(type, name, recordedArgs(cluster, overrides, { runtime }), opts);
+    super(type, name, { cluster, recorded: recordedArgs(cluster, overrides, { runtime }) }, opts);
     const { runOn = "process", keepData = true } = cluster.target?.singleNode ?? {};
     // On another host a node has its files where the spec says.
     const { known, plan, place } =
