@@ -104,13 +104,13 @@ test("date-without-quotes: a time is a time again, and a text that Pulumi has ch
   const key = {
     name: "ci",
     key: "k".repeat(32),
-    permissions: ["reader"],
+    permissions: ["readonly"],
     expires_at: "2027-12-31 23:59:59 +0200 +0200",
   };
   const cluster = { name: "a", system: "coordinator", security: { api_keys: [key] } };
   const { security } = read("{}", cluster).args;
   assert.deepEqual(security, {
-    apiKeys: [{ name: "ci", key: key.key, permissions: ["reader"], expiresAt: "2027-12-31T23:59:59+02:00" }],
+    apiKeys: [{ name: "ci", key: key.key, permissions: ["readonly"], expiresAt: "2027-12-31T23:59:59+02:00" }],
   });
 
   const backup = { storage: { type: "s3", bucket: "copies", prefix: "2027-01-01 00:00:00 +0000 UTC" } };
