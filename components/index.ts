@@ -46,24 +46,14 @@ export {
   type NodeUnitArgs,
 } from "./resources/host/nodes.ts";
 export { tellLosses } from "./resources/losses.ts";
-export { planCluster, type Plan, type PlannedFile, type PlannedNode } from "./plan/plan.ts";
+export * from "./functions.ts";
+export type { Plan, PlannedFile, PlannedNode } from "./plan/plan.ts";
 export type { ClusterArgs } from "./generated/args.ts";
-export {
-  planAlertRules,
-  planPrometheus,
-  type PrometheusOptions,
-  prometheusService,
-  type WatcherPlace,
-} from "./services/prometheus/service.ts";
-export {
-  alertmanagerConfig,
-  type AlertmanagerOptions,
-  alertmanagerService,
-  planAlertmanager,
-} from "./services/alertmanager.ts";
-export { grafanaService, planGrafana, type GrafanaOptions } from "./services/grafana.ts";
-export { planLoadBalancer, type LoadBalancerPlace } from "./services/load-balancer/load-balancer.ts";
-export { prometheusConfig, type PrometheusConfig, type ScrapeJob } from "./services/prometheus/config.ts";
+export type { PrometheusOptions, WatcherPlace } from "./services/prometheus/service.ts";
+export type { AlertmanagerOptions } from "./services/alertmanager.ts";
+export type { GrafanaOptions } from "./services/grafana.ts";
+export type { LoadBalancerPlace } from "./services/load-balancer/load-balancer.ts";
+export type { PrometheusConfig, ScrapeJob } from "./services/prometheus/config.ts";
 export type {
   PlannedService,
   ServiceFile,

@@ -1,6 +1,7 @@
 /** Checks the args of the components on AWS. */
 import { type Problem, validate } from "@quorumkit/schema";
 import { z } from "zod";
+import { anyArg } from "../plan/args/plain.ts";
 import { isOutput, mustBePlain, problemsError } from "../plan/args/problems.ts";
 import { mapLeaves } from "../plan/args/secrets.ts";
 import { argsPath } from "../plan/args/wire.ts";
@@ -18,7 +19,7 @@ export function problem(path: string, message: string, want: string): Problem {
 /** What the args of a component have to be. */
 export interface ArgsModel<Args> {
   schema: z.ZodType<Args>;
-  /** What may be an Output, by its path without positions, with a value that is checked in its place. */
+  /** What may be an Output, by its path with `*` for positions, with a value that is checked in its place. */
   late: Readonly<Record<string, unknown>>;
   /** Asked when each value is right by itself. */
   between: (args: Args) => Problem[];
@@ -29,7 +30,7 @@ export function requireArgs<Args>(subject: string, { schema, late, between }: Ar
   const early: Problem[] = [];
   const plain = mapLeaves(args, (leaf, path) => {
     if (!isOutput(leaf)) return leaf;
-    const standIn = late[path.filter((key) => !/^\d+$/.test(key)).join(".")];
+    const standIn = late[path.map((key) => (/^\d+$/.test(key) ? anyArg : key)).join(".")];
     if (standIn === undefined) early.push(mustBePlain(path.join(".")));
     return standIn;
   });

@@ -3,6 +3,7 @@ import { PodIdentityAssociation } from "@pulumi/aws/eks/podIdentityAssociation.j
 import { Role } from "@pulumi/aws/iam/role.js";
 import { RolePolicy } from "@pulumi/aws/iam/rolePolicy.js";
 import * as pulumi from "@pulumi/pulumi";
+import { requirePlain } from "../../plan/args/plain.ts";
 import { hideSecrets } from "../../plan/args/secrets.ts";
 import type { Parent } from "../../resources/children.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
@@ -51,8 +52,9 @@ export class BackupBucket extends pulumi.ComponentResource {
 
   /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
   constructor(name: string, args: BackupBucketArgs, opts?: pulumi.ComponentResourceOptions) {
-    const { overrides = {}, ...given } = args;
     const subject = `${name} (${type})`;
+    requirePlain(subject, args);
+    const { overrides = {}, ...given } = args;
     requireOverrides(subject, overrides, childNames);
     requireArgs(subject, model, given);
     super(type, name, given, opts);

@@ -1,6 +1,7 @@
 /** A Kubernetes cluster of EKS, for those who have none. */
 import { Cluster } from "@pulumi/aws/eks/cluster.js";
 import * as pulumi from "@pulumi/pulumi";
+import { requirePlain } from "../../plan/args/plain.ts";
 import { hideSecrets } from "../../plan/args/secrets.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
@@ -53,8 +54,9 @@ export class EksCluster extends pulumi.ComponentResource {
 
   /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
   constructor(name: string, args: EksClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    const { overrides = {}, ...given } = args;
     const subject = `${name} (${type})`;
+    requirePlain(subject, args);
+    const { overrides = {}, ...given } = args;
     requireOverrides(subject, overrides, childNames);
     requireArgs(subject, model, given);
     super(type, name, given, opts);

@@ -61,7 +61,7 @@ export const model: ArgsModel<z.output<typeof schema>> = {
     version: "1.0",
     "access.deployRoleArn": "arn:aws:iam::000000000000:role/deploy",
     "access.emergencyRoleArn": "arn:aws:iam::000000000000:role/emergency",
-    publicAccessCidrs: "192.0.2.0/24",
+    "publicAccessCidrs.*": "192.0.2.0/24",
     machineType: "a",
   },
   between: ({ region, zones, network, access }) => {

@@ -2,7 +2,8 @@
 import { homedir } from "node:os";
 import * as pulumi from "@pulumi/pulumi";
 import { describeProblem, type Problem, readClusterArgs } from "@quorumkit/schema";
-import { findOutputs, mustBePlain, problemsError } from "../../plan/args/problems.ts";
+import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
+import { problemsError } from "../../plan/args/problems.ts";
 import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
 import { requireOverrides } from "../../resources/planning.ts";
@@ -23,20 +24,18 @@ export interface GlobalOutputs {
   backups: Record<string, Record<string, pulumi.Input<string>>>;
 }
 
-/** What becomes a name or an input of a resource, in the open. */
-const shown =
-  /^(?:name|regions|regions\.(?:mode|list|dns).*|backup\.storage\.prefix|target\.kubernetes\.(?:namespace|serviceAccount))$/;
-
 /**
  * Makes the buckets of `regions.list[].backups` that are on AWS and the records of `regions.dns`, with the stack's default
  * provider. Rejects with one `pulumi.InputPropertiesError` that has every problem, before anything is made.
  */
 export async function joinRegions(
   name: string,
-  { overrides = {}, ...cluster }: StackArgs,
+  args: StackArgs,
   surroundings: Surroundings = { config: pulumi.runtime.allConfig(), env: process.env, home: homedir() },
 ): Promise<GlobalOutputs> {
   const subject = `the global stack ${pulumi.getStack()}`;
+  requirePlain(subject, args, decidingArgs.global);
+  const { overrides = {}, ...cluster } = args;
   requireOverrides(subject, overrides, [...bucketChildren, ...recordChildren]);
   const { buckets, records, places } = await planOf(subject, cluster);
   if (buckets.length === 0 && records === undefined) return { backups: {} };
@@ -73,8 +72,6 @@ export async function joinRegions(
 }
 
 async function planOf(subject: string, cluster: object): Promise<GlobalPlan> {
-  const late = findOutputs(cluster).map(({ path }) => path.join("."));
-  refuse(subject, late.filter((path) => shown.test(path)).map(mustBePlain));
   // The secrets of a stack file are Outputs, known at once. The spec is checked with them; none reaches the plan.
   const resolved = await new Promise((resolve) => pulumi.output(cluster).apply(resolve));
   const read = readClusterArgs(resolved);

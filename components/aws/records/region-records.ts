@@ -4,6 +4,7 @@ import { Record as DnsRecord } from "@pulumi/aws/route53/record.js";
 import { Zone } from "@pulumi/aws/route53/zone.js";
 import * as pulumi from "@pulumi/pulumi";
 import { parseDuration, regionChecks } from "@quorumkit/schema";
+import { requirePlain } from "../../plan/args/plain.ts";
 import { hideSecrets } from "../../plan/args/secrets.ts";
 import type { Parent } from "../../resources/children.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
@@ -46,8 +47,9 @@ export class RegionRecords extends pulumi.ComponentResource {
 
   /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
   constructor(name: string, args: RegionRecordsArgs, opts?: pulumi.ComponentResourceOptions) {
-    const { overrides = {}, ...given } = args;
     const subject = `${name} (${type})`;
+    requirePlain(subject, args);
+    const { overrides = {}, ...given } = args;
     requireOverrides(subject, overrides, childNames);
     requireArgs(subject, model, given);
     super(type, name, given, opts);

@@ -27,24 +27,6 @@ export function problemsError(
   return Object.assign(error, { __pulumiRunError: true });
 }
 
-/** Paths of args, in the names of TypeScript, that decide on every target of several services which of them there are. */
-export const decidingEverywhere = [
-  "name",
-  "system",
-  "preset",
-  "size",
-  "members",
-  "gateways",
-  "consensus.engine",
-  "consensus.mode",
-  "loadBalancer.enabled",
-  "monitoring.enabled",
-  "monitoring.alertingEnabled",
-  "observability.prometheus.enabled",
-  "observability.alertmanager.enabled",
-  "observability.grafana.enabled",
-] as const;
-
 /** Whether a value is known only later. */
 export function isOutput(value: unknown): boolean {
   return pulumi.Output.isInstance(value) || value instanceof Promise;

@@ -1,13 +1,13 @@
 /** A cluster with everything around it, as containers of one Docker host. */
 import * as pulumi from "@pulumi/pulumi";
-import { mapAt, type Problem, readClusterArgs } from "@quorumkit/schema";
-import { decidingEverywhere, isOutput, mustBePlain, problemsError } from "../../plan/args/problems.ts";
+import { clusterSpecSchema, mapAt, toWire, withPresets } from "@quorumkit/schema";
 import { openingsOfServices } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
+import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
-import { argsPath } from "../../plan/args/wire.ts";
+import { argsFromWire, hasOwnCertificates, optionAt } from "../../plan/args/wire.ts";
 import { tryItOf } from "../../plan/credentials.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { drawnBackupPassword, drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
@@ -79,16 +79,16 @@ export class ComposeCluster extends ClusterComponent {
    * soon as they are known; those that decide what exists have to be plain.
    */
   constructor(name: string, args: ComposeClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    const { overrides: given = {}, ...cluster } = args;
     const subject = `${name} (${type})`;
+    requirePlain(subject, args, decidingArgs.compose);
+    const { overrides: given = {}, ...cluster } = args;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
     super(type, name, { cluster, recorded: recordedArgs(cluster, overrides) }, opts);
     const { known, plan } = planArgs(this, subject, cluster, planCompose);
-    const { value: deciding, problems } = decide(cluster);
+    const deciding = decide(cluster);
     if (deciding === undefined) {
-      const unclear = "the args that decide what exists can't be read by themselves: give all of them as plain values";
-      throw problems.length > 0 ? problemsError(subject, problems, argsPath, argsPath) : new Error(unclear);
+      throw new Error("the args that decide what exists can't be read by themselves: give all of them as plain values");
     }
 
     this.nodes = createChildren({
@@ -176,23 +176,6 @@ function addressOf(
   return undefined;
 }
 
-/**
- * Paths of the args, in the names of TypeScript, that decide which resources there are: they have to be known before
- * anything is made.
- */
-const deciding = [
-  ...decidingEverywhere,
-  "backup.enabled",
-  "backup.storage.path",
-  "backup.storage.type",
-  "observability.nodeExporter.enabled",
-  "observability.nginxExporter.enabled",
-  "target.kind",
-  "target.compose.keepData",
-  "modelServers.placement",
-  "modelServers.keepModels",
-] as const;
-
 /** A service that exists, and the services that it starts after. */
 export interface PlacedShape extends ServiceShape {
   after: readonly string[];
@@ -206,33 +189,19 @@ interface Deciding {
   ownCertificates: boolean;
 }
 
-/**
- * The services that args ask for; undefined where their deciding part isn't valid, which the check of all args says
- * better. Problems name the args that are Outputs and must not be.
- */
-export function decide(args: Readonly<Record<string, unknown>>): { value: Deciding | undefined; problems: Problem[] } {
+/** The services that args ask for; undefined where their deciding part isn't valid, which the check of all args says better. */
+export function decide(args: Readonly<Record<string, unknown>>): Deciding | undefined {
   const picked: Record<string, unknown> = {};
-  const problems: Problem[] = [];
-  for (const path of deciding) {
-    const found = pick(args, path.split("."));
-    if (isOutput(found)) problems.push(mustBePlain(path));
-    else if (found !== undefined) place(picked, path.split("."), found);
+  for (const path of decidingArgs.compose) {
+    const found = optionAt(args, path);
+    if (found !== undefined) place(picked, path.split("."), found);
   }
-  if (problems.length > 0) return { value: undefined, problems };
-  const { value: spec } = readClusterArgs(picked);
-  const ownCertificates = pick(args, ["p2p", "tls"]) !== undefined;
-  if (spec === undefined) return { value: undefined, problems };
+  // By its shape alone: rules may ask for what is left out here, as a bucket for backups of type s3.
+  const { data: spec } = clusterSpecSchema.safeParse(argsFromWire(withPresets(toWire(clusterSpecSchema, picked))));
+  if (spec === undefined) return undefined;
+  const ownCertificates = hasOwnCertificates(args);
   const { services } = planServices(spec, ownCertificates).services;
-  const shapes = services.map((service) => ({ ...shapeOf(service), after: service.after }));
-  return { value: { shapes, ownCertificates }, problems };
-}
-
-/** The value at a path; an Output on the way there is the answer. */
-function pick(value: unknown, path: readonly string[]): unknown {
-  const [key, ...rest] = path;
-  if (key === undefined || isOutput(value)) return value;
-  if (typeof value !== "object" || value === null) return undefined;
-  return pick((value as Record<string, unknown>)[key], rest);
+  return { shapes: services.map((service) => ({ ...shapeOf(service), after: service.after })), ownCertificates };
 }
 
 function place(map: Record<string, unknown>, path: readonly string[], value: unknown): void {

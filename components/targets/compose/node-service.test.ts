@@ -107,7 +107,7 @@ describe("a model server", () => {
 
   test("and its volume are known before anything is made", () => {
     const shapesOf = (modelServers: Record<string, unknown>) => {
-      const { value } = decide({ ...smallest, modelServers });
+      const value = decide({ ...smallest, modelServers });
       return new Map((value?.shapes ?? []).map(({ name, volumes }) => [name, volumes]));
     };
     const shapes = shapesOf({ keepModels: false });

@@ -1,6 +1,7 @@
 /** What a Kubernetes cluster has, for options whose value is `auto`. */
 import * as zlib from "node:zlib";
 import * as pulumi from "@pulumi/pulumi";
+import { anyArg, requirePlain } from "../../plan/args/plain.ts";
 import { unseenMark } from "../../plan/kubernetes-names.ts";
 import { type KubernetesConnection, KubernetesPreflight } from "../../resources/host/kubernetes.ts";
 import { connectKubernetes } from "../../provider/kubernetes/connection.ts";
@@ -22,6 +23,7 @@ export interface DiscoveredKubernetes extends Discovered {
  *   and the fix
  */
 export async function discoverKubernetes(connection: KubernetesConnection): Promise<DiscoveredKubernetes> {
+  requirePlain("discoverKubernetes", connection, [anyArg]);
   try {
     return await ask(connection);
   } catch (error) {
@@ -41,6 +43,7 @@ export interface KubernetesSight {
  * `new KubernetesCluster(name, { ...spec, ...args }, options)`. An update fails there as ever.
  */
 export async function discoverOrPreviewUnseen(connection: KubernetesConnection): Promise<KubernetesSight> {
+  requirePlain("discoverOrPreviewUnseen", connection, [anyArg]);
   try {
     return { args: { discovered: await ask(connection) }, options: {} };
   } catch (error) {

@@ -6,6 +6,7 @@ import { publicOpenings } from "./around/index.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
+import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { planArgs } from "../../resources/planning.ts";
 import { withShortTraces } from "../../resources/short-traces.ts";
@@ -91,10 +92,11 @@ export class KubernetesCluster extends ClusterComponent {
    * soon as they are known; those that decide what exists have to be plain.
    */
   constructor(name: string, args: KubernetesClusterArgs, opts?: pulumi.ComponentResourceOptions) {
+    const subject = `${name} (${type})`;
+    requirePlain(subject, args, [...decidingArgs.kubernetes, "discovered"]);
     const { overrides: given = {}, discovered, ...cluster } = args;
     const hidden = hideSecrets(given);
     const { overrides, values } = takeLateValues(hidden);
-    const subject = `${name} (${type})`;
     const counted = planShape(cluster, discovered, overrides);
     const { value: shape } = counted;
     if (shape === undefined) throw problemsError(subject, counted.errors, argsPath, argsPath);

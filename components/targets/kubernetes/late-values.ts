@@ -3,10 +3,11 @@
  * objects are made.
  */
 import * as pulumi from "@pulumi/pulumi";
-import { clusterSpecSchema, findDetails, schemaAt, type Validation } from "@quorumkit/schema";
+import { clusterSpecSchema, findDetails, type Problem, schemaAt, type Validation } from "@quorumkit/schema";
 import type { Override } from "../../plan/args/overrides.ts";
-import { decidingEverywhere, findOutputs, isOutput, mustBePlain } from "../../plan/args/problems.ts";
+import { findOutputs, isOutput, mustBePlain } from "../../plan/args/problems.ts";
 import { holdsHidden, mapOverrides, reveal } from "../../plan/args/secrets.ts";
+import { argsPath } from "../../plan/args/wire.ts";
 import { deferred, type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
 import { type Discovered, type KubernetesPlan, planKubernetes, witnessPrefix } from "./plan.ts";
 
@@ -20,9 +21,9 @@ export interface LateValues {
 export function takeLateValues(overrides: Readonly<Record<string, Override>>): LateValues {
   const values: Record<string, pulumi.Output<unknown>> = {};
   const plain = mapOverrides({ ...overrides }, (value, { compared }) => {
-    if (compared || !pulumi.Output.isInstance(value)) return value;
+    if (compared || !isOutput(value)) return value;
     const name: DeferredName = `override/${Object.keys(values).length}`;
-    values[name] = value;
+    values[name] = pulumi.output<unknown>(value);
     return deferred(name);
   });
   return { overrides: plain, values };
@@ -40,35 +41,33 @@ export function withLateValues(plan: KubernetesPlan, values: Readonly<Record<str
 
 // What exists has to be known before anything is made, also where values of args are Outputs.
 
-/** Paths of args, and of whole sections, that decide which objects there are. */
-const deciding = [
-  ...decidingEverywhere,
-  "autoscaling",
-  "backup.enabled",
-  "backup.storage.type",
-  "p2p.tls.enabled",
-  "regions.mode",
-  "regions.here",
-  "target",
-] as const;
-
-/** Long enough for every token and password; nothing is ever made from it. */
-const someSecret = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKL";
+/** Long enough for every token and password, and an address; nothing is ever made from it. */
+const someSecret = "https://secret.invalid/0123456789abcdefghijklmnop";
 
 /**
- * Plans args whose Outputs are replaced: a secret by any other, everything else by its default. What exists doesn't depend
- * on them; {@link sameShape} holds the plan of the real values to it.
+ * Plans args whose Outputs are replaced: a secret by any other, everything else by its default, or by its example where
+ * that won't do. What exists doesn't depend on them; {@link sameShape} holds the plan of the real values to it. An Output
+ * that nothing can stand in for has to be plain.
  */
 export function planShape(
   args: Readonly<Record<string, unknown>>,
   discovered: Discovered | undefined,
   overrides: Readonly<Record<string, Override>>,
 ): Validation<KubernetesPlan> {
-  const late = outputPaths(args).filter((path) =>
-    deciding.some((prefix) => path === prefix || path.startsWith(`${prefix}.`) || prefix.startsWith(`${path}.`)),
-  );
-  if (late.length > 0) return { value: undefined, errors: late.map(mustBePlain), warnings: [] };
-  return planKubernetes(replaced(args, []) as Record<string, unknown>, discovered, overrides);
+  const planWith = (examples: readonly string[]) =>
+    planKubernetes(replaced(args, [], examples) as Record<string, unknown>, discovered, overrides);
+  const outputs = outputPaths(args);
+  const outputAt = (problem: Problem) => {
+    const path = argsPath(problem).replaceAll(/\[(\d+)\]/g, ".$1");
+    return outputs.find((output) => `${path}.`.startsWith(`${output}.`));
+  };
+  const first = planWith([]);
+  const missed = first.errors.flatMap((problem) => outputAt(problem) ?? []);
+  if (missed.length === 0) return first;
+  const second = planWith(missed);
+  const others = second.errors.filter((problem) => outputAt(problem) === undefined);
+  const needed = new Set(second.errors.flatMap((problem) => outputAt(problem) ?? []));
+  return { ...second, errors: [...[...needed].map(mustBePlain), ...others] };
 }
 
 function keysOf({ objects, witness }: KubernetesPlan): string[] {
@@ -97,14 +96,18 @@ function knownValueOf(output: unknown): unknown {
   return holdsHidden(output) ? reveal(output) : undefined;
 }
 
-function replaced(value: unknown, path: readonly (string | number)[]): unknown {
+function replaced(value: unknown, path: readonly (string | number)[], examples: readonly string[]): unknown {
   if (isOutput(value)) {
     const schema = schemaAt(clusterSpecSchema, path);
-    return schema !== undefined && findDetails(schema)?.secret === true ? someSecret : knownValueOf(value);
+    const details = schema && findDetails(schema);
+    if (details?.secret === true) return someSecret;
+    return examples.includes(path.join(".")) ? details?.example : knownValueOf(value);
   }
   if (Array.isArray(value)) {
-    return value.map((item, index) => replaced(item, [...path, index])).filter((item) => item !== undefined);
+    return value.map((item, index) => replaced(item, [...path, index], examples)).filter((item) => item !== undefined);
   }
   if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, replaced(item, [...path, key])]));
+  return Object.fromEntries(
+    Object.entries(value).map(([key, item]) => [key, replaced(item, [...path, key], examples)]),
+  );
 }

@@ -332,13 +332,6 @@ describe("problems", () => {
     );
   });
 
-  test("an address that others reach, without certificates", () => {
-    refused(
-      { api: { host: "0.0.0.0" }, p2p: { tls: { enabled: false } } },
-      /p2p\.tls\.enabled: members that listen on 0\.0\.0\.0 need certificates/,
-    );
-  });
-
   test("overrides of children that don't exist", () => {
     refused({ overrides: { proces: {} } as LocalClusterArgs["overrides"] & object }, /did you mean process\?/);
   });

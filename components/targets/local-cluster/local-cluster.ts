@@ -5,7 +5,9 @@ import { openingsOfNodes } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
+import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
+import { hasOwnCertificates } from "../../plan/args/wire.ts";
 import { planInPlace, requireOverrides } from "../../resources/planning.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
 import { tryItOf } from "../../plan/credentials.ts";
@@ -62,11 +64,12 @@ export class LocalCluster extends ClusterComponent {
 
   /**
    * Throws one `pulumi.InputPropertiesError` with every problem of the args. Where args hold Outputs the check runs as
-   * soon as they are known.
+   * soon as they are known; those that decide what exists have to be plain.
    */
   constructor(name: string, args: LocalClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    const { overrides: given = {}, runtime, ...cluster } = args;
     const subject = `${name} (${type})`;
+    requirePlain(subject, args, decidingArgs["local-cluster"]);
+    const { overrides: given = {}, runtime, ...cluster } = args;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
     super(type, name, { cluster, recorded: recordedArgs(cluster, overrides, { runtime }) }, opts);
@@ -79,7 +82,7 @@ export class LocalCluster extends ClusterComponent {
       known,
       plan,
       ids: Array.from({ length: cluster.members ?? 1 }, (_, index) => nodeIdOf(cluster.name, "member", index + 1)),
-      ownCertificates: namesCertificates(cluster.p2p),
+      ownCertificates: hasOwnCertificates(cluster),
       overrides,
       runtime,
     });
@@ -121,10 +124,4 @@ export class LocalCluster extends ClusterComponent {
       configChecksums: this.configChecksums,
     });
   }
-}
-
-/** Whether the args say themselves which certificates the nodes show each other. */
-function namesCertificates(p2p: LocalClusterArgs["p2p"]): boolean {
-  if (pulumi.Output.isInstance(p2p) || p2p instanceof Promise) return false;
-  return (p2p as { tls?: unknown } | undefined)?.tls !== undefined;
 }

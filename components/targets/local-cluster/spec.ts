@@ -80,7 +80,6 @@ function placeOf(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, dir
   const { portStep } = spec.target.localCluster;
   const chosen = optionAt(args, "storage.data_dir");
   const recovery = spec.members > 1 ? spec.recovery.dir : undefined;
-  const ownTls = optionAt(args, "p2p.tls") !== undefined;
   return {
     of: ({ id }, position): NodePlace => {
       const home = nodeDirectory(directory, id);
@@ -89,7 +88,7 @@ function placeOf(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, dir
         portShift: position * portStep,
         dataDirectory: typeof chosen === "string" ? `${chosen}/${id}` : `${home}/data`,
         ...(recovery === undefined ? {} : { recoveryDirectory: `${recovery}/${id}` }),
-        ...sharedFiles(spec, home, ownTls),
+        ...sharedFiles(spec, home, spec.p2p.tls.enabled),
         // One folder for all: any member may lead and make backups.
         backups: { passwordFile: `${home}/${backupPasswordFile}`, path: `${directory}/backups` },
         modelServer: "managed",

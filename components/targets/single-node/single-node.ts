@@ -4,7 +4,9 @@ import { drawnBackupPassword, onceThere } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
+import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
+import { optionAt } from "../../plan/args/wire.ts";
 import { planArgs, planInPlace, requireOverrides } from "../../resources/planning.ts";
 import type { NodeProcess, NodeReady, NodeUnit } from "../../resources/host/nodes.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
@@ -64,15 +66,17 @@ export class SingleNode extends ClusterComponent {
 
   /**
    * Throws one `pulumi.InputPropertiesError` with every problem of the args. Where args hold Outputs the check runs as
-   * soon as they are known.
+   * soon as they are known; those that decide what exists have to be plain.
    */
   constructor(name: string, args: SingleNodeArgs, opts?: pulumi.ComponentResourceOptions) {
-    const { overrides: given = {}, runtime, ...cluster } = args;
     const subject = `${name} (${type})`;
+    requirePlain(subject, args, decidingArgs["single-node"]);
+    const { overrides: given = {}, runtime, ...cluster } = args;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
     super(type, name, { cluster, recorded: recordedArgs(cluster, overrides, { runtime }) }, opts);
-    const { runOn = "process", keepData = true } = cluster.target?.singleNode ?? {};
+    const runOn = optionAt(cluster, "target.single_node.run_on");
+    const keepData = optionAt(cluster, "target.single_node.keep_data") !== false;
     // On another host a node has its files where the spec says.
     const { known, plan, place } =
       runOn === "systemd"
