@@ -5,7 +5,6 @@ import {
   isMap,
   layer,
   type Location,
-  mapAt,
   type Problem,
   readLocated,
   type SyntaxProblem,
