@@ -102,7 +102,9 @@ test("secret-in-plain-state, secret-in-provider-state, encrypted-option-hides-ou
 
   // With nothing encrypted Pulumi hands the provider all of the cluster in plain text.
   await project.write(name, await stackText(name, `security: { admin_token: ${token} }`));
-  await succeeding("up", "--yes", "--skip-preview", "--stack", name);
+  const changed = await succeeding("up", "--yes", "--diff", "--stack", name);
+  assert.match(changed, /backup\.storage\.bucket: .*\(\[secret\] -> \(none\)\)/);
+  assert.ok(!changed.includes(bucket) && !changed.includes(token));
   assert.ok(!(await succeeding("stack", "export", "--stack", name)).includes(token));
   await stack.destroy();
 });

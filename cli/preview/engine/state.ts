@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isMap } from "@quorumkit/schema";
 import { hasEncrypted, isEncrypted, readStackText } from "../../../components/plan/stack-file/config.ts";
-import { secretSignature, signatureKey } from "../../../components/provider/core/values.ts";
+import { secretSignature, signatureKey, textsIn } from "../../../components/provider/core/values.ts";
 import { askPulumi, type Pulumi } from "./pulumi.ts";
 import { kindOf, nameOf } from "./steps.ts";
 
@@ -58,12 +58,6 @@ function secretsIn(value: unknown): string[] {
   if (!isMap(value)) return [];
   if (value[signatureKey] !== secretSignature) return Object.values(value).flatMap(secretsIn);
   return typeof value["plaintext"] === "string" ? textsIn(JSON.parse(value["plaintext"])) : [];
-}
-
-function textsIn(value: unknown): string[] {
-  if (typeof value === "string") return [value];
-  if (Array.isArray(value)) return value.flatMap(textsIn);
-  return isMap(value) ? Object.values(value).flatMap(textsIn) : [];
 }
 
 /** The values of config that are encrypted in its file. */

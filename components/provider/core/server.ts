@@ -14,7 +14,7 @@ import { canonicalJson } from "@quorumkit/schema";
 import { version } from "../../version.ts";
 import { connectEngine, type Log, OpenCalls, waitForEngineEnd } from "./lifetime.ts";
 import { type Context, type Difference, type Handler, type PropertyChange, refusalNote } from "./handler.ts";
-import { unknownValue, unwrap, wrap, type Unwrapped } from "./values.ts";
+import { hidingChanges, unknownValue, unwrap, wrap, type Unwrapped } from "./values.ts";
 
 type Struct = InstanceType<typeof structMessages.Struct>;
 
@@ -55,7 +55,7 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
   /** Resources whose old inputs the engine has shown. */
   const recorded = new Set<string>();
 
-  function resolve(urn: string): { handler: Handler; context: Context } {
+  function resolve(urn: string, hide = (message: string) => message): { handler: Handler; context: Context } {
     const type = urn.split("::")[2]?.split("$").at(-1) ?? "";
     const handler = handlers.get(type);
     if (handler === undefined) throw new Error(`the quorumkit provider ${version} has no resource type ${type}`);
@@ -63,7 +63,7 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
       handler,
       context: {
         urn,
-        log: (severity, message) => log(urn, severity, message),
+        log: (severity, message) => log(urn, severity, hide(message)),
         signal: cancellation.signal,
         recorded: recorded.has(urn),
       },
@@ -107,9 +107,11 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
     }),
     check: unary(async (request: InstanceType<typeof providerMessages.CheckRequest>) => {
       const news = read(request.getNews());
-      const [before, known] = [nonEmpty(read(request.getOlds())), knownPart(news)];
+      const old = read(request.getOlds());
+      const [before, known] = [nonEmpty(old), knownPart(news)];
+      const hide = before === undefined ? (message: string) => message : hidingChanges(old, news);
       if (before !== undefined) recorded.add(request.getUrn());
-      const { handler, context: common } = resolve(request.getUrn());
+      const { handler, context: common } = resolve(request.getUrn(), hide);
       const context = { ...common, unknowns: news.unknowns };
       const response = new providerMessages.CheckResponse();
       const failures = (await handler.check?.(context, before, known)) ?? [];
@@ -122,15 +124,14 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
       for (const { property, reason } of failures) {
         const failure = new providerMessages.CheckFailure();
         failure.setProperty(property);
-        failure.setReason(reason);
+        failure.setReason(hide(reason));
         response.addFailures(failure);
       }
       return response;
     }),
     diff: unary(async (request: InstanceType<typeof providerMessages.DiffRequest>) => {
-      const { handler, context } = resolve(request.getUrn());
-      const news = read(request.getNews());
-      const old = read(request.getOlds());
+      const [old, news] = [read(request.getOlds()), read(request.getNews())];
+      const { handler, context } = resolve(request.getUrn(), hidingChanges(old, news));
       if (![...news.unknowns].every((name) => handler.secrets.includes(name))) {
         return differenceMessage(unknownDifference(handler, old, news));
       }
@@ -168,14 +169,13 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
       return response;
     }),
     update: unary(async (request: InstanceType<typeof providerMessages.UpdateRequest>) => {
-      const { handler, context } = resolve(request.getUrn());
+      const [old, news] = [read(request.getOlds()), read(request.getNews())];
+      const { handler, context } = resolve(request.getUrn(), hidingChanges(old, news));
       if (request.getPreview()) {
         const preview = new providerMessages.UpdateResponse();
         preview.setProperties(previewed(request.getNews(), handler, foreseen(request, handler)));
         return preview;
       }
-      const news = read(request.getNews());
-      const old = read(request.getOlds());
       const state = await handler.update(context, request.getId(), old.properties, news.properties);
       const response = new providerMessages.UpdateResponse();
       response.setProperties(write(state, handler, news));

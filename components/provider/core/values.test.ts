@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { unknownValue, unwrap, wrap } from "./values.ts";
+import { hidingChanges, unknownValue, unwrap, wrap } from "./values.ts";
 
 test("what is wrapped comes out unwrapped, with the names of what is secret", () => {
   const values = wrap({ open: { a: 1 }, hidden: { token: "x" }, absent: undefined }, ["hidden"]);
@@ -23,4 +23,17 @@ test("a secret or an unknown deep inside marks its property", () => {
 
 test("null is absent", () => {
   assert.deepEqual(unwrap({ secretConfig: null }).properties, {});
+});
+
+test("what changes in a secret property is in no message: not the old value, nor one that is escaped or cut", () => {
+  const secret = (bucket: string) =>
+    unwrap(wrap({ config: { id: "node-1", bucket }, host: bucket.length }, ["config"]));
+  const hide = hidingChanges(secret("old-bucket"), secret('the "new" bucket'));
+  assert.equal(
+    hide('node-1: bucket ("old-bucket" -> "the \\"new\\" bucket")'),
+    "node-1: bucket ([secret] -> [secret])",
+  );
+  assert.equal(hide('mv old-bucket away; "other…; "the \\"ne…'), 'mv [secret] away; "other…; [secret]');
+  const open = (bucket: string) => unwrap({ config: { bucket } });
+  assert.equal(hidingChanges(secret("hidden"), open("shown"))('"hidden" -> "shown"'), '[secret] -> "shown"');
 });

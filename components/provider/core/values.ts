@@ -54,6 +54,34 @@ export function wrap(properties: Properties, secrets: Iterable<string>): Record<
   );
 }
 
+/** Every text in a value. */
+export function textsIn(value: unknown): string[] {
+  if (typeof value === "string") return [value];
+  return typeof value === "object" && value !== null ? Object.values(value).flatMap(textsIn) : [];
+}
+
+/**
+ * Takes what changes in secret properties out of messages. Pulumi hides the secrets that its config has today, as they are
+ * written there: not the one of before, nor one that is escaped or cut.
+ */
+export function hidingChanges(old: Unwrapped, news: Unwrapped): (message: string) => string {
+  const of = ({ properties }: Unwrapped, names: Iterable<string>) =>
+    new Set([...names].flatMap((name) => textsIn(properties[name])));
+  const names = [...old.secrets, ...news.secrets];
+  const [before, after] = [of(old, names), of(news, names)];
+  const changed = [
+    ...[...of(old, old.secrets)].filter((text) => !after.has(text)),
+    ...[...of(news, news.secrets)].filter((text) => !before.has(text)),
+  ].sort((a, b) => b.length - a.length);
+  const quoted = changed.map((text) => JSON.stringify(text));
+  return (message) =>
+    [...quoted, ...changed.filter((text) => text.length >= 4)]
+      .reduce((text, secret) => text.replaceAll(secret, "[secret]"), message)
+      .replace(/("(?:[^"…\\]|\\.)*?)\\?…/g, (cut, start: string) =>
+        quoted.some((text) => text.startsWith(start)) ? "[secret]" : cut,
+      );
+}
+
 function clean(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(clean);
   if (typeof value !== "object" || value === null) return value;
