@@ -10,7 +10,6 @@ import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod
 import { parseSize } from "@quorumkit/schema";
 import { followSlowRequests } from "../load/slow-requests.ts";
 import { formationRoutes } from "../cluster/formation/routes.ts";
-import { takeJsonFromCurl } from "../http/curl-json.ts";
 import { registerPressure } from "../http/deadlines.ts";
 import {
   answerClientError,
@@ -19,6 +18,7 @@ import {
   sendProblem,
   toProblem,
 } from "../http/error-handlers.ts";
+import { takeJson, takeJsonFromCurl } from "../http/json-body.ts";
 import { ApiProblem } from "../http/problem.ts";
 import { requestIdOf, requestLog } from "../http/request.ts";
 import { followProxies, TrustedProxies } from "../http/trusted-proxies.ts";
@@ -96,6 +96,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   const app: FastifyInstance = fastify(options);
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
+  takeJson(app);
   followRoutes(app);
   registerErrorHandlers(app);
   registerAliases(app);

@@ -137,8 +137,6 @@ const fastifyCodes: Readonly<Record<string, ProblemCode>> = {
   FST_ERR_CTP_BODY_TOO_LARGE: "body-too-large",
   FST_ERR_CTP_INVALID_MEDIA_TYPE: "unsupported-media-type",
   FST_ERR_CTP_INVALID_CONTENT_LENGTH: "invalid-request",
-  FST_ERR_CTP_EMPTY_JSON_BODY: "invalid-request",
-  FST_ERR_CTP_INVALID_JSON_BODY: "invalid-request",
   FST_ERR_BAD_URL: "invalid-request",
   FST_ERR_HANDLER_TIMEOUT: "deadline-exceeded",
   FST_ERR_NOT_FOUND: "not-found",
@@ -152,8 +150,6 @@ function fromFastify(error: unknown): ApiProblem | undefined {
     return new ApiProblem(known, "the body must be JSON, with the content type application/json", { cause: error });
   }
   if (known !== undefined) return new ApiProblem(known, error.message, { cause: error });
-  if (error instanceof SyntaxError)
-    return new ApiProblem("invalid-request", `body: not JSON: ${error.message}`, { cause: error });
   // Other refusals of plug-ins: their messages are made for clients.
   if (typeof statusCode === "number" && statusCode >= 400 && statusCode < 500) {
     return new ApiProblem("invalid-request", error.message, { cause: error });

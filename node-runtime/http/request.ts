@@ -36,6 +36,8 @@ declare module "fastify" {
     peers?: boolean;
     /** Whether that signature leaves the body out, which is streamed on and has its digest in the path. */
     unsignedBody?: boolean;
+    /** Members of the body that the route gets as the JSON text that came. */
+    keepsText?: readonly string[];
   }
   interface FastifyRequest {
     /** Name of the credential that opened the route; null where none was needed. */

@@ -1,11 +1,11 @@
 /** `/api/v1/kv`: a JSON key-value space with compare-and-set and lists. */
-import { isUtf8 } from "node:buffer";
 import { parseSize } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { liveSettings } from "../../workloads/live-settings.ts";
 import { requireOwnKeys } from "../../http/access/holder-limits.ts";
+import { jsonTextOf } from "../../http/json-body.ts";
 import { ApiProblem, problemAnswers } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { Consistency, Store } from "../../store/store.ts";
@@ -146,7 +146,7 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async (request, reply) => {
       const key = keyOf(request, store);
-      const value = jsonText(request.body, mostBytes());
+      const value = jsonText(mostBytes(), request.body as Buffer | undefined);
       const headers = request.headers as ConditionHeaders;
       const outcome = await writeKey(store, key, value, writeCondition(headers, request.query.compare_revision));
       if ("currentRevision" in outcome) throw mismatchProblem(headers, outcome.currentRevision);
@@ -200,22 +200,12 @@ function takeJsonAsText(app: FastifyInstance): void {
   });
 }
 
-function jsonText(body: unknown, limit: number): string {
-  if (!Buffer.isBuffer(body) || body.length === 0) {
-    throw new ApiProblem("invalid-request", "body: must be a JSON value, got nothing");
-  }
+function jsonText(limit: number, body: Buffer = Buffer.alloc(0)): string {
   if (body.length > limit) {
     const detail = `body: has ${body.length} bytes, more than the ${limit} of tasks.key_value.max_value_size`;
     throw new ApiProblem("body-too-large", detail);
   }
-  if (!isUtf8(body)) throw new ApiProblem("invalid-request", "body: is not UTF-8");
-  const text = body.toString("utf8").trim();
-  try {
-    JSON.parse(text);
-  } catch (error) {
-    throw new ApiProblem("invalid-request", `body: is not JSON: ${error instanceof Error ? error.message : ""}`);
-  }
-  return text;
+  return jsonTextOf(body);
 }
 
 /** The condition headers of a request. */

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { jsonNull, jsonOf, type JsonText } from "../../common/json-text.ts";
 import { provideClientSignal } from "../../http/deadlines.ts";
 import { describe, it } from "node:test";
 import fastify from "fastify";
@@ -8,7 +9,7 @@ import type { LocatedTask } from "./layout.ts";
 import type { TasksWorkload } from "./index.ts";
 import { makeNode, openTestStore, recount } from "./test-support.ts";
 
-async function submit(tasks: TasksWorkload, body: { type?: string; priority?: number; payload?: number } = {}) {
+async function submit(tasks: TasksWorkload, body: { type?: string; priority?: number; payload?: JsonText } = {}) {
   return (await tasks.service.submit({ type: "build", ...body }, "test")).located;
 }
 
@@ -23,7 +24,7 @@ describe("claims", () => {
     const nodes = ["node-1", "node-2", "node-3"].map((nodeId) => makeNode(store, { nodeId }).tasks);
     const [first] = nodes;
     assert.ok(first);
-    await Promise.all(Array.from({ length: 500 }, (_, n) => submit(first, { payload: n, priority: n % 10 })));
+    await Promise.all(Array.from({ length: 500 }, (_, n) => submit(first, { payload: jsonOf(n), priority: n % 10 })));
     const won: LocatedTask[] = [];
     await Promise.all(
       Array.from({ length: 50 }, async (_, n) => {
@@ -45,20 +46,20 @@ describe("claims", () => {
     assert.equal((await recount(store)).running, 500);
     assert.equal((await first.ledgers.sum()).counts.running, 500);
     for (const { task, claim } of won) {
-      assert.equal((await first.service.complete(task.id, claim?.token ?? 0, null)).task.status, "completed");
+      assert.equal((await first.service.complete(task.id, claim?.token ?? 0, jsonNull)).task.status, "completed");
     }
   });
 
   it("take the highest priority first, then the oldest, and keep to the types asked for", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
-    await submit(tasks, { payload: 1, priority: 1 });
-    await submit(tasks, { payload: 2, priority: 7 });
-    await submit(tasks, { payload: 3, priority: 7, type: "deploy" });
-    await submit(tasks, { payload: 4, priority: 1 });
-    assert.equal((await claimOne(tasks, "w", ["deploy", "other"]))?.task.payload, 3);
+    await submit(tasks, { payload: jsonOf(1), priority: 1 });
+    await submit(tasks, { payload: jsonOf(2), priority: 7 });
+    await submit(tasks, { payload: jsonOf(3), priority: 7, type: "deploy" });
+    await submit(tasks, { payload: jsonOf(4), priority: 1 });
+    assert.equal((await claimOne(tasks, "w", ["deploy", "other"]))?.task.payload, "3");
     const rest = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 10, wait: 0 });
     assert.deepEqual(
-      rest.map(({ task }) => task.payload),
+      rest.map(({ task }) => Number(task.payload)),
       [2, 1, 4],
     );
     assert.equal(await claimOne(tasks), undefined);
@@ -66,7 +67,7 @@ describe("claims", () => {
 
   it("give many tasks to one request, beyond what one transaction holds", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
-    await Promise.all(Array.from({ length: 150 }, (_, n) => submit(tasks, { payload: n })));
+    await Promise.all(Array.from({ length: 150 }, (_, n) => submit(tasks, { payload: jsonOf(n) })));
     const claimed = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 140, wait: 0 });
     assert.equal(claimed.length, 140);
     assert.equal((await tasks.ledgers.sum()).counts.pending, 10);
@@ -82,10 +83,10 @@ describe("claims", () => {
       here.dispatcher.claim({ workerId, types: ["build"], limit: 1, wait: 20_000 }),
     );
     await submit(there, { type: "other" });
-    await submit(there, { payload: 1 });
-    await submit(there, { payload: 2 });
+    await submit(there, { payload: jsonOf(1) });
+    await submit(there, { payload: jsonOf(2) });
     const claimed = (await Promise.all(waiting)).flat();
-    assert.deepEqual(claimed.map(({ task }) => task.payload).sort(), [1, 2]);
+    assert.deepEqual(claimed.map(({ task }) => Number(task.payload)).sort(), [1, 2]);
   });
 
   it("end empty when the wait is over, the client goes, or the node stops", async (test) => {
@@ -161,11 +162,11 @@ describe("claims", () => {
     assert.equal(second.task.attempts, 2);
     assert.ok(second.claim.token > first.claim.token);
     const stale = { name: "ApiProblem", code: "fencing-token-stale" };
-    await assert.rejects(tasks.service.complete(task.id, first.claim.token, "old"), stale);
+    await assert.rejects(tasks.service.complete(task.id, first.claim.token, jsonOf("old")), stale);
     await assert.rejects(tasks.service.heartbeat(task.id, first.claim.token), stale);
-    await tasks.service.complete(task.id, second.claim.token, "new");
-    const again = await tasks.service.complete(task.id, second.claim.token, "newer");
-    assert.equal(again.task.result, "new");
-    await assert.rejects(tasks.service.complete(task.id, first.claim.token, "old"), stale);
+    await tasks.service.complete(task.id, second.claim.token, jsonOf("new"));
+    const again = await tasks.service.complete(task.id, second.claim.token, jsonOf("newer"));
+    assert.equal(again.task.result, '"new"');
+    await assert.rejects(tasks.service.complete(task.id, first.claim.token, jsonOf("old")), stale);
   });
 });

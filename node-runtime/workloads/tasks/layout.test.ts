@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
+import { jsonNull } from "../../common/json-text.ts";
 import { compareKeys } from "../../store/keys.ts";
 import { identifierPattern, identifiers } from "./task.ts";
 import {
@@ -19,7 +20,7 @@ import { claim, submit, type Submission } from "./transitions.ts";
 const submission: Submission = {
   type: "build",
   priority: 5,
-  payload: null,
+  payload: jsonNull,
   labels: {},
   idempotency: { key: "once", digest: "d" },
   deadline: 9_000,

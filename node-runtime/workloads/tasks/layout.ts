@@ -1,7 +1,16 @@
 /** How a task and its claim lie in the store: their values, and the index keys that belong to each status. Pure. */
 import { createHash } from "node:crypto";
+import { jsonNull, jsonWith, splitJson } from "../../common/json-text.ts";
 import type { Entry, Operation } from "../../store/store.ts";
-import { type Claim, type FinalStatus, identifierLength, type Task, type TaskState } from "./task.ts";
+import {
+  type Claim,
+  errorJson,
+  type FinalStatus,
+  identifierLength,
+  type Task,
+  type TaskError,
+  type TaskState,
+} from "./task.ts";
 
 // The keys of the workload, all under `tasks/`. Each status has one index, in the order in which it is worked through:
 //
@@ -112,13 +121,33 @@ export interface LocatedTask extends TaskState {
 export type KeyChange = Extract<Operation, { operation: "put" | "delete" }>;
 
 export function readLocated(taskEntry: Entry, claimEntry: Entry | null): LocatedTask {
-  const task = JSON.parse(taskEntry.value) as Task;
+  const task = readTask(taskEntry.value);
   const claim = claimEntry === null ? null : readClaim(claimEntry);
   return { task, claim, taskRevision: taskEntry.modRevision, claimRevision: claimEntry?.modRevision ?? 0 };
 }
 
+const clientsTexts = ["payload", "result", "error"] as const;
+
+/** A task is one JSON object, in which what clients sent stands as they wrote it. */
+function readTask(value: string): Task {
+  const { rest, texts } = splitJson(value, clientsTexts);
+  const { payload = jsonNull, result = jsonNull, error = jsonNull } = texts;
+  return Object.assign(JSON.parse(rest) as Task, {
+    payload,
+    result,
+    error: error === jsonNull ? null : readError(error),
+  });
+}
+
+function readError(value: string): TaskError {
+  const { rest, texts } = splitJson(value, ["details"]);
+  return { ...(JSON.parse(rest) as TaskError), details: texts.details ?? jsonNull };
+}
+
 function putTask(task: Task): KeyChange {
-  return { operation: "put", key: taskKey(task.id), value: JSON.stringify(task) };
+  const fields = { ...task, payload: undefined, result: undefined, error: undefined };
+  const value = jsonWith(fields, { payload: task.payload, result: task.result, error: errorJson(task.error) });
+  return { operation: "put", key: taskKey(task.id), value };
 }
 
 export function putClaim(id: string, claim: Claim): KeyChange {

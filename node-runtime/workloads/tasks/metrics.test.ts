@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { jsonNull } from "../../common/json-text.ts";
 import { makeNode, openTestStore } from "./test-support.ts";
 
 describe("the metrics of tasks", () => {
@@ -14,8 +15,8 @@ describe("the metrics of tasks", () => {
     const [first, second] = await here.tasks.dispatcher.claim({ workerId: "w", types: [], limit: 2, wait: 0 });
     assert.ok(first?.claim && second?.claim);
     clock.time += 500;
-    await here.tasks.service.complete(first.task.id, first.claim.token, null);
-    const failure = { message: "x", details: null, retryable: true };
+    await here.tasks.service.complete(first.task.id, first.claim.token, jsonNull);
+    const failure = { message: "x", details: jsonNull, retryable: true };
     await here.tasks.service.fail(second.task.id, second.claim.token, failure);
     await here.tasks.maintenance.enable("admin", null);
 

@@ -2,6 +2,7 @@
 import type { FastifyRequest } from "fastify";
 import { z } from "zod";
 import type { HealthCheck } from "../../common/health-check.ts";
+import type { JsonText } from "../../common/json-text.ts";
 import type { ClaimDispatcher } from "./claim-dispatcher.ts";
 import type { LedgerReader } from "./ledger.ts";
 import type { Maintenance } from "./maintenance.ts";
@@ -9,7 +10,7 @@ import type { OperationsLog } from "./operations-log.ts";
 import type { TaskSettings } from "./settings.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { TaskService } from "./task-service.ts";
-import { identifierPattern, type Json, taskStatuses } from "./task.ts";
+import { identifierPattern, taskStatuses } from "./task.ts";
 
 export interface RouteParts {
   service: TaskService;
@@ -31,8 +32,8 @@ export function actorOf({ holder, ip }: Pick<FastifyRequest, "holder" | "ip">): 
   return holder ?? `client ${ip}`;
 }
 
-/** JSON values as they come out of a parsed body; anything goes. */
-export const json = z.custom<Json>(() => true).meta({ description: "Any JSON value" });
+/** Any JSON value; a route that takes one names it in `config.keepsText`. */
+export const json = z.custom<JsonText>(() => true).meta({ description: "Any JSON value" });
 
 export const time = z.iso.datetime({ offset: true });
 

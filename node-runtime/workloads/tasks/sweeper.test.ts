@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
+import { jsonNull } from "../../common/json-text.ts";
 import type { TasksWorkload } from "./index.ts";
 import type { LocatedTask } from "./layout.ts";
 import { indexKeys, makeNode, openTestStore, recount } from "./test-support.ts";
@@ -74,7 +75,7 @@ describe("the sweep", () => {
     const located = await submitAndClaim(tasks);
     const failed = await tasks.service.fail(located.task.id, tokenOf(located), {
       message: "boom",
-      details: null,
+      details: jsonNull,
       retryable: true,
     });
     assert.deepEqual([failed.task.status, failed.task.notBefore], ["scheduled", start + 1_000]);
@@ -153,7 +154,7 @@ describe("the sweep", () => {
     await tasks.start();
     test.after(() => tasks.stop());
     const located = await submitAndClaim(tasks);
-    const failure = { message: "boom", details: null, retryable: true };
+    const failure = { message: "boom", details: jsonNull, retryable: true };
     await tasks.service.fail(located.task.id, tokenOf(located), failure);
     const [again] = await tasks.dispatcher.claim({ workerId: "worker-2", types: [], limit: 1, wait: 10_000 });
     assert.equal(again?.task.attempts, 2);

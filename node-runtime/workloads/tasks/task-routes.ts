@@ -2,6 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
+import { jsonList, jsonWith } from "../../common/json-text.ts";
 import { problemAnswers } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import {
@@ -73,7 +74,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
   app.post(
     base,
     {
-      config: submits,
+      config: { ...submits, keepsText: ["payload"] },
       schema: {
         tags,
         summary: "Submit a task",
@@ -106,7 +107,8 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
       const { type, ...query } = request.query;
       const types = chosenTypes(request, type === undefined ? [] : [type]);
       const { tasks, nextCursor } = await reader.list({ ...query, types } as TaskQuery);
-      return sendJson(reply, { tasks: tasks.map((located) => taskBody(located, false)), next_cursor: nextCursor });
+      const listed = jsonList(tasks.map((located) => taskBody(located, false)));
+      return sendJson(reply, jsonWith({ next_cursor: nextCursor }, { tasks: listed }));
     },
   );
   app.get(

@@ -1,5 +1,6 @@
 /** What can be done to tasks, over the store. Each method reads, decides by the pure state machine, and commits fenced. */
 import { checksumOf } from "@quorumkit/schema";
+import { compactJson, comparableJson, jsonNull, type JsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import type { Committer } from "./committer.ts";
@@ -9,7 +10,7 @@ import { type Maintenance, maintenanceProblem, notInMaintenance } from "./mainte
 import type { TaskMetrics } from "./metrics.ts";
 import type { TaskSettings } from "./settings.ts";
 import type { TaskReader } from "./task-reader.ts";
-import { identifiers, type Json } from "./task.ts";
+import { identifiers } from "./task.ts";
 import type { TransitionWriter } from "./transition-writer.ts";
 import * as transitions from "./transitions.ts";
 import type { Submission, Transition } from "./transitions.ts";
@@ -19,7 +20,7 @@ import type { Submission, Transition } from "./transitions.ts";
 /** The body of a submission. Its shape has been checked by the route's schema. */
 export interface SubmissionBody {
   readonly type: string;
-  readonly payload?: Json;
+  readonly payload?: JsonText;
   readonly priority?: number;
   readonly labels?: Readonly<Record<string, string>>;
   /** RFC 3339; null for none, also where the config has a default. */
@@ -40,8 +41,7 @@ function readSubmission(body: SubmissionBody, settings: TaskSettings, now: numbe
   if (maxAttempts > settings.retry.maxAttempts) {
     throw invalid(`max_attempts must be at most ${settings.retry.maxAttempts}, got ${maxAttempts}`);
   }
-  const payload = body.payload ?? null;
-  checkSize("payload", payload, settings.maxPayloadBytes);
+  const payload = fitted("payload", body.payload ?? jsonNull, settings.maxPayloadBytes);
   const timeout = body.timeout_seconds ?? null;
   return {
     type: body.type,
@@ -51,8 +51,7 @@ function readSubmission(body: SubmissionBody, settings: TaskSettings, now: numbe
     deadline: body.deadline === undefined ? defaultDeadline(settings, now) : readDeadline(body.deadline, now),
     timeout: timeout === null ? null : Math.round(timeout * 1000),
     maxAttempts,
-    idempotency:
-      body.idempotency_key === undefined ? null : { key: body.idempotency_key, digest: checksumOf(withoutKey(body)) },
+    idempotency: body.idempotency_key === undefined ? null : { key: body.idempotency_key, digest: digestOf(body) },
   };
 }
 
@@ -67,24 +66,28 @@ function readDeadline(text: string | null, now: number): number | null {
   return time;
 }
 
-/** @throws ApiProblem `body-too-large` where the JSON text of a value has more bytes than allowed */
-function checkSize(field: string, value: Json, maximum: number): void {
-  const text = JSON.stringify(value);
-  const bytes = text.length * 3 <= maximum ? text.length : Buffer.byteLength(text);
-  if (bytes > maximum) {
-    throw new ApiProblem(
-      "body-too-large",
-      `${field} must have at most ${maximum} bytes as JSON, got ${bytes}; store it elsewhere and pass a reference`,
-    );
-  }
+/**
+ * The text as it came; where only its blanks and escapes are too much, without them.
+ * @throws ApiProblem `body-too-large` where it has more bytes than allowed even so
+ */
+function fitted(field: string, text: JsonText, maximum: number): JsonText {
+  if (text.length * 3 <= maximum || Buffer.byteLength(text) <= maximum) return text;
+  const compact = compactJson(text);
+  const bytes = Buffer.byteLength(compact);
+  if (bytes <= maximum) return compact;
+  throw new ApiProblem(
+    "body-too-large",
+    `${field} must have at most ${maximum} bytes as JSON, got ${bytes}; store it elsewhere and pass a reference`,
+  );
 }
 
 function defaultDeadline(settings: TaskSettings, now: number): number | null {
   return settings.defaultDeadline === null ? null : now + settings.defaultDeadline;
 }
 
-function withoutKey({ idempotency_key: _, ...rest }: SubmissionBody): Omit<SubmissionBody, "idempotency_key"> {
-  return rest;
+/** Of what is asked for, however it is spaced and ordered. */
+function digestOf({ idempotency_key: _, payload, ...rest }: SubmissionBody): string {
+  return checksumOf(payload === undefined ? rest : { ...rest, payload: comparableJson(payload) });
 }
 
 function clamp(value: number, low: number, high: number): number {
@@ -168,13 +171,12 @@ export class TaskService {
   }
 
   /** Ends a task with a result. Asked again with the same token, it answers the same. */
-  complete(id: string, token: number, result: Json): Promise<LocatedTask> {
+  complete(id: string, token: number, result: JsonText): Promise<LocatedTask> {
     const { settings, now, store } = this.#parts;
-    checkSize("result", result, settings().maxResultBytes);
+    const allowed = fitted("result", result, settings().maxResultBytes);
     return this.#change(id, (located) => {
-      const room = store.limits.maximumValueBytes - envelopeBytes;
-      checkSize("result", result, room - Buffer.byteLength(JSON.stringify(located.task.payload)));
-      return [transitions.complete(located, token, result, now()), workerOf(located)];
+      const room = store.limits.maximumValueBytes - envelopeBytes - Buffer.byteLength(located.task.payload);
+      return [transitions.complete(located, token, fitted("result", allowed, room), now()), workerOf(located)];
     });
   }
 
@@ -182,12 +184,12 @@ export class TaskService {
   fail(
     id: string,
     token: number,
-    failure: { readonly message: string; readonly details: Json; readonly retryable: boolean },
+    failure: { readonly message: string; readonly details: JsonText; readonly retryable: boolean },
   ): Promise<LocatedTask> {
     const { settings, now } = this.#parts;
-    checkSize("error", failure.details, maximumDetailBytes);
+    const details = fitted("error", failure.details, maximumDetailBytes);
     return this.#change(id, (located) => [
-      transitions.fail(located, token, failure, settings().retry, now()),
+      transitions.fail(located, token, { ...failure, details }, settings().retry, now()),
       workerOf(located),
     ]);
   }

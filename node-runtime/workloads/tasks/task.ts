@@ -1,5 +1,6 @@
 /** What a task is, and what holding one means. Times are milliseconds since the epoch, spans are milliseconds. */
 import { randomUUID } from "node:crypto";
+import { jsonNull, type JsonText, jsonWith } from "../../common/json-text.ts";
 import type { LocatedTask } from "./layout.ts";
 import type { Operation } from "./operations-log.ts";
 
@@ -32,15 +33,13 @@ export const actions = [
 
 export type Action = (typeof actions)[number];
 
-export type Json = string | number | boolean | null | readonly Json[] | { readonly [key: string]: Json };
-
 /** Why a task, or its latest attempt, failed. */
 export interface TaskError {
   /** `error` is the worker's own; `claim-expired` and `deadline-exceeded` are the coordinator's. */
   readonly reason: "error" | "claim-expired" | "deadline-exceeded";
   readonly message: string;
   /** What the worker added. */
-  readonly details: Json;
+  readonly details: JsonText;
 }
 
 /** How a claim ended: kept in the task, so that an answer that was lost on the way can be asked for again. */
@@ -57,7 +56,7 @@ export interface Task {
   readonly status: TaskStatus;
   /** Higher ones are claimed first. */
   readonly priority: number;
-  readonly payload: Json;
+  readonly payload: JsonText;
   readonly labels: Readonly<Record<string, string>>;
   /** The client's name for this submission, and a digest of what it asked for; null where it gave none. */
   readonly idempotency: { readonly key: string; readonly digest: string } | null;
@@ -76,7 +75,7 @@ export interface Task {
   /** When the latest attempt began; null before the first. */
   readonly startedAt: number | null;
   readonly finishedAt: number | null;
-  readonly result: Json;
+  readonly result: JsonText;
   /** Of the latest attempt that failed; null after a success. */
   readonly error: TaskError | null;
   readonly endedClaim: EndedClaim | null;
@@ -111,14 +110,13 @@ export function isFinal(status: TaskStatus): status is FinalStatus {
 // Tasks and operations as the API shows them: snake_case, times as RFC 3339, spans in seconds. Pure.
 
 /** A task. Lists leave payload and result out: they can be large. */
-export function taskBody(located: LocatedTask, contents: boolean): Record<string, unknown> {
+export function taskBody(located: LocatedTask, contents: boolean): JsonText {
   const { task } = located;
-  return {
+  const fields = {
     id: task.id,
     type: task.type,
     status: task.status,
     priority: task.priority,
-    ...(contents ? { payload: task.payload } : {}),
     labels: task.labels,
     idempotency_key: task.idempotency?.key ?? null,
     submitted_at: showTime(task.submittedAt),
@@ -130,9 +128,15 @@ export function taskBody(located: LocatedTask, contents: boolean): Record<string
     started_at: showTime(task.startedAt),
     finished_at: showTime(task.finishedAt),
     claim: claimBody(located),
-    ...(contents ? { result: task.result } : {}),
-    error: task.error,
   };
+  const error = errorJson(task.error);
+  return jsonWith(fields, contents ? { payload: task.payload, result: task.result, error } : { error });
+}
+
+/** The same in answers and in the store. */
+export function errorJson(error: TaskError | null): JsonText {
+  if (error === null) return jsonNull;
+  return jsonWith({ reason: error.reason, message: error.message }, { details: error.details });
 }
 
 /** The claim of a running task; null for any other. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { jsonNull, jsonOf } from "../../common/json-text.ts";
 import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
 import type { RetrySettings } from "./settings.ts";
 import type { Claim, TaskState } from "./task.ts";
@@ -11,7 +12,7 @@ const lease = 30_000;
 const submission: Submission = {
   type: "build",
   priority: 5,
-  payload: { commit: "abc" },
+  payload: jsonOf({ commit: "abc" }),
   labels: {},
   idempotency: null,
   deadline: null,
@@ -43,7 +44,7 @@ function refuses(code: ProblemCode, work: () => unknown): void {
   assert.throws(work, (error: unknown) => error instanceof ApiProblem && error.code === code);
 }
 
-const failure = { message: "boom", details: null, retryable: true };
+const failure = { message: "boom", details: jsonNull, retryable: true };
 
 describe("a task's states", () => {
   it("goes from pending over running to completed", () => {
@@ -52,9 +53,9 @@ describe("a task's states", () => {
     assert.equal(state.task.attempts, 1);
     assert.equal(state.task.startedAt, 100);
     assert.equal(state.claim?.expiresAt, 30_100);
-    const { task, claim } = after(transitions.complete(state, 7, { ok: true }, 200));
+    const { task, claim } = after(transitions.complete(state, 7, jsonOf({ ok: true }), 200));
     assert.equal(task.status, "completed");
-    assert.deepEqual(task.result, { ok: true });
+    assert.equal(task.result, '{"ok":true}');
     assert.equal(task.finishedAt, 200);
     assert.equal(claim, null);
   });
@@ -66,11 +67,11 @@ describe("a task's states", () => {
   });
 
   it("takes an ending with the same token again as done, and any other token as stale", () => {
-    const completed = after(transitions.complete(running(), 7, 1, 10));
-    assert.equal(transitions.complete(completed, 7, 1, 20), null);
-    refuses("fencing-token-stale", () => transitions.complete(completed, 6, 1, 20));
+    const completed = after(transitions.complete(running(), 7, jsonOf(1), 10));
+    assert.equal(transitions.complete(completed, 7, jsonOf(1), 20), null);
+    refuses("fencing-token-stale", () => transitions.complete(completed, 6, jsonOf(1), 20));
     refuses("fencing-token-stale", () => transitions.fail(completed, 7, failure, retry, 20));
-    refuses("fencing-token-stale", () => transitions.complete(running(), 6, 1, 20));
+    refuses("fencing-token-stale", () => transitions.complete(running(), 6, jsonOf(1), 20));
     refuses("fencing-token-stale", () => transitions.heartbeat(completed, 7, lease, 20));
     const released = after(transitions.release(running(), 7, 10));
     assert.equal(transitions.release(released, 7, 20), null);
@@ -96,7 +97,7 @@ describe("a task's states", () => {
     assert.deepEqual(waits, [1_000, 2_000, 3_000]);
     assert.equal(state.task.status, "failed");
     assert.equal(state.task.attempts, 4);
-    assert.deepEqual(state.task.error, { reason: "error", message: "boom", details: null });
+    assert.deepEqual(state.task.error, { reason: "error", message: "boom", details: jsonNull });
   });
 
   it("fails at once where the worker says that it is no use, or the deadline has passed", () => {
@@ -143,8 +144,10 @@ describe("a task's states", () => {
     assert.equal(cancelled.task.status, "cancelled");
     assert.equal(cancelled.claim, null);
     assert.equal(transitions.cancel(cancelled, undefined, 20), null);
-    refuses("fencing-token-stale", () => transitions.complete(cancelled, 7, 1, 20));
-    refuses("conflict", () => transitions.cancel(after(transitions.complete(running(), 7, 1, 1)), undefined, 2));
+    refuses("fencing-token-stale", () => transitions.complete(cancelled, 7, jsonOf(1), 20));
+    refuses("conflict", () =>
+      transitions.cancel(after(transitions.complete(running(), 7, jsonOf(1), 1)), undefined, 2),
+    );
   });
 
   it("retries by hand with all attempts, unless the deadline has passed", () => {

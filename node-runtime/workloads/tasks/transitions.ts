@@ -7,6 +7,7 @@
  *              scheduled <- fail       cancel: from pending, running, scheduled
  *                                      retry: from failed, cancelled, scheduled to pending
  */
+import { jsonNull, type JsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { RetrySettings } from "./settings.ts";
 import {
@@ -14,7 +15,6 @@ import {
   type Claim,
   type EndedClaim,
   isFinal,
-  type Json,
   type Task,
   type TaskError,
   type TaskState,
@@ -31,7 +31,7 @@ export interface Transition {
 export interface Submission {
   readonly type: string;
   readonly priority: number;
-  readonly payload: Json;
+  readonly payload: JsonText;
   readonly labels: Readonly<Record<string, string>>;
   readonly idempotency: Task["idempotency"];
   readonly deadline: number | null;
@@ -50,7 +50,7 @@ export function submit(id: string, submission: Submission, now: number): Transit
     notBefore: null,
     startedAt: null,
     finishedAt: null,
-    result: null,
+    result: jsonNull,
     error: null,
     endedClaim: null,
   };
@@ -80,7 +80,7 @@ export function heartbeat(state: TaskState, token: number, lease: number, now: n
 }
 
 /** @returns null where this claim has completed the task before */
-export function complete(state: TaskState, token: number, result: Json, now: number): Transition | null {
+export function complete(state: TaskState, token: number, result: JsonText, now: number): Transition | null {
   if (endedBy(state, token, "complete")) return null;
   const held = requireClaim(state, token);
   const task: Task = { ...state.task, status: "completed", result, error: null, finishedAt: now };
@@ -91,7 +91,7 @@ export function complete(state: TaskState, token: number, result: Json, now: num
 export function fail(
   state: TaskState,
   token: number,
-  failure: { readonly message: string; readonly details: Json; readonly retryable: boolean },
+  failure: { readonly message: string; readonly details: JsonText; readonly retryable: boolean },
   retry: RetrySettings,
   now: number,
 ): Transition | null {
@@ -119,7 +119,7 @@ export function expire(state: TaskState, now: number): Transition | null {
   const { task, claim: held } = state;
   if (held === null || held.expiresAt > now) return null;
   const message = `worker ${held.workerId} was silent or ran too long in attempt ${task.attempts}`;
-  const error: TaskError = { reason: "claim-expired", message, details: null };
+  const error: TaskError = { reason: "claim-expired", message, details: jsonNull };
   const spent = task.attempts >= task.maxAttempts && !isPast(task.deadline, now);
   const next: Task = spent ? { ...task, status: "failed", error, finishedAt: now } : requeued({ ...task, error }, now);
   return { action: "expire", after: ended(next, held, "expire"), reason: next.error?.message ?? message };
@@ -154,7 +154,7 @@ export function retry(state: TaskState, deadline: number | null | undefined, now
       { members: { task_status: task.status } },
     );
   }
-  const again: Task = { ...task, deadline: until, attempts: 0, finishedAt: null, error: null, result: null };
+  const again: Task = { ...task, deadline: until, attempts: 0, finishedAt: null, error: null, result: jsonNull };
   return { action: "retry", after: { task: requeued(again, now), claim: null } };
 }
 
@@ -180,7 +180,7 @@ function requeued(task: Task, now: number): Task {
 
 function pastDeadline(task: Task, now: number): Task {
   const message = `not finished before its deadline ${showTime(task.deadline)}`;
-  const error: TaskError = { reason: "deadline-exceeded", message, details: null };
+  const error: TaskError = { reason: "deadline-exceeded", message, details: jsonNull };
   return { ...task, status: "failed", notBefore: null, error, finishedAt: now };
 }
 

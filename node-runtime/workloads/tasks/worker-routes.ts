@@ -2,6 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
+import { jsonList, jsonNull, jsonWith } from "../../common/json-text.ts";
 import { ApiProblem, problemAnswers } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import { claimAnswer, json, type RouteParts, taskAnswer, taskParams, typeName } from "./route-parts.ts";
@@ -69,7 +70,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
         wait: Math.min(wait * 1000, maxWait),
         signal: request.signal,
       });
-      return sendJson(reply, { tasks: tasks.map((located) => taskBody(located, true)) });
+      return sendJson(reply, jsonWith({}, { tasks: jsonList(tasks.map((located) => taskBody(located, true))) }));
     },
   );
   app.post(
@@ -94,7 +95,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
   app.post(
     `${base}/:id/complete`,
     {
-      config: { permission },
+      config: { permission, keepsText: ["result"] },
       schema: {
         tags,
         summary: "Complete a task",
@@ -105,14 +106,14 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
       },
     },
     async ({ params, body }, reply) => {
-      const located = await service.complete(params.id, body.fencing_token, body.result ?? null);
+      const located = await service.complete(params.id, body.fencing_token, body.result ?? jsonNull);
       return sendJson(reply, taskBody(located, true));
     },
   );
   app.post(
     `${base}/:id/fail`,
     {
-      config: { permission },
+      config: { permission, keepsText: ["details"] },
       schema: {
         tags,
         summary: "Report that an attempt failed",
@@ -123,8 +124,8 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
       },
     },
     async ({ params, body }, reply) => {
-      const { fencing_token: token, error: message, details, retryable = true } = body;
-      const located = await service.fail(params.id, token, { message, details: details ?? null, retryable });
+      const { fencing_token: token, error: message, details = jsonNull, retryable = true } = body;
+      const located = await service.fail(params.id, token, { message, details, retryable });
       return sendJson(reply, taskBody(located, true));
     },
   );

@@ -31,8 +31,8 @@ test("what is wrong with a request is said with its place, in the shape of the A
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
   const cases: [string, unknown, number, RegExp][] = [
     ["/api/chat", "", 400, /^missing request body$/],
-    ["/api/chat", '{"model":"tiny","messages":[}', 400, /not JSON: at position 28 value or \] is expected, not "}"/],
-    ["/api/chat", '{"model":"tiny"', 400, /at position 15 , or } is expected, but it ends/],
+    ["/api/chat", '{"model":"tiny","messages":[}', 400, /not JSON: at line 1, column 29 value or \] is expected$/],
+    ["/api/chat", '{"model":"tiny"', 400, /at line 1, column 16 , or } is expected, but it ends/],
     ["/api/chat", "[1]", 400, /must be a JSON object, not an array/],
     ["/api/chat", { messages: [] }, 400, /body model: model is required/],
     ["/api/chat", { ...chat, model: 5 }, 400, /body model: must be a string, not a number/],

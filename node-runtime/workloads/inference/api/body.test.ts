@@ -2,9 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type IncomingMessage, request as requestHttp } from "node:http";
 import { test } from "node:test";
-import fc from "fast-check";
-import { backend, json, startGateway, startStandIn } from "../test-support.ts";
-import { findJsonFault } from "./body.ts";
+import { backend, errorIn, json, post, startGateway, startStandIn } from "../test-support.ts";
 
 test("a body in many parts is one body; one that says to be too large isn't waited for", async (t) => {
   const server = await startStandIn(t, json({ done: true }));
@@ -28,30 +26,17 @@ test("a body in many parts is one body; one that says to be too large isn't wait
   large.destroy();
 });
 
-test("reads whatever is JSON to its end", () => {
-  fc.assert(
-    fc.property(fc.json(), (text) => {
-      assert.deepEqual(findJsonFault(text), { position: text.length, expected: "the end" });
-    }),
+test("deep-payload: a request for a model goes on as it came, or is refused for its depth", async (t) => {
+  const server = await startStandIn(t, json({ done: true }));
+  const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
+  const odd = '{"model":"tiny", "context":[{"toString":1}], "options":{"seed":9007199254740993,"__proto__":1e400}}';
+  assert.equal((await post(gateway, "/api/generate", odd)).status, 200);
+  const content = "[".repeat(20_000) + "]".repeat(20_000);
+  const deep = `{"model":"tiny","messages":[{"role":"user","content":${content}}]}`;
+  assert.equal((await post(gateway, "/v1/chat/completions", deep)).status, 400);
+  assert.match(errorIn(await post(gateway, "/api/chat", deep)), /nested 20003 levels deep, more than the 1000 allowed/);
+  assert.deepEqual(
+    server.seen.map(({ body }) => body),
+    [odd],
   );
-});
-
-test("names the place where a text can't go on to be JSON", () => {
-  const faults: [string, number, string][] = [
-    ["", 0, "value"],
-    ["hello", 0, "value"],
-    ['{"a" 1}', 5, ":"],
-    ['{"a":1,}', 7, "key"],
-    ["[1 2]", 3, ", or ]"],
-    ["[1,]", 3, "value"],
-    ["{'a':1}", 1, "key or }"],
-    ['{"a":"line\nbreak"}', 5, "value"],
-    ['{"a":1}}', 7, "the end"],
-    ['{"a":"\u0085"', 8, ", or }"],
-    ["[01]", 2, ", or ]"],
-  ];
-  for (const [text, position, expected] of faults) {
-    assert.throws(() => JSON.parse(text));
-    assert.deepEqual(findJsonFault(text), { position, expected }, text);
-  }
 });

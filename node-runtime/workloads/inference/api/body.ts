@@ -1,7 +1,9 @@
 /** Takes the bodies of requests as bytes, which go to the backend unchanged, and reads them once. */
 import type { IncomingMessage } from "node:http";
 import type { FastifyInstance, FastifyRequest } from "fastify";
+import { describeJsonFault } from "../../../common/json-fault.ts";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
+import { checkDepth } from "../../../http/json-body.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { Watch, Watched } from "../proxy/watch.ts";
 import { skim } from "./skim.ts";
@@ -114,22 +116,19 @@ export function readFields(body: unknown): { received: ReceivedBody; fields: Fie
   if (!(body instanceof ReceivedBody) || body.bytes.length === 0) {
     throw new ApiProblem("invalid-request", "missing request body");
   }
-  const { members, light } = skim(body.bytes);
+  const { members, depth, light } = skim(body.bytes);
   const text = light.toString("utf8");
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch {
-    const { position, expected } = findJsonFault(text);
-    const found = position < text.length ? `not ${JSON.stringify(text.slice(position, position + 10))}` : "but it ends";
-    throw new ApiProblem(
-      "invalid-request",
-      `the body is not JSON: at position ${position}${light === body.bytes ? "" : " (without pictures)"} ${expected} is expected, ${found}`,
-    );
+    const measured = light === body.bytes ? "" : " (counted without pictures)";
+    throw new ApiProblem("invalid-request", `the body is not JSON: ${describeJsonFault(text)}${measured}`);
   }
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new ApiProblem("invalid-request", `the body must be a JSON object, not ${kindOf(value)}`);
   }
+  checkDepth(depth);
   // Ollama merges the two, and keeps the first where the second is null: it would read what was never looked at here.
   if (members !== Object.keys(value).length)
     throw new ApiProblem("invalid-request", "the body has one of its fields twice");
@@ -141,74 +140,4 @@ export function kindOf(value: unknown): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return "an array";
   return typeof value === "object" ? "an object" : `a ${typeof value}`;
-}
-
-const token =
-  /[\t\n\r ]+|"(?:[ !#-[\]-\u{10ffff}]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|[[\]{},:]/uy;
-
-type Expected = "value" | "value or ]" | "key" | "key or }" | ":" | ", or ]" | ", or }" | "the end";
-
-/** What stood where, counted in characters from 0, and what should have. */
-interface JsonFault {
-  position: number;
-  expected: string;
-}
-
-/**
- * Finds where a text stops to be JSON: the messages of V8 name a position only for some faults. @param text what
- * `JSON.parse` refused
- */
-export function findJsonFault(text: string): JsonFault {
-  const open: ("{" | "[")[] = [];
-  let expected: Expected = "value";
-  let position = 0;
-  const afterValue = (): Expected => {
-    const inside = open.at(-1);
-    return inside === undefined ? "the end" : inside === "{" ? ", or }" : ", or ]";
-  };
-  while (position < text.length) {
-    token.lastIndex = position;
-    const found = token.exec(text)?.[0];
-    if (found === undefined) break;
-    const next = follow(found, expected, open, afterValue);
-    if (next === undefined) break;
-    expected = next;
-    position += found.length;
-  }
-  return { position, expected };
-}
-
-function follow(
-  found: string,
-  expected: Expected,
-  open: ("{" | "[")[],
-  afterValue: () => Expected,
-): Expected | undefined {
-  const [first = ""] = found;
-  if ("\t\n\r ".includes(first)) return expected;
-  const takesValue = expected === "value" || expected === "value or ]";
-  switch (first) {
-    case "{":
-    case "[":
-      if (!takesValue) return undefined;
-      open.push(first);
-      return first === "{" ? "key or }" : "value or ]";
-    case "}":
-    case "]": {
-      const fits = first === "}" ? ["key or }", ", or }"] : ["value or ]", ", or ]"];
-      if (!fits.includes(expected)) return undefined;
-      open.pop();
-      return afterValue();
-    }
-    case ",":
-      if (expected === ", or }") return "key";
-      return expected === ", or ]" ? "value" : undefined;
-    case ":":
-      return expected === ":" ? "value" : undefined;
-    case '"':
-      if (expected === "key" || expected === "key or }") return ":";
-      return takesValue ? afterValue() : undefined;
-    default:
-      return takesValue ? afterValue() : undefined;
-  }
 }

@@ -42,7 +42,7 @@ export function chatPrefix({ messages }: Fields): string | undefined {
 
 /** Digest of how a prompt begins, with what comes before it; undefined for a short one. */
 export function promptPrefix({ system, context, prompt }: Fields): string | undefined {
-  const begin = Array.isArray(context) ? context.slice(0, shortestPrompt).join(",") : "";
+  const begin = Array.isArray(context) ? JSON.stringify(context.slice(0, shortestPrompt)) : "";
   const text = `${typeof system === "string" ? system.slice(0, lookedAt) : ""}\0${begin}\0`;
   const written = typeof prompt === "string" ? prompt : "";
   if (text.length + written.length < shortestPrompt) return undefined;

@@ -10,7 +10,8 @@ test("counts the members of the outermost object, whatever stands in strings and
       const bytes = Buffer.from(
         `{${members.map((pair) => pair.map((part) => JSON.stringify(part)).join(" : ")).join()}}`,
       );
-      assert.deepEqual(skim(bytes), { members: members.length, light: bytes });
+      const { members: counted, light } = skim(bytes);
+      assert.deepEqual([counted, light], [members.length, bytes]);
     }),
   );
 });

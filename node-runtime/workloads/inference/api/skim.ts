@@ -3,11 +3,14 @@
 export interface Skimmed {
   /** Of the outermost object, those that stand twice included. */
   members: number;
+  /** Levels of lists and objects. */
+  depth: number;
   /** The body with its pictures left empty: parsing 20 MB would hold up every other request. */
   light: Buffer;
 }
 
-const [quote, backslash, colon, openBrace, closeBrace] = [0x22, 0x5c, 0x3a, 0x7b, 0x7d];
+const [quote, backslash, colon] = [0x22, 0x5c, 0x3a];
+const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
 /** Shorter ones aren't worth it. */
 const pictureBytes = 64 * 1024;
 const pictureKeys: ReadonlySet<string> = new Set(["images", "image_url"]);
@@ -17,15 +20,16 @@ export function skim(bytes: Buffer): Skimmed {
   const kept: Buffer[] = [];
   let keptUntil = 0;
   let members = 0;
+  let level = 0;
   let depth = 0;
   // The latest string, and the latest one that a colon followed, without their quotes.
   let [start, end, keyStart, keyEnd] = [0, 0, 0, 0];
   for (let at = 0; at < bytes.length; at += 1) {
     const byte = bytes[at];
-    if (byte === openBrace) depth += 1;
-    else if (byte === closeBrace) depth -= 1;
+    if (byte === openBrace || byte === openBracket) depth = Math.max(depth, (level += 1));
+    else if (byte === closeBrace || byte === closeBracket) level -= 1;
     else if (byte === colon) {
-      if (depth === 1) members += 1;
+      if (level === 1) members += 1;
       keyStart = start;
       keyEnd = end;
     } else if (byte === quote) {
@@ -37,7 +41,7 @@ export function skim(bytes: Buffer): Skimmed {
       }
     }
   }
-  return { members, light: kept.length === 0 ? bytes : Buffer.concat([...kept, bytes.subarray(keptUntil)]) };
+  return { members, depth, light: kept.length === 0 ? bytes : Buffer.concat([...kept, bytes.subarray(keptUntil)]) };
 }
 
 function endOfString(bytes: Buffer, start: number): number {

@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { describeJsonFault, findJsonFault } from "./json-fault.ts";
+
+test("reads whatever is JSON to its end", () => {
+  fc.assert(
+    fc.property(fc.json(), (text) => {
+      assert.deepEqual(findJsonFault(text), { position: text.length, expected: "the end" });
+    }),
+  );
+});
+
+test("names the place where a text can't go on to be JSON", () => {
+  const faults: [string, number, string][] = [
+    ["", 0, "value"],
+    ["hello", 0, "value"],
+    ['{"a" 1}', 5, ":"],
+    ['{"a":1,}', 7, "key"],
+    ["[1 2]", 3, ", or ]"],
+    ["[1,]", 3, "value"],
+    ["{'a':1}", 1, "key or }"],
+    ['{"a":"line\nbreak"}', 5, "value"],
+    ['{"a":1}}', 7, "the end"],
+    ['{"a":"\u0085"', 8, ", or }"],
+    ["[01]", 2, ", or ]"],
+  ];
+  for (const [text, position, expected] of faults) {
+    assert.throws(() => JSON.parse(text));
+    assert.deepEqual(findJsonFault(text), { position, expected }, text);
+  }
+});
+
+test("tells line and column, and nothing of the text", () => {
+  assert.equal(describeJsonFault('{\n  "password": hunter2\n}'), "at line 2, column 15 value is expected");
+  assert.equal(describeJsonFault('["😀"'), "at line 1, column 6 , or ] is expected, but it ends");
+});

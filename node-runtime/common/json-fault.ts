@@ -1,0 +1,75 @@
+/** Finds where a text stops to be JSON. The messages of V8 name a place only for some faults, and quote the text. */
+
+const token =
+  /[\t\n\r ]+|"[ !#-[\]-\uffff]*(?:\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})[ !#-[\]-\uffff]*)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|[[\]{},:]/y;
+
+type Expected = "value" | "value or ]" | "key" | "key or }" | ":" | ", or ]" | ", or }" | "the end";
+
+/** What stood where, counted in characters from 0, and what should have. */
+interface JsonFault {
+  position: number;
+  expected: string;
+}
+
+/** `at line 1, column 6 : is expected`. @param text what `JSON.parse` refused */
+export function describeJsonFault(text: string): string {
+  const { position, expected } = findJsonFault(text);
+  const lines = text.slice(0, position).split("\n");
+  const place = `line ${lines.length}, column ${(lines.at(-1) ?? "").length + 1}`;
+  return `at ${place} ${expected} is expected${position < text.length ? "" : ", but it ends"}`;
+}
+
+export function findJsonFault(text: string): JsonFault {
+  const open: ("{" | "[")[] = [];
+  let expected: Expected = "value";
+  let position = 0;
+  const afterValue = (): Expected => {
+    const inside = open.at(-1);
+    return inside === undefined ? "the end" : inside === "{" ? ", or }" : ", or ]";
+  };
+  while (position < text.length) {
+    token.lastIndex = position;
+    const found = token.exec(text)?.[0];
+    if (found === undefined) break;
+    const next = follow(found, expected, open, afterValue);
+    if (next === undefined) break;
+    expected = next;
+    position += found.length;
+  }
+  return { position, expected };
+}
+
+function follow(
+  found: string,
+  expected: Expected,
+  open: ("{" | "[")[],
+  afterValue: () => Expected,
+): Expected | undefined {
+  const [first = ""] = found;
+  if ("\t\n\r ".includes(first)) return expected;
+  const takesValue = expected === "value" || expected === "value or ]";
+  switch (first) {
+    case "{":
+    case "[":
+      if (!takesValue) return undefined;
+      open.push(first);
+      return first === "{" ? "key or }" : "value or ]";
+    case "}":
+    case "]": {
+      const fits = first === "}" ? ["key or }", ", or }"] : ["value or ]", ", or ]"];
+      if (!fits.includes(expected)) return undefined;
+      open.pop();
+      return afterValue();
+    }
+    case ",":
+      if (expected === ", or }") return "key";
+      return expected === ", or ]" ? "value" : undefined;
+    case ":":
+      return expected === ":" ? "value" : undefined;
+    case '"':
+      if (expected === "key" || expected === "key or }") return ":";
+      return takesValue ? afterValue() : undefined;
+    default:
+      return takesValue ? afterValue() : undefined;
+  }
+}

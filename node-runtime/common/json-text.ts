@@ -1,0 +1,105 @@
+/**
+ * JSON that stays the text it came as. `JSON.parse` rounds 9007199254740993, and `JSON.stringify` writes 1e400 as null; so what
+ * belongs to clients is cut out of the object around it before that is parsed, and put in again when it is written.
+ */
+
+/** The text of one valid JSON value. */
+export type JsonText = string & { readonly isJson: unique symbol };
+
+export function jsonOf(value: unknown): JsonText {
+  return JSON.stringify(value) as JsonText;
+}
+
+export const jsonNull = jsonOf(null);
+
+/** An object: `fields` as `JSON.stringify` writes them, and behind them `texts` as they are. Their names need no escapes. */
+export function jsonWith(fields: object, texts: Readonly<Record<string, JsonText>>): JsonText {
+  let text = JSON.stringify(fields).slice(0, -1);
+  for (const name in texts) text += `${text.length === 1 ? "" : ","}"${name}":${texts[name] ?? jsonNull}`;
+  return `${text}}` as JsonText;
+}
+
+export function jsonList(texts: readonly JsonText[]): JsonText {
+  return `[${texts.join(",")}]` as JsonText;
+}
+
+interface Split<Name extends string> {
+  /** The text with null in the place of each value that was cut out. */
+  rest: string;
+  /** Of a name that stands twice the last, as `JSON.parse` has it. */
+  texts: Partial<Record<Name, JsonText>>;
+  /** Levels of lists and objects in the whole text. */
+  depth: number;
+}
+
+const [quote, backslash, colon, comma] = [0x22, 0x5c, 0x3a, 0x2c];
+const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
+
+/** Cuts the values of some members out of the outermost object, in one pass. @param text valid JSON */
+export function splitJson<Name extends string>(text: string, names: readonly Name[]): Split<Name> {
+  const texts: Split<Name>["texts"] = {};
+  let rest = "";
+  let restUntil = 0;
+  let level = 0;
+  let depth = 0;
+  // The quotes of the latest string, and the member that is being cut out.
+  let open = 0;
+  let close = 0;
+  let name: Name | undefined;
+  for (let at = 0; at < text.length; at += 1) {
+    const code = text.charCodeAt(at);
+    if (code === quote) {
+      open = at;
+      at = close = closingQuote(text, open);
+    } else if (code === openBrace || code === openBracket) {
+      level += 1;
+      if (level > depth) depth = level;
+    } else if (code === colon && level === 1) {
+      const written = text.slice(open + 1, close);
+      const key = written.includes("\\") ? (JSON.parse(`"${written}"`) as string) : written;
+      name = names.find((wanted) => wanted === key);
+      if (name === undefined) continue;
+      rest += `${text.slice(restUntil, at)}:null`;
+      restUntil = at + 1;
+    } else if (code === comma || code === closeBrace || code === closeBracket) {
+      if (level === 1 && name !== undefined) {
+        texts[name] = text.slice(restUntil, at).trim() as JsonText;
+        restUntil = at;
+      }
+      if (code !== comma) level -= 1;
+    }
+  }
+  return { rest: rest + text.slice(restUntil), texts, depth };
+}
+
+/** The same value without blanks and needless escapes; numbers stay as they are written. */
+export function compactJson(text: JsonText): JsonText {
+  let compact = "";
+  let at = 0;
+  for (let open = text.indexOf('"'); open !== -1; open = text.indexOf('"', at)) {
+    compact += text.slice(at, open).replace(/\s+/g, "");
+    at = closingQuote(text, open) + 1;
+    compact += JSON.stringify(JSON.parse(text.slice(open, at)));
+  }
+  return (compact + text.slice(at).replace(/\s+/g, "")) as JsonText;
+}
+
+/** The value, for comparing: a number whose neighbours would be rounded to the same one is there as its text. */
+export function comparableJson(text: JsonText): unknown {
+  // A reviver makes parsing several times slower.
+  if (!/[\d.]{16}|\de\+?\d\d/i.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_key, value: unknown, { source = "" }: { source?: string } = {}) => {
+    if (typeof value !== "number" || String(value) === source) return value;
+    const isRounded = Math.abs(value) > Number.MAX_SAFE_INTEGER || /[1-9](?:\.?\d){17}/.test(source);
+    return isRounded ? { "\0number": source } : value;
+  });
+}
+
+function closingQuote(text: string, open: number): number {
+  for (let at = text.indexOf('"', open + 1); at !== -1; at = text.indexOf('"', at + 1)) {
+    let before = at - 1;
+    while (text.charCodeAt(before) === backslash) before -= 1;
+    if ((at - before) % 2 === 1) return at;
+  }
+  return text.length;
+}

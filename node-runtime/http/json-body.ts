@@ -1,0 +1,75 @@
+/** Reads bodies as JSON, or says what keeps them from being that. */
+import { isUtf8 } from "node:buffer";
+import type { FastifyBodyParser, FastifyInstance } from "fastify";
+import { describeJsonFault } from "../common/json-fault.ts";
+import { type JsonText, splitJson } from "../common/json-text.ts";
+import { ApiProblem } from "./problem.ts";
+
+/** Parsers and writers that call themselves run out of stack not far beyond this, those of workers too. */
+const deepest = 1_000;
+
+/** The text of a body, without a byte-order mark. @throws ApiProblem where it isn't JSON in UTF-8 */
+export function jsonTextOf(body: Buffer): JsonText {
+  if (body.length === 0) throw invalid("must be a JSON value, got nothing");
+  if (!isUtf8(body)) throw invalid("is not UTF-8");
+  const text = body.toString("utf8").trim();
+  try {
+    JSON.parse(text);
+  } catch {
+    throw invalid(`is not JSON: ${describeJsonFault(body.toString("utf8").replace(/^\ufeff/, ""))}`);
+  }
+  return text as JsonText;
+}
+
+/** @param depth levels of lists and objects in a body. @throws ApiProblem */
+export function checkDepth(depth: number): void {
+  if (depth > deepest) throw invalid(`is nested ${depth} levels deep, more than the ${deepest} allowed`);
+}
+
+/** For the routes of this scope and those within. The members that a route names in `config.keepsText` stay text. */
+export function takeJson(scope: FastifyInstance): void {
+  scope.addContentTypeParser("application/json", { parseAs: "buffer" }, parserOf(scope));
+}
+
+/**
+ * Takes JSON from a plain `curl -d`, which names its content type a form. A browser could send such a body from any page
+ * without asking first; it always names the page's origin then, and is refused.
+ */
+export function takeJsonFromCurl(scope: FastifyInstance): void {
+  const parse = parserOf(scope);
+  scope.addContentTypeParser<Buffer>(
+    "application/x-www-form-urlencoded",
+    { parseAs: "buffer" },
+    (request, body, done) => {
+      if (request.headers.origin === undefined && request.headers["sec-fetch-site"] === undefined) {
+        void parse(request, body, done);
+      } else {
+        done(new ApiProblem("unsupported-media-type", "the body must be JSON, with the content type application/json"));
+      }
+    },
+  );
+}
+
+function parserOf(scope: FastifyInstance): FastifyBodyParser<Buffer> {
+  const parseSafely = scope.getDefaultJsonParser("error", "error");
+  return (request, body, done) => {
+    let split: ReturnType<typeof splitJson>;
+    try {
+      split = splitJson(jsonTextOf(body), request.routeOptions.config.keepsText ?? []);
+      checkDepth(split.depth);
+    } catch (error) {
+      done(error as Error);
+      return;
+    }
+    const { rest, texts } = split;
+    void parseSafely(request, rest, (error, value: unknown) => {
+      if (error !== null)
+        done(invalid("has a key __proto__ or constructor.prototype, which only a payload, a result or a value may"));
+      else done(null, rest.startsWith("{") ? Object.assign(value as object, texts) : value);
+    });
+  };
+}
+
+function invalid(message: string): ApiProblem {
+  return new ApiProblem("invalid-request", `body: ${message}`);
+}

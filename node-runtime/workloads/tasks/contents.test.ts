@@ -1,0 +1,123 @@
+/** What clients put into tasks, on a whole node and as bytes: a test that parsed answers would round them itself. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checksumOf } from "@quorumkit/schema";
+import { jsonOf } from "../../common/json-text.ts";
+import { startTestNode, temporaryDirectory } from "../../node/test-support.ts";
+import { idempotencyKey, taskKey } from "./layout.ts";
+import { taskBody } from "./task.ts";
+import { makeNode, openTestStore } from "./test-support.ts";
+
+async function ask(url: string, path: string, body?: string | Uint8Array<ArrayBuffer>) {
+  const post = { method: "POST", headers: { "content-type": "application/json" } };
+  const answer = await fetch(`${url}/api/tasks${path}`, body === undefined ? {} : { ...post, body });
+  const text = await answer.text();
+  const { id = "", detail = "" } = JSON.parse(text) as { id?: string; detail?: string };
+  return { status: answer.status, text, id, detail, token: /"fencing_token":(\d+)/.exec(text)?.[1] ?? "" };
+}
+
+function holds({ text }: { text: string }, part: string): void {
+  assert.ok(text.includes(part), `${part.slice(0, 200)} in ${text.slice(0, 1_000)}`);
+}
+
+const odd = String.raw`{"id": 9007199254740993, "limit": 1e400, "price": 1.10, "2": -0, "1": "\ud800",
+  "__proto__": {"a": 1}, "constructor": {"prototype": 1}, "payload": "}"}`;
+
+test("large-numbers: payload, details and result come back as they were written, also after a restart", async (t) => {
+  const dataDirectory = await temporaryDirectory(t);
+  const node = await startTestNode(t, {}, { dataDirectory });
+  const { url } = node;
+  const submitted = await ask(url, "", `\ufeff{"payload": ${odd}, "type": "invoice"}`);
+  const { id } = submitted;
+  const first = await ask(url, "/claim", '{"worker_id":"w"}');
+  const failed = await ask(url, `/${id}/fail`, `{"fencing_token":${first.token},"error":"x","details":${odd}}`);
+  for (const answer of [failed, await ask(url, "")]) holds(answer, `"details":${odd}}`);
+  const retried = await ask(url, `/${id}/retry`, "{}");
+  const second = await ask(url, "/claim", '{"worker_id":"w"}');
+  const completed = await ask(url, `/${id}/complete`, `{"fencing_token":${second.token},"result":[${odd}]}`);
+  await node.stop();
+  const read = await ask((await startTestNode(t, {}, { dataDirectory })).url, `/${id}`);
+  for (const answer of [submitted, first, failed, retried, second, completed, read]) holds(answer, `"payload":${odd},`);
+  for (const answer of [completed, read]) holds(answer, `"result":[${odd}],`);
+});
+
+test("large-numbers: an idempotency key tells neighbours apart, and not spacing or order", async (t) => {
+  const { url } = await startTestNode(t);
+  const submit = async (payload: string) =>
+    (await ask(url, "", `{"type":"invoice","idempotency_key":"once","payload":${payload}}`)).status;
+  assert.equal(await submit('{"a":1,"id":9007199254740993}'), 201);
+  assert.equal(await submit('{ "id": 9007199254740993, "a": 1.0 }'), 200);
+  assert.equal(await submit('{"a":1,"id":9007199254740992}'), 409);
+});
+
+test("deep-payload: 400 names the depth, for a payload and a result; what is allowed comes back", async (t) => {
+  const { url } = await startTestNode(t);
+  const nested = (levels: number) => "[".repeat(levels) + "]".repeat(levels);
+  const submit = (levels: number) => ask(url, "", `{"type":"a","idempotency_key":"k","payload":${nested(levels)}}`);
+  const allowed = await submit(999);
+  holds(allowed, `"payload":${nested(999)},`);
+  const { token } = await ask(url, "/claim", '{"worker_id":"w"}');
+  const result = await ask(url, `/${allowed.id}/complete`, `{"fencing_token":${token},"result":${nested(5_000)}}`);
+  for (const { status, detail } of [await submit(5_000), result]) {
+    assert.deepEqual([status, detail], [400, "body: is nested 5001 levels deep, more than the 1000 allowed"]);
+  }
+  holds(await ask(url, `/${allowed.id}`), '"status":"running"');
+});
+
+test("a body that can't be kept as it is gets a 400 that says why, and makes no task", async (t) => {
+  const { url } = await startTestNode(t);
+  for (const [body, why] of [
+    [Buffer.from('{"type":"a","payload":"Söhne"}', "latin1"), /^body: is not UTF-8$/],
+    ['{"type":"a",\n"payload":[hunter2]}', /^body: is not JSON: at line 2, column 12 value or \] is expected$/],
+    ['{"type":"a","labels":{"__proto__":"x"}}', /^body: has a key __proto__/],
+    ["", /got nothing/],
+  ] as const) {
+    const { status, detail } = await ask(url, "", body);
+    assert.equal(status, 400);
+    assert.match(detail, why);
+  }
+  holds(await ask(url, ""), '"tasks":[]');
+});
+
+test("blanks and escapes don't count against the size of a payload", async (t) => {
+  const { url } = await startTestNode(t, { tasks: { max_payload_size: "1Ki" } });
+  const answer = await ask(url, "", `{"type":"a","payload":[ 1e400, "${"\\u00e9".repeat(500)}" ]}`);
+  holds(answer, `"payload":[1e400,"${"é".repeat(500)}"],`);
+});
+
+test("a task that was stored as one value of JSON.stringify opens, and is found by its idempotency key", async (t) => {
+  const store = await openTestStore(t);
+  const id = "0197a000-0000-7000-8000-000000000000";
+  const payload = { b: [0.1, "é"], a: 1e21 };
+  const error = { reason: "error", message: "disk full", details: { free: 0 } };
+  const stored = {
+    ...{ id, type: "a", payload, priority: 5, labels: { payload: "x" }, deadline: null, timeout: null, maxAttempts: 1 },
+    ...{ idempotency: { key: "once", digest: checksumOf({ type: "a", payload }) }, status: "failed", submittedAt: 1 },
+    ...{
+      attempts: 1,
+      queuedAt: 1,
+      notBefore: null,
+      startedAt: 2,
+      finishedAt: 3,
+      result: null,
+      error,
+      endedClaim: null,
+    },
+  };
+  await store.txn({
+    then: [
+      { operation: "put", key: taskKey(id), value: JSON.stringify(stored) },
+      { operation: "put", key: idempotencyKey("once"), value: id },
+    ],
+  });
+  const again = { type: "a", payload: jsonOf(payload), idempotency_key: "once" };
+  const { located, created } = await makeNode(store).tasks.service.submit(again, "client");
+  assert.equal(created, false);
+  assert.partialDeepStrictEqual(JSON.parse(taskBody(located, true)), {
+    id,
+    payload,
+    result: null,
+    error,
+    labels: stored.labels,
+  });
+});
