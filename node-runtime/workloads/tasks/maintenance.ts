@@ -42,16 +42,17 @@ export class Maintenance {
 
   /** Turns it on. Where it is on, it stays as it is. */
   enable(actor: string, reason: string | null): Promise<MaintenanceState | null> {
-    return this.#change(actor, (current, at) => current ?? { since: at, actor, reason });
+    return this.#change(actor, reason, (current, at) => current ?? { since: at, actor, reason });
   }
 
   /** Turns it off. */
-  disable(actor: string): Promise<MaintenanceState | null> {
-    return this.#change(actor, () => null);
+  disable(actor: string, reason: string | null): Promise<MaintenanceState | null> {
+    return this.#change(actor, reason, () => null);
   }
 
   async #change(
     actor: string,
+    reason: string | null,
     decide: (current: MaintenanceState | null, at: number) => MaintenanceState | null,
   ): Promise<MaintenanceState | null> {
     for (let tries = 0; tries < maximumTries; tries += 1) {
@@ -67,7 +68,7 @@ export class Maintenance {
             ? { operation: "delete", key: maintenanceKey }
             : { operation: "put", key: maintenanceKey, value: JSON.stringify(next) },
         ],
-        records: [recordOf(next, actor, at)],
+        records: [recordOf(next, actor, reason, at)],
       });
       if (outcome.committed) return next;
     }
@@ -88,8 +89,7 @@ function decode(entry: Entry | null): MaintenanceState | null {
   return entry === null ? null : (JSON.parse(entry.value) as MaintenanceState);
 }
 
-function recordOf(next: MaintenanceState | null, actor: string, at: number): LogRecord {
+function recordOf(next: MaintenanceState | null, actor: string, reason: string | null, at: number): LogRecord {
   const action = next === null ? "maintenance-disable" : "maintenance-enable";
-  const reason = next?.reason ?? null;
   return { at, actor, action, taskId: null, type: null, from: null, to: null, ...(reason === null ? {} : { reason }) };
 }

@@ -118,7 +118,7 @@ class World {
         await tasks.sweeper.sweep();
         return;
       case "maintenance":
-        await (command.on ? tasks.maintenance.enable("admin", null) : tasks.maintenance.disable("admin"));
+        await (command.on ? tasks.maintenance.enable("admin", null) : tasks.maintenance.disable("admin", null));
         return;
       case "cancel":
       case "retry": {

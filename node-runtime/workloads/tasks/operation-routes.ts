@@ -91,7 +91,10 @@ export function operationRoutes(parent: FastifyInstance, base: string, parts: Ro
       config: { access: "admin" },
       schema: { tags, summary: "Turn maintenance mode off", body: reasonBody, response: adminAnswers },
     },
-    async (request, reply) => sendMaintenance(reply, parts, await maintenance.disable(actorOf(request))),
+    async (request, reply) => {
+      const state = await maintenance.disable(actorOf(request), request.body?.reason ?? null);
+      return sendMaintenance(reply, parts, state);
+    },
   );
   app.get(
     `${base}/operations`,

@@ -254,3 +254,14 @@ describe("maintenance and operations", () => {
     assert.equal(listAnswer.parse((await call(app, "GET", "/api/tasks")).body).tasks.length, 1);
   });
 });
+
+it("maintenance-reason-lost: the operations log has why it began and why it ended", async (test) => {
+  const { app } = await openApp(test);
+  await call(app, "POST", "/api/maintenance/enable", { reason: "a disk is failing" });
+  await call(app, "POST", "/api/maintenance/disable", { reason: "it is replaced" });
+  const { operations } = operationsAnswer.parse((await call(app, "GET", "/api/operations")).body);
+  assert.deepEqual(
+    operations.map(({ action, reason }) => `${action}: ${String(reason)}`),
+    ["maintenance-enable: a disk is failing", "maintenance-disable: it is replaced"],
+  );
+});

@@ -74,7 +74,7 @@ describe("maintenance mode", () => {
     await restarted.service.heartbeat(running.task.id, running.claim.token);
     await restarted.service.complete(running.task.id, running.claim.token, jsonOf("done"));
 
-    await restarted.maintenance.disable("admin");
+    await restarted.maintenance.disable("admin", null);
     assert.equal((await here.service.submit({ type: "build" }, "client")).created, true);
     const actions = (await here.operations.read({ limit: 100, order: "ascending" })).operations.map(
       ({ action }) => action,
