@@ -114,3 +114,18 @@ test("the status page and the OpenAPI document can be switched off", async (t) =
   assert.equal((await call(off.url, "/")).status, 404);
   assert.equal((await call(off.url, "/api/v1/openapi.json")).status, 404);
 });
+
+test("label-refusals: a label's name and a body that are too long are told their limits", async (t) => {
+  const { url } = await startTestNode(t, { api: { body_limit: "300Ki" } });
+  const submit = (more: object) => call(url, "/api/tasks", { method: "POST", body: { type: "report", ...more } });
+  const label = await submit({ labels: { ["a".repeat(64)]: "v" } });
+  assert.equal(label.status, 400);
+  assert.match(String(label.body["detail"]), /^body labels\.a{64}: the name of a label .* at most 63 characters$/);
+  const large = "x".repeat(300 * 1_024);
+  for (const { status, body } of [
+    await submit({ payload: large }),
+    await call(url, "/api/v1/kv/a", { method: "PUT", body: [large] }),
+  ]) {
+    assert.deepEqual([status, body["detail"]], [413, "body: has more than the 307200 bytes of api.body_limit"]);
+  }
+});

@@ -1,7 +1,7 @@
 /** Answers every error as a problem document, wherever it comes from. */
 import { type IncomingMessage, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
-import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { errorCodes, type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import { hasZodFastifySchemaValidationErrors } from "fastify-type-provider-zod";
 import {
   DuplicateKeyError,
@@ -134,7 +134,6 @@ export function invalidFields(errors: readonly FieldError[]): ApiProblem {
 }
 
 const fastifyCodes: Readonly<Record<string, ProblemCode>> = {
-  FST_ERR_CTP_BODY_TOO_LARGE: "body-too-large",
   FST_ERR_CTP_INVALID_MEDIA_TYPE: "unsupported-media-type",
   FST_ERR_CTP_INVALID_CONTENT_LENGTH: "invalid-request",
   FST_ERR_BAD_URL: "invalid-request",
@@ -155,6 +154,10 @@ function fromFastify(error: unknown): ApiProblem | undefined {
     return new ApiProblem("invalid-request", error.message, { cause: error });
   }
   return undefined;
+}
+
+function tooLarge({ routeOptions }: FastifyRequest): ApiProblem {
+  return new ApiProblem("body-too-large", `body: has more than the ${routeOptions.bodyLimit} bytes of api.body_limit`);
 }
 
 const problemType = "application/problem+json";
@@ -180,7 +183,7 @@ const unlogged: ReadonlySet<ProblemCode> = new Set<ProblemCode>(["workload-unava
 /** Sets the handlers for errors, unknown paths and wrong methods. */
 export function registerErrorHandlers(app: FastifyInstance): void {
   app.setErrorHandler((error, request, reply) => {
-    const problem = toProblem(error);
+    const problem = error instanceof errorCodes.FST_ERR_CTP_BODY_TOO_LARGE ? tooLarge(request) : toProblem(error);
     if (problem.statusCode >= 500 && !unlogged.has(problem.code)) {
       request.log.error({ err: problem.cause ?? problem, code: problem.code }, "request failed");
     }

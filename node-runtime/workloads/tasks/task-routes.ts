@@ -29,7 +29,10 @@ const submitBody = z.strictObject({
   payload: json.optional(),
   priority: z.int().optional().describe("Higher ones are claimed first; default and range: tasks.priorities"),
   labels: z
-    .record(z.string().min(1).max(63), z.string().max(255))
+    .record(z.string().min(1).max(63), z.string().max(255, "must have at most 255 characters"), {
+      error: ({ code }) =>
+        code === "invalid_key" ? "the name of a label must have at least 1 and at most 63 characters" : undefined,
+    })
     .refine((labels) => Object.keys(labels).length <= 32, "must have at most 32 labels")
     .optional(),
   deadline: time.nullable().optional().describe("An unfinished task fails at this time; null: never"),
