@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFile, writeFile } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { call, startTestNode, temporaryDirectory } from "../node/test-support.ts";
@@ -119,4 +119,18 @@ test("a node without a file has nothing to reload", async (t) => {
   const { status, body } = await call(url, "/api/v1/config/reload", { method: "POST" });
   assert.equal(status, 409);
   assert.equal(body["code"], "conflict");
+});
+
+test("reset-of-broken-file: every route that reads the file answers 422 with the place", async (t) => {
+  const { node, file, text } = await nodeWithFile(t);
+  const routes = { reset: { component: "fault-tolerance" }, reload: undefined, "fault-tolerance/disable": undefined };
+  for (const more of ["tasks: { sweep_interval: 500 }", "tasks: }", undefined]) {
+    await (more === undefined ? rm(file) : writeFile(file, `${text}${more}\n`));
+    for (const [route, body] of Object.entries(routes)) {
+      const answer = await call(node.url, `/api/v1/config/${route}`, { method: "POST", body });
+      assert.deepEqual([answer.status, answer.body["code"]], [422, "config-invalid"], `${route} with ${String(more)}`);
+      assert.match(String(answer.body["detail"]), more === undefined ? /node\.yaml: / : /node\.yaml:4:\d+: /);
+    }
+    if (more !== undefined) assert.equal(await readFile(file, "utf8"), `${text}${more}\n`);
+  }
 });

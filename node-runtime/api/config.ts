@@ -5,7 +5,7 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { namedFiles } from "../config/load.ts";
 import type { ReloadResult } from "../config/live-config.ts";
-import { describeLocated, type LocatedProblem } from "../config/problems.ts";
+import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
 import { ApiProblem, problemAnswers } from "../http/problem.ts";
 import { forwardedHeader } from "../p2p/forwarding-rules.ts";
@@ -86,7 +86,7 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
           members: { components: reset.known },
         });
       }
-      if (reset.outcome === "invalid") throw invalidConfig(reset.problems);
+      if (reset.outcome === "invalid") throw new ConfigError(reset.problems);
       if (reset.outcome === "not-hot") {
         throw new ApiProblem("config-not-hot", reset.message, { members: { changes: reset.changes } });
       }
@@ -128,7 +128,7 @@ function requireOneFile(deps: AppDeps): string {
 }
 
 function answerOf(result: ReloadResult, deps: AppDeps, file: string | string[]) {
-  if (result.outcome === "invalid") throw invalidConfig(result.error.problems);
+  if (result.outcome === "invalid") throw result.error;
   if (result.outcome === "not-hot") {
     throw new ApiProblem("config-not-hot", result.message, { members: { changes: result.changes } });
   }
@@ -139,9 +139,4 @@ function answerOf(result: ReloadResult, deps: AppDeps, file: string | string[]) 
     checksum: deps.config.checksum,
     file,
   };
-}
-
-export function invalidConfig(problems: readonly LocatedProblem[]): ApiProblem {
-  const errors = problems.map(({ where, path, message, want }) => ({ where, path, message, want }));
-  return new ApiProblem("config-invalid", problems.map(describeLocated).join("; "), { members: { errors } });
 }

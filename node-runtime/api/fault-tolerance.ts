@@ -4,11 +4,9 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { DisruptionRecord } from "../cluster/disruption-budget.ts";
 import { within } from "../common/phases.ts";
-import { ConfigError } from "../config/problems.ts";
 import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import { switchFaultTolerance } from "../fault-tolerance/switch.ts";
 import { problemAnswers } from "../http/problem.ts";
-import { invalidConfig } from "./config.ts";
 import type { AppDeps } from "./deps.ts";
 import { timestamp } from "./shared.ts";
 
@@ -144,9 +142,7 @@ function switchRoute(parent: FastifyInstance, deps: AppDeps, name: "disable" | "
     },
     async () => {
       const { overrides } = deps.faultTolerance;
-      const result = await switchFaultTolerance({ config, configFile, overrides }, enabled).catch((error: unknown) => {
-        throw error instanceof ConfigError ? invalidConfig(error.problems) : error;
-      });
+      const result = await switchFaultTolerance({ config, configFile, overrides }, enabled);
       const now = { enabled, checksum: config.checksum, generation: config.generation };
       const state = enabled ? "on" : "off";
       switch (result.outcome) {

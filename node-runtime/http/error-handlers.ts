@@ -3,6 +3,7 @@ import { type IncomingMessage, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import { errorCodes, type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import { hasZodFastifySchemaValidationErrors } from "fastify-type-provider-zod";
+import { ConfigError, describeLocated } from "../config/problems.ts";
 import {
   DuplicateKeyError,
   InvalidRequestError,
@@ -68,10 +69,16 @@ interface FieldError {
 export function toProblem(error: unknown): ApiProblem {
   if (error instanceof ApiProblem) return error;
   if (error instanceof StoreError) return fromStore(error);
+  if (error instanceof ConfigError) return fromConfig(error);
   if (hasZodFastifySchemaValidationErrors(error)) return fromValidation(error);
   return (
     fromFastify(error) ?? new ApiProblem("internal-error", "the node failed; its log has the cause", { cause: error })
   );
+}
+
+function fromConfig({ problems }: ConfigError): ApiProblem {
+  const errors = problems.map(({ where, path, message, want }) => ({ where, path, message, want }));
+  return new ApiProblem("config-invalid", problems.map(describeLocated).join("; "), { members: { errors } });
 }
 
 function fromStore(error: StoreError): ApiProblem {
