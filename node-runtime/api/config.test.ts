@@ -25,7 +25,7 @@ test("shows the effective config and no secret, and who may do what to administr
   }
 });
 
-test("why a reload was refused is told with the config, and not to whoever asks for readiness", async (t) => {
+test("ready-shows-file: why a reload was refused is told with the config, and not to whoever asks for readiness", async (t) => {
   const { node, file, text } = await nodeWithFile(t);
   const lastReloads = async (headers: Record<string, string> = {}) => {
     const ready = await call(node.url, "/api/v1/ready", { headers });
@@ -43,6 +43,9 @@ test("why a reload was refused is told with the config, and not to whoever asks 
   assert.match(String((await lastReloads())[1]?.["error"]), /ada!/, "this machine administers the node");
   const [, elsewhere] = await lastReloads({ via: "1.1 proxy" });
   assert.doesNotMatch(String(elsewhere?.["error"]), /ada/);
+  const checks = JSON.stringify((await call(node.url, "/api/v1/health/detailed")).body["checks"]);
+  assert.match(checks, /the latest reload was refused: it is about security/);
+  assert.doesNotMatch(checks, /ada!/);
 });
 
 test("a secret in the place of its file's path is repeated nowhere", async (t) => {

@@ -4,7 +4,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { namedFiles } from "../config/load.ts";
-import type { ReloadResult } from "../config/live-config.ts";
+import { refusalForReaders, type ReloadResult } from "../config/live-config.ts";
 import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
 import { ApiProblem, problemAnswers } from "../http/problem.ts";
@@ -101,17 +101,11 @@ function visibleConfig({ config }: AppDeps, isAdmin: boolean): Record<string, un
   return Object.fromEntries(Object.entries(shown).filter(([section]) => isAdmin || section !== "security"));
 }
 
-/** How it went. A text about credentials names them, so it is for administrators, too. */
 function lastReload({ config }: AppDeps, isAdmin: boolean): z.input<typeof configAnswer>["last_reload"] {
-  const { lastReload: last, configured } = config;
+  const { lastReload: last } = config;
   if (last === null) return null;
-  const { ok, at, error } = last;
-  const { apiKeysFile } = configured.security;
-  const isPrivate =
-    error !== undefined &&
-    (/security|api.?key/i.test(error) || (apiKeysFile !== undefined && error.includes(apiKeysFile)));
-  const shown = isPrivate && !isAdmin ? "it is about security; its text is for cluster:admin, and in the log" : error;
-  return { ok, at: at.toISOString(), ...(shown === undefined ? {} : { error: shown }) };
+  const error = isAdmin ? last.error : refusalForReaders(config);
+  return { ok: last.ok, at: last.at.toISOString(), ...(error === undefined ? {} : { error }) };
 }
 
 function requireFile({ configFile }: AppDeps): string | string[] {

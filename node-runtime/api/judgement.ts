@@ -1,7 +1,7 @@
 /** Judges the health of the node: one place, so that probes, status and metrics never disagree. */
 import { clockCheck } from "../cluster/clock.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
-import type { LiveConfig } from "../config/live-config.ts";
+import { type LiveConfig, refusalForReaders } from "../config/live-config.ts";
 import type { WorkloadSlot } from "./deps.ts";
 import { StoreClosedError } from "../store/errors.ts";
 import type { StoreStatus } from "../store/store.ts";
@@ -122,9 +122,9 @@ export async function allChecks(sources: HealthSources): Promise<HealthCheck[]> 
       details: { mean_delay_ms: loop.delay.meanMilliseconds, maximum_delay_ms: loop.delay.maximumMilliseconds },
     },
   ];
-  const reload = config.lastReload;
-  if (reload !== null && !reload.ok) {
-    checks.push({ name: "config", status: "degraded", reason: `the latest reload was refused: ${reload.error ?? ""}` });
+  const refusal = refusalForReaders(config);
+  if (refusal !== undefined) {
+    checks.push({ name: "config", status: "degraded", reason: `the latest reload was refused: ${refusal}` });
   } else {
     checks.push({ name: "config", status: "healthy", details: { generation: config.generation } });
   }

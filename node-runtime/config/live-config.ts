@@ -181,3 +181,15 @@ export class LiveConfig {
     this.#log.error({ ...fields, reason: message }, "config reload refused");
   }
 }
+
+/** Why the latest reload was refused, for those who don't administer the node: a text about credentials names them. */
+export function refusalForReaders({
+  lastReload,
+  configured,
+}: Pick<LiveConfig, "lastReload" | "configured">): string | undefined {
+  const error = lastReload?.error;
+  if (error === undefined) return undefined;
+  const { apiKeysFile } = configured.security;
+  const isPrivate = /security|api.?key/i.test(error) || (apiKeysFile !== undefined && error.includes(apiKeysFile));
+  return isPrivate ? "it is about security; its text is for cluster:admin, and in the log" : error;
+}
