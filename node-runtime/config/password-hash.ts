@@ -1,6 +1,6 @@
 /** Hashes of passwords as a config has them: bcrypt (`$2b$…`) and scrypt (`$scrypt$ln=…`). */
 import { scryptSync, timingSafeEqual } from "node:crypto";
-import { compareSync } from "bcryptjs";
+import { compareSync, truncates } from "bcryptjs";
 
 const scryptForm = /^\$scrypt\$ln=(\d+),r=(\d+),p=(\d+)\$([A-Za-z0-9+/=]+)\$([A-Za-z0-9+/=]+)$/;
 
@@ -29,7 +29,8 @@ export function hashProblem(hash: string): string | undefined {
 export function checkPassword(password: string, hash: string): boolean {
   if (hashProblem(hash) !== undefined) return false;
   const scrypt = scryptForm.exec(hash);
-  if (scrypt === null) return compareSync(password, hash);
+  // bcrypt reads 72 bytes, and would take anything behind them. Compared first, so that the time tells nothing.
+  if (scrypt === null) return compareSync(password, hash) && !truncates(password);
   const [logarithm = 0, r = 0, p = 0] = scrypt.slice(1, 4).map(Number);
   const salt = Buffer.from(scrypt[4] ?? "", "base64");
   const wanted = Buffer.from(scrypt[5] ?? "", "base64");

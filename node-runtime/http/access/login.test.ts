@@ -160,3 +160,21 @@ test("checks hashes of both kinds, those of other programs too", () => {
   assert.equal(hashProblem(hash), undefined);
   assert.match(hashProblem(hash.replace("ln=14", "ln=40")) ?? "", /MiB/);
 });
+
+test("bcrypt-72-bytes: what bcrypt doesn't read to its end opens nothing; scrypt reads all of it", async (t) => {
+  const start = "ö".repeat(36);
+  const long = [
+    { username: "ada", password_hash: hashSync(start, 4) },
+    { username: "bob", password_hash: scryptHash(`${start}right`) },
+  ];
+  const { url } = await startTestNode(t, { security: { ...security, users: long } });
+  const attempt = (username: string, end: string) =>
+    call(url, "/api/v1/auth/login", { method: "POST", body: { username, password: start + end } });
+  assert.equal((await attempt("ada", "")).status, 200);
+  assert.equal((await attempt("bob", "right")).status, 200);
+  for (const username of ["ada", "bob", "nobody"]) {
+    const { status, body } = await attempt(username, "wrong");
+    assert.equal(status, 401);
+    assert.match(String(body["detail"]), /more than 72 bytes needs a scrypt hash/);
+  }
+});

@@ -162,7 +162,9 @@ export class Login {
     const checked = user ?? users[digest.readUInt32BE(0) % users.length] ?? first;
     const matches = await this.#thread.check(password, checked.passwordHash);
     if (user === undefined || !matches) {
-      throw new ApiProblem("login-refused", "there is no user with this name and password");
+      const hint =
+        Buffer.byteLength(password) > 72 ? "; one of more than 72 bytes needs a scrypt hash, not bcrypt" : "";
+      throw new ApiProblem("login-refused", `there is no user with this name and password${hint}`);
     }
     takeBack();
     // Without a quorum that would take long, and the user waits for a token alone.
