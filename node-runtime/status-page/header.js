@@ -30,14 +30,15 @@ export function showHeader(known) {
   byId("state").className = `state ${level}`;
   byId("lamp").className = `lamp ${level}`;
   if (ready === undefined) return;
-  setText(byId("node-id"), ready.node_id);
+  const name = status?.name ?? ready.node_id;
+  setText(byId("node-id"), name);
   const cluster = status === undefined ? [] : [`cluster ${status.cluster}`, status.role];
   setText(byId("subtitle"), [`system ${ready.system}`, ...cluster, `version ${ready.version}`].join(" · "));
   // The node's own measure: the clock of the reader's machine may differ from the node's.
   const sinceAnswer = answering ? Date.now() - answeredAt : 0;
   const uptime = health === undefined ? [] : [`up ${formatSpan(health.uptime_seconds + sinceAnswer / 1000)}`];
   setText(byId("freshness"), [...uptime, `answered at ${formatClock(new Date(answeredAt))}`].join(" · "));
-  const title = `${word}: ${ready.node_id}`;
+  const title = `${word}: ${name}`;
   if (document.title !== title) document.title = title;
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stateOf } from "./header.js";
+import { showHeader, stateOf } from "./header.js";
 
 test("the state is that of the worst news", () => {
   const ready = { ready: true };
@@ -24,4 +24,23 @@ test("the state is that of the worst news", () => {
     [{ ready, health: { phase: "ready", status: "healthy" }, answering: false }, "No answer", "unhealthy"],
   ];
   for (const [known, word, level] of cases) assert.deepEqual(stateOf(known), { word, level });
+});
+
+test("name-not-in-heading: heading and tab have the node's name, and its id until that is known", (t) => {
+  class Element {
+    textContent = "";
+  }
+  const elements = {};
+  const page = { title: "", getElementById: (id) => (elements[id] ??= new Element()) };
+  Object.assign(globalThis, { document: page, Element });
+  t.after(() => {
+    delete globalThis.document;
+    delete globalThis.Element;
+  });
+  const shown = (status) => {
+    showHeader({ ready: { ready: true, node_id: "node-1" }, status, answering: true, answeredAt: 0 });
+    return [elements["node-id"].textContent, page.title];
+  };
+  assert.deepEqual(shown(undefined), ["node-1", "Ready: node-1"]);
+  assert.deepEqual(shown({ name: "Müller & Co" }), ["Müller & Co", "Ready: Müller & Co"]);
 });
