@@ -193,3 +193,13 @@ test("ends when the node drains, and says so", async (t) => {
   assert.equal(await reader.next(), undefined);
   await stopped;
 });
+
+test("head-on-watch: HEAD gets the headers at once, and takes no place of a watch", async (t) => {
+  const { url } = await startTestNode(t, { tasks: { key_value: { max_watchers: 1 } } });
+  const head = () => call(url, "/api/v1/kv-watch", { method: "HEAD" });
+  const { status, headers } = await head();
+  assert.deepEqual([status, headers.get("content-type")], [200, "text/event-stream; charset=utf-8"]);
+  await watch(t, url, "");
+  assert.equal((await call(url, "/api/v1/kv-watch")).status, 503);
+  assert.equal((await head()).status, 200);
+});

@@ -147,7 +147,7 @@ function ask(port: number, method: string, path: string, headers: Record<string,
   });
 }
 
-test("a node on loopback without credentials answers to names of this machine only, on every route", async (t) => {
+test("foreign-host-header: a node on loopback without credentials answers to names of this machine only, on every route", async (t) => {
   const node = await startTestNode(t, {
     node: { id: "node-1", address: "node-1.internal" },
     api: { allowed_hosts: ["quorum.example.com"] },

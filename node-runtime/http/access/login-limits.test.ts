@@ -28,7 +28,7 @@ async function burst(limits: LoginLimits, username: string, where: Where = {}): 
   return count;
 }
 
-test("guesses at one user from one address keep out neither the user elsewhere nor others there", async () => {
+test("user-locked-out: guesses at one user from one address keep out neither the user elsewhere nor others there", async () => {
   const limits = new LoginLimits(() => 1);
   assert.equal(await burst(limits, "ada"), 20);
   assert.equal(await fails(limits, "ada", { address: "10.0.0.2" }), true);
