@@ -7,6 +7,7 @@ import { limitsOf } from "../http/access/holder-limits.ts";
 import type { Holder } from "../http/access/keyring.ts";
 import { OpenRequests } from "../http/access/open-requests.ts";
 import { type Quota, quotaExceeded, type Quotas } from "../http/access/quotas.ts";
+import { Connections } from "../http/connections.ts";
 import { Deadlines, provideClientSignal } from "../http/deadlines.ts";
 import { ApiProblem, type ProblemCode } from "../http/problem.ts";
 import { requestIdHeader } from "../http/request.ts";
@@ -76,6 +77,7 @@ class Admission {
 export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
   const { meter, load, state } = deps;
   const deadlines = new Deadlines(app, parseDuration(deps.config.current.api.requestTimeout));
+  const connections = new Connections(deps.config.current.network.maxConcurrentConnections);
   const open = new OpenRequests(deps.guard, deps.now);
   const admission = new Admission(deps, open);
   app.decorateRequest("holder", null);
@@ -114,6 +116,7 @@ export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
     });
     let admitted: Promise<void> | undefined;
     try {
+      connections.admit(request, reply);
       if (config.always !== true && !state.serving && url !== undefined) throw notServing(deps);
       admitted = admission.admit(request, reply);
     } catch (error) {

@@ -7,6 +7,7 @@ import type { FastifyInstance, FastifyServerFactory } from "fastify";
 import { listenHost, listensOnLoopback } from "../common/networks.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
 import { followCertificates, secureContextOf } from "../tls/server-options.ts";
+import { reservedConnections } from "./connections.ts";
 
 /** Ports that take the place of those in the config; 0 takes a free one. */
 export interface PortOverrides {
@@ -57,7 +58,7 @@ export function serverFactoryFor(config: NodeConfig, certificates: CertificateFi
         ? createServer(options, listener)
         : // An HTTPS server has the whole interface of an HTTP one, which is what fastify wants here.
           (secureServer(config, certificates, options, listener) as unknown as Server);
-    server.maxConnections = network.maxConcurrentConnections;
+    server.maxConnections = network.maxConcurrentConnections + reservedConnections;
     // Asked for once, the address is still known when the client has gone: the audit log names it then.
     server.on(certificates === undefined ? "connection" : "secureConnection", (socket: Socket) => socket.remoteAddress);
     return server;

@@ -53,6 +53,8 @@ interface Waiter {
   lostRounds: number;
   /** Its time is up: it takes what is there and waits no more. */
   late: boolean;
+  /** It wants to wait, and too many do: it takes what is there, or is refused. */
+  readonly crowded: boolean;
 }
 
 export class ClaimDispatcher {
@@ -73,7 +75,7 @@ export class ClaimDispatcher {
 
   /**
    * Claims up to `limit` tasks, waiting for the first one. None where none came in time.
-   * @throws ApiProblem `maintenance`; `overloaded` where other nodes kept winning
+   * @throws ApiProblem `maintenance`; `overloaded` where other nodes kept winning, or too many wait already
    */
   claim(request: ClaimRequest): Promise<readonly LocatedTask[]> {
     return new Promise((resolve, reject) => {
@@ -93,6 +95,7 @@ export class ClaimDispatcher {
         lookedAt: -1,
         lostRounds: 0,
         late: request.wait <= 0 || this.#waitingEnded,
+        crowded: request.wait > 0 && this.#waiters.size >= this.#parts.settings().maxWaiting,
         finish: (problem) => {
           clearTimeout(timer);
           request.signal?.removeEventListener("abort", leave);
@@ -240,6 +243,7 @@ export class ClaimDispatcher {
     if (won > 0 && (waiter.claimed.length >= waiter.request.limit || won < results.length)) waiter.finish();
     else if (results.length === 0) {
       if (waiter.claimed.length > 0 || waiter.late) waiter.finish();
+      else if (waiter.crowded) waiter.finish(tooManyWait(this.#parts.settings().maxWaiting));
       else waiter.lookedAt = wakes;
     } else if (results.every((result) => result === "lost")) {
       waiter.lostRounds += 1;
@@ -255,6 +259,11 @@ function lostTooOften(): ApiProblem {
   return new ApiProblem("overloaded", "other nodes claimed every task that was tried; try again", {
     headers: { "retry-after": "1" },
   });
+}
+
+function tooManyWait(limit: number): ApiProblem {
+  const detail = `there is no task, and ${limit} claims wait already: half of network.max_concurrent_connections`;
+  return new ApiProblem("overloaded", detail, { headers: { "retry-after": "5" } });
 }
 
 function queuesOf({ types }: ClaimRequest): string[] {

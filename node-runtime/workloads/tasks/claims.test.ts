@@ -170,3 +170,22 @@ describe("claims", () => {
     await assert.rejects(tasks.service.complete(task.id, first.claim.token, jsonOf("old")), stale);
   });
 });
+
+it("no more claims wait than half of the connections; another one takes what is there, or is refused", async (test) => {
+  const network = { max_concurrent_connections: 10 };
+  const { tasks } = makeNode(await openTestStore(test), { network });
+  const claim = (type: string, wait = 20_000) =>
+    tasks.dispatcher.claim({ workerId: "w", types: [type], limit: 1, wait });
+  const waiting = Array.from({ length: 5 }, () => claim("rare"));
+  await assert.rejects(claim("build"), {
+    code: "overloaded",
+    headers: { "retry-after": "5" },
+    message: /5 claims wait/,
+  });
+  assert.deepEqual(await claim("build", 0), []);
+  await submit(tasks, { type: "build" });
+  assert.equal((await claim("build")).length, 1);
+  await submit(tasks, { type: "rare" });
+  await tasks.dispatcher.stop();
+  assert.equal((await Promise.all(waiting)).flat().length, 1);
+});

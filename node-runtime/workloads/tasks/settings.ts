@@ -17,6 +17,8 @@ export interface TaskSettings {
   readonly maxResultBytes: number;
   readonly maintenanceRetryAfter: number;
   readonly maxWait: number;
+  /** Claims that may wait at once. Each holds a connection, and those who submit need some too. */
+  readonly maxWaiting: number;
   readonly priorities: { readonly lowest: number; readonly highest: number; readonly default: number };
   readonly retry: RetrySettings;
   readonly retention: {
@@ -33,7 +35,7 @@ export interface RetrySettings {
   readonly maxDelay: number;
 }
 
-export function taskSettings(config: Pick<NodeConfig, "tasks" | "api">): TaskSettings {
+export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network">): TaskSettings {
   const { tasks } = config;
   return {
     heartbeatTimeout: parseDuration(tasks.heartbeatTimeout),
@@ -45,6 +47,7 @@ export function taskSettings(config: Pick<NodeConfig, "tasks" | "api">): TaskSet
     maxResultBytes: parseSize(tasks.maxResultSize),
     maintenanceRetryAfter: parseDuration(tasks.maintenanceRetryAfter),
     maxWait: Math.min(longestWait, parseDuration(config.api.requestTimeout) / 2),
+    maxWaiting: Math.floor(config.network.maxConcurrentConnections / 2),
     priorities: tasks.priorities,
     retry: {
       maxAttempts: tasks.retry.maxAttempts,

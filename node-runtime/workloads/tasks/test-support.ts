@@ -23,8 +23,8 @@ export interface TestNode {
 }
 
 /** A node config whose `tasks` section holds the given options, in the names of files. */
-export function testConfig(tasks: Record<string, unknown> = {}, nodeId = "node-1"): NodeConfig {
-  const read = readNodeConfig({ system: "coordinator", node: { id: nodeId }, tasks });
+export function testConfig(tasks: Record<string, unknown> = {}, nodeId = "node-1", network: object = {}): NodeConfig {
+  const read = readNodeConfig({ system: "coordinator", node: { id: nodeId }, tasks, network });
   if (!("value" in read) || read.value === undefined) throw new Error(JSON.stringify(read));
   return read.value;
 }
@@ -43,10 +43,16 @@ export async function openTestStore(test: TestContext): Promise<Store> {
 /** A node on a store. Its background work is not started: a test sweeps by hand, or starts it. */
 export function makeNode(
   store: Store,
-  options: { nodeId?: string; tasks?: Record<string, unknown>; now?: () => number; outOfStep?: () => boolean } = {},
+  options: {
+    nodeId?: string;
+    tasks?: Record<string, unknown>;
+    network?: object;
+    now?: () => number;
+    outOfStep?: () => boolean;
+  } = {},
 ): TestNode {
   const { nodeId = "node-1", tasks = {}, now = Date.now, outOfStep = () => false } = options;
-  const config = testConfig(tasks, nodeId);
+  const config = testConfig(tasks, nodeId, options.network);
   const metrics = new Metrics("coordinator_");
   const log = pino({ level: "silent" });
   return { tasks: createTasksWorkload({ nodeId, config: () => config, store, metrics, log, now, outOfStep }), metrics };

@@ -52,7 +52,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
         tags,
         summary: "Claim tasks",
         description:
-          "The pending tasks of the highest priority, oldest first; an empty list where none came within wait_seconds. 503 in maintenance mode.",
+          "The pending tasks of the highest priority, oldest first; an empty list where none came within wait_seconds. 503 in maintenance mode, and where too many wait already.",
         body: claimRequest,
         response: { 200: claimedAnswer, ...problemAnswers(400, 503) },
       },

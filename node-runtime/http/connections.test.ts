@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { Agent, type IncomingMessage, request } from "node:http";
+import { text } from "node:stream/consumers";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { startTestNode, testConfig } from "../node/test-support.ts";
+import { taskSettings } from "../workloads/tasks/settings.ts";
+
+/** On a connection of its own, which the client would keep. */
+async function ask(url: string): Promise<IncomingMessage> {
+  const sent = request(url, { agent: new Agent({ keepAlive: true }) }).end();
+  return ((await once(sent, "response")) as [IncomingMessage])[0];
+}
+
+test("watches can't use up the connections of probes and administrators; others are told to come again", async (t) => {
+  const { url } = await startTestNode(t, { network: { max_concurrent_connections: 10 } });
+  const watches = await Promise.all(Array.from({ length: 40 }, () => ask(`${url}/api/v1/kv-watch`)));
+  const open = watches.filter(({ statusCode }) => statusCode === 200);
+  assert.deepEqual([open.length, watches.filter(({ statusCode }) => statusCode === 503).length], [10, 30]);
+  for (const path of ["/api/v1/health", "/health", "/api/v1/ready", "/", "/admin/cluster/status"]) {
+    const { statusCode, headers } = (await ask(url + path)).resume();
+    assert.deepEqual([statusCode, headers.connection], [200, "close"], path);
+  }
+  const refused = await ask(`${url}/api/v1/kv`);
+  assert.deepEqual(
+    [refused.statusCode, refused.headers["retry-after"], refused.headers.connection],
+    [503, "5", "close"],
+  );
+  assert.match(await text(refused), /10 connections are open, as many as network\.max_concurrent_connections allows/);
+
+  for (const watch of watches) watch.destroy();
+  // There is room again once the node has noticed.
+  let again = refused;
+  while (again.statusCode === 503) {
+    await nextTurn();
+    again = (await ask(`${url}/api/v1/kv`)).resume();
+  }
+  assert.deepEqual([again.statusCode, again.headers.connection], [200, "keep-alive"]);
+});
+
+test("by default, all watches and all waiting claims leave connections for other requests", () => {
+  const config = testConfig("/data");
+  const held = config.tasks.keyValue.maxWatchers + taskSettings(config).maxWaiting;
+  assert.equal(config.network.maxConcurrentConnections - held, 1_000);
+});
