@@ -757,7 +757,7 @@ export interface NetworkArgs {
   connectionTimeout?: Input<string>;
   /** Further attempts at opening a connection. Default: 3. Range: 0 to 20. Unit: attempts. A change is applied: rolling. Since 0.1.0. */
   connectionRetryLimit?: Input<number>;
-  /** Connections that the API accepts at once. Default: 1000. Range: 10 to 1000000. Unit: connections. A change is applied: rolling. Since 0.1.0. */
+  /** Connections that the API keeps at once; claims that wait may hold half of them. Beyond them probes and admin routes are still answered, and other requests get 503. Default: 4000. Range: 10 to 1000000. Unit: connections. A change is applied: rolling. Since 0.1.0. */
   maxConcurrentConnections?: Input<number>;
 }
 

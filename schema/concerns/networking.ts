@@ -59,9 +59,10 @@ export const network = section(
       unit: "attempts",
       apply: "rolling",
     }),
-    // Watches and a load balancer's pool reach a hundred or two, and then health checks are refused too.
-    maxConcurrentConnections: option(z.int().min(10).max(1_000_000).default(1_000), {
-      description: "Connections that the API accepts at once.",
+    // Room for as many watches and waiting claims as are allowed by default, and a thousand more.
+    maxConcurrentConnections: option(z.int().min(10).max(1_000_000).default(4_000), {
+      description:
+        "Connections that the API keeps at once; claims that wait may hold half of them. Beyond them probes and admin routes are still answered, and other requests get 503.",
       unit: "connections",
       apply: "rolling",
     }),
