@@ -53,6 +53,8 @@ function typeText(field: z.core.$ZodType, path: readonly string[], plain: boolea
   if (inner instanceof z.ZodBoolean) return input("boolean");
   if (inner instanceof z.ZodDiscriminatedUnion)
     return input(inner.def.options.map((branch) => branchText(branch, path, plain)).join(" | "));
+  if (inner instanceof z.ZodUnion)
+    return input([...new Set(inner.def.options.map((branch) => typeText(branch, path, true)))].join(" | "));
   return input("string");
 }
 
