@@ -31,6 +31,7 @@ export {
   reportImport,
 } from "./import/index.ts";
 export { failoverTimesOf, inSeconds } from "./failover.ts";
+export { hostAndPortPattern, hostPattern } from "./kit/address.ts";
 export { canonicalJson, checksumOf } from "./kit/canonical.ts";
 export { type Change, listChanges, strongestApply, withoutHotOptions, withoutSecrets } from "./kit/changes.ts";
 export { formatDuration, parseDuration } from "./kit/duration.ts";
@@ -62,6 +63,7 @@ export {
 export { type Apply, applyOrder, type OptionDetails } from "./kit/option.ts";
 export { describeProblem, hidden, nearest, type Problem, show } from "./kit/problems.ts";
 export { parseSize } from "./kit/size.ts";
+export { coresOf, isTime } from "./kit/text.ts";
 export { type Model, validate, validateWire, type Validation } from "./kit/validate.ts";
 export {
   defaultOf,

@@ -641,7 +641,7 @@ export interface SecurityApiKeysItemArgs {
   keyValuePrefixes?: Input<Input<string>[]>;
   /** Networks that the key may be used from. Empty: from anywhere. Default: []. A change is applied: hot. Since 0.1.0. */
   ipAllowlist?: Input<Input<string>[]>;
-  /** Time from which the key is refused. Without it the key doesn't expire. A change is applied: hot. Since 0.1.0. */
+  /** Time from which the key is refused; a date alone is the start of that day in UTC. Without it the key doesn't expire. A change is applied: hot. Since 0.1.0. */
   expiresAt?: Input<string>;
 }
 
@@ -916,7 +916,7 @@ export interface ResourcesArgs {
 /** What a node is given in any case. */
 export interface ResourcesRequestsArgs {
   /** Cores. Default: "1". Unit: cores. A change is applied: rolling. Since 0.1.0. */
-  cpu?: Input<string>;
+  cpu?: Input<string | number>;
   /** Memory. Default: "2Gi". Range: 128Mi to 64Ti. A change is applied: rolling. Since 0.1.0. */
   memory?: Input<string>;
   /** Size of the volume for the data directory, on targets that make volumes. They grow while nodes run, and never shrink. Default: "50Gi". Range: 1Gi to 1000Ti. A change is applied: hot. Since 0.1.0. */
@@ -926,7 +926,7 @@ export interface ResourcesRequestsArgs {
 /** What a node can't go beyond. storage.max_size limits its data. */
 export interface ResourcesLimitsArgs {
   /** Cores; on Kubernetes members are held to it with target.kubernetes.limit_cpu alone. Default: "4". Unit: cores. A change is applied: rolling. Since 0.1.0. */
-  cpu?: Input<string>;
+  cpu?: Input<string | number>;
   /** Memory; a node that takes more is killed. Default: "8Gi". Range: 128Mi to 64Ti. A change is applied: rolling. Since 0.1.0. */
   memory?: Input<string>;
 }
@@ -1349,7 +1349,7 @@ export interface ModelServersArgs {
 /** What a model server is given in any case. */
 export interface ModelServersRequestsArgs {
   /** Cores. Default: "1". Unit: cores. A change is applied: rolling. Since 0.1.0. */
-  cpu?: Input<string>;
+  cpu?: Input<string | number>;
   /** Memory. Default: "2Gi". Range: 64Mi to 64Ti. A change is applied: rolling. Since 0.1.0. */
   memory?: Input<string>;
   /** Size of the volume for its models, on targets that make volumes. They grow in place, and never shrink. Default: "50Gi". Range: 100Mi to 1000Ti. A change is applied: hot. Since 0.1.0. */
@@ -1359,7 +1359,7 @@ export interface ModelServersRequestsArgs {
 /** What a model server can't go beyond. */
 export interface ModelServersLimitsArgs {
   /** Cores. Default: "8". Unit: cores. A change is applied: rolling. Since 0.1.0. */
-  cpu?: Input<string>;
+  cpu?: Input<string | number>;
   /** Memory; a model server that takes more is killed. Default: "16Gi". Range: 64Mi to 64Ti. A change is applied: rolling. Since 0.1.0. */
   memory?: Input<string>;
 }
@@ -1449,9 +1449,9 @@ export interface AutoscalingVerticalArgs {
 /** Bounds of its request. */
 export interface AutoscalingVerticalCpuArgs {
   /** At least. Default: "1". Unit: cores. A change is applied: hot. Since 0.1.0. */
-  min?: Input<string>;
+  min?: Input<string | number>;
   /** At most. Default: "16". Unit: cores. A change is applied: hot. Since 0.1.0. */
-  max?: Input<string>;
+  max?: Input<string | number>;
   /** Use that the request is fitted to. Default: 70. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
   targetUtilization?: Input<number>;
   /** Factor of one step up. Default: 1.5. Range: 1.01 to 10.0. A change is applied: hot. Since 0.1.0. */
@@ -1508,7 +1508,7 @@ export interface RegionsListItemArgs {
   /** Whose machines they are. A change is applied: migrate. Since 0.1.0. */
   provider?: Input<"aws" | "gcp" | "azure" | "on_premises">;
   /** Members of the region's cluster in mode standby. In mode stretched the spec's members are spread over the regions. Default: 3. Unit: nodes. A change is applied: rolling. Since 0.1.0. */
-  members?: Input<string>;
+  members?: Input<1 | 3 | 5 | 7>;
   /** Address of the region's load balancer under a name of its own: other regions and health checks go there. A change is applied: hot. Since 0.1.0. */
   endpoint?: Input<string>;
   /** Members that vote across regions are reached at <node id>.<domain>, from every region. A change is applied: migrate. Since 0.1.0. */

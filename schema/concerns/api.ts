@@ -1,13 +1,16 @@
 /** The HTTP API of a node. It listens on the loopback address unless the spec says otherwise. */
 import { z } from "zod";
+import { host } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { cidr, host, port } from "../kit/text.ts";
+import { cidr, port } from "../kit/text.ts";
 import { tls } from "./tls.ts";
 
 /** The port of the HTTPS API where TLS is on and no `tls_port` is given. */
 export const defaultTlsPort = 8443;
+
+const proxy = "a network, an IP address or a host name";
 
 /** `api` in files. */
 export const api = section(
@@ -46,15 +49,12 @@ export const api = section(
       apply: "hot",
       example: ["quorum.example.com"],
     }),
-    trustedProxies: option(
-      z.array(z.union([cidr(), host("a network, for example 10.0.0.0/8, an address or a host name")])).default([]),
-      {
-        description:
-          "Networks, addresses and host names of the load balancers whose X-Forwarded-For and X-Forwarded-Proto are believed. Names are looked up again and again, and only the addresses found are believed.",
-        apply: "rolling",
-        example: ["10.0.0.0/8", "load-balancer"],
-      },
-    ),
+    trustedProxies: option(z.array(z.union([cidr(), host(proxy)], proxy)).default([]), {
+      description:
+        "Networks, addresses and host names of the load balancers whose X-Forwarded-For and X-Forwarded-Proto are believed. Names are looked up again and again, and only the addresses found are believed.",
+      apply: "rolling",
+      example: ["10.0.0.0/8", "load-balancer"],
+    }),
     bodyLimit: option(size({ min: "1Ki", max: "1Gi" }).default("1Mi"), {
       description: "Largest request body. Streamed uploads of artifacts and models have limits of their own.",
       apply: "rolling",

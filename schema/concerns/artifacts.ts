@@ -1,10 +1,10 @@
 /** The `artifacts` workload (system maif): content-addressed blocks on primaries, secondaries and caches. */
 import { z } from "zod";
+import { httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { httpUrl } from "../kit/http-url.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { absolutePath, dnsLabel } from "../kit/text.ts";
+import { absolutePath, bucketName, dnsLabel } from "../kit/text.ts";
 
 const whereTo = (what: string) =>
   option(z.enum(["anywhere", "on_premises", "cloud", "nearest_cluster", "specific_region"]).default("anywhere"), {
@@ -15,20 +15,15 @@ const whereTo = (what: string) =>
 const s3 = section(
   { title: "S3 bucket", description: "Any S3-compatible bucket." },
   {
-    bucket: option(
-      z
-        .string()
-        .regex(
-          /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/,
-          "a bucket name of 3 to 63 lower-case letters, digits, dots and hyphens",
-        )
-        .optional(),
-      { description: "Name of the bucket.", apply: "migrate", example: "maif-artifacts" },
-    ),
+    bucket: option(bucketName().optional(), {
+      description: "Name of the bucket.",
+      apply: "migrate",
+      example: "maif-artifacts",
+    }),
     region: option(
       z
         .string()
-        .regex(/^[a-z0-9][a-z0-9-]{0,62}$/, "a region name, for example us-east-1")
+        .regex(/^[a-z0-9][a-z0-9-]{0,62}$/, "a region name: up to 63 lower-case letters, digits and hyphens")
         .default("us-east-1"),
       { description: "Region of the bucket.", apply: "rolling" },
     ),
@@ -40,7 +35,10 @@ const s3 = section(
     prefix: option(
       z
         .string()
-        .regex(/^(?:[A-Za-z0-9._-]+\/)*$/, "nothing, or a path that ends with a slash")
+        .regex(
+          /^(?:[A-Za-z0-9._-]+\/)*$/,
+          "nothing, or a path of letters, digits and . _ - that ends with a slash and begins with none",
+        )
         .default(""),
       {
         description: "Start of the names of all objects.",

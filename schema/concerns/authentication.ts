@@ -1,11 +1,12 @@
 /** Who counts as known: the providers of tokens and keys. */
 import { z } from "zod";
+import { httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { httpUrl } from "../kit/http-url.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath } from "../kit/text.ts";
 
-const claim = () => z.string().regex(/^[A-Za-z0-9_./:-]{1,128}$/, "the name of a claim");
+const claim = () =>
+  z.string().regex(/^[A-Za-z0-9_./:-]{1,128}$/, "the name of a claim: up to 128 letters, digits and _ . / : -");
 const text = () => z.string().regex(/^[\x20-\x7e]{1,512}$/, "1 to 512 printable ASCII characters");
 
 const rolesClaim = () =>
@@ -33,7 +34,7 @@ const jwtProvider = section(
       apply: "hot",
       example: "/etc/quorumkit/jwt.pub",
     }),
-    jwksUrl: option(httpUrl().optional(), {
+    jwksUrl: option(httpUrl({ query: true }).optional(), {
       description:
         "Where the public keys of RS256 signatures are published (JWKS). They are fetched again for an unknown key id.",
       apply: "hot",
@@ -90,7 +91,10 @@ const apiKeyProvider = section(
     header: option(
       z
         .string()
-        .regex(/^[A-Za-z][A-Za-z0-9-]{0,63}$/, "the name of an HTTP header")
+        .regex(
+          /^[A-Za-z][A-Za-z0-9-]{0,63}$/,
+          "the name of an HTTP header: a letter, then up to 63 letters, digits and hyphens",
+        )
         .default("X-API-Key"),
       { description: "Header that carries the key.", apply: "hot" },
     ),

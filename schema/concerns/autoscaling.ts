@@ -31,11 +31,14 @@ const direction = (title: string, values: { window: string; pods: number }) =>
 const policy = section(
   { title: "Scaling policy", description: "A step that is taken when a threshold is passed." },
   {
-    name: option(z.string().regex(/^[a-z][a-z0-9_-]{0,62}$/, "a lower-case name, for example cpu_scaling"), {
-      description: "Name of the policy.",
-      apply: hot,
-      example: "cpu_scaling",
-    }),
+    name: option(
+      z.string().regex(/^[a-z][a-z0-9_-]{0,62}$/, "a lower-case name: a letter, then up to 62 letters, digits and _ -"),
+      {
+        description: "Name of the policy.",
+        apply: hot,
+        example: "cpu_scaling",
+      },
+    ),
     metric: option(z.enum(["cpu_utilization", "memory_utilization"]), {
       description: "What is measured, as the mean of all gateways.",
       apply: hot,

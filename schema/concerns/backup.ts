@@ -1,8 +1,8 @@
 /** Backups away from a node, and recovery on it. */
 import { z } from "zod";
+import { httpUrl } from "../kit/address.ts";
 import { ageRecipient } from "../kit/age-recipient.ts";
 import { duration } from "../kit/duration.ts";
-import { httpUrl } from "../kit/http-url.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath, bucketName, cron } from "../kit/text.ts";
 

@@ -1,8 +1,8 @@
 /** What a node knows of the cluster that it belongs to. */
 import { z } from "zod";
+import { host, httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { httpUrl } from "../kit/http-url.ts";
-import { absolutePath, dnsLabel, host, port } from "../kit/text.ts";
+import { absolutePath, dnsLabel, port, token } from "../kit/text.ts";
 import { defaultEnginePorts } from "./consensus.ts";
 
 const peer = section(
@@ -58,19 +58,12 @@ export const cluster = section(
       apply: "hot",
       example: "https://node-1:8443",
     }),
-    joinToken: option(
-      z
-        .string()
-        .regex(/^[\x21-\x7e]{32,512}$/, "32 to 512 printable ASCII characters without spaces")
-        .optional(),
-      {
-        description:
-          "Secret that the nodes of a cluster share; a node proves by it that it may join. It is never sent.",
-        apply: "restart",
-        secret: true,
-        env: ["QUORUMKIT_JOIN_TOKEN"],
-      },
-    ),
+    joinToken: option(token(32).optional(), {
+      description: "Secret that the nodes of a cluster share; a node proves by it that it may join. It is never sent.",
+      apply: "restart",
+      secret: true,
+      env: ["QUORUMKIT_JOIN_TOKEN"],
+    }),
     joinTokenFile: option(absolutePath().optional(), {
       description: "File that holds the join token alone.",
       apply: "restart",

@@ -1,5 +1,6 @@
 /** Where membership, leadership and the task state live: a SQLite file on one machine, etcd past one. */
 import { z } from "zod";
+import { etcdUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
@@ -8,14 +9,6 @@ import { tls } from "./tls.ts";
 
 /** The ports of a managed etcd where the spec gives none. */
 export const defaultEnginePorts = { client: 2379, peer: 2380 } as const;
-
-const endpoint = () =>
-  z
-    .string()
-    .regex(
-      /^https?:\/\/(?:[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\]):\d{1,5}$/,
-      "an URL of scheme, host and port, for example https://etcd-1:2379",
-    );
 
 /** `consensus` in files. */
 export const consensus = section(
@@ -31,7 +24,7 @@ export const consensus = section(
       description: "Whether the node starts and supervises etcd itself, or uses the one at endpoints.",
       apply: "migrate",
     }),
-    endpoints: option(z.array(endpoint()).default([]), {
+    endpoints: option(z.array(etcdUrl()).default([]), {
       description: "Client URLs of an external etcd.",
       apply: "rolling",
       example: ["https://etcd-1:2379", "https://etcd-2:2379", "https://etcd-3:2379"],

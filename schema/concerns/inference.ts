@@ -1,23 +1,23 @@
 /** The `inference` workload (system ollamamax): a gateway over model servers. Its fault tolerance is the section of that name. */
 import { z } from "zod";
+import { httpUrl, registryHost } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { httpUrl } from "../kit/http-url.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { absolutePath, dnsLabel, host, port } from "../kit/text.ts";
+import { absolutePath, dnsLabel, port } from "../kit/text.ts";
 
 const kit = { apply: "hot" } as const;
 
 /** A name of a model as Ollama has it, for example `llama3.2:1b` or `hf.co/owner/model:Q4_K_M`. */
 const modelName = () =>
-  z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._/:-]{0,254}$/, "a model name, for example llama3.2:1b");
+  z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._/:-]{0,254}$/, "a model name: up to 255 letters, digits and . _ / : -");
 
 const origin = () =>
   z
     .string()
     .regex(
       /^(?:\*|[A-Za-z][A-Za-z0-9+.-]*:\/\/[A-Za-z0-9_.:[\]-]+)$/,
-      "an origin without a path, for example https://chat.example.com, or *",
+      "an origin without a path, for example https://chat.example.com or *",
     );
 
 const backend = section(
@@ -59,6 +59,7 @@ const modelServer = section(
     binary: option(absolutePath().optional(), {
       description: "The program. Without it QUORUMKIT_OLLAMA, else ollama on PATH.",
       apply: "rolling",
+      example: "/usr/local/bin/ollama",
     }),
     port: option(port().default(11_434), {
       description: "Port it listens on, on 127.0.0.1 alone.",
@@ -73,7 +74,10 @@ const modelServer = section(
         .record(
           z
             .string()
-            .regex(/^(?:OLLAMA|CUDA|ROCR|HIP|HSA|GGML|GPU)_[A-Z0-9_]{1,60}$/, "a variable of Ollama or its GPU"),
+            .regex(
+              /^(?:OLLAMA|CUDA|ROCR|HIP|HSA|GGML|GPU)_[A-Z0-9_]{1,60}$/,
+              "a variable of Ollama or its GPU, in capitals, that begins with OLLAMA_, CUDA_, ROCR_, HIP_, HSA_, GGML_ or GPU_",
+            ),
           z.string(),
         )
         .default({}),
@@ -212,7 +216,7 @@ const pulls = section(
       description: "Lets clients pull, push, create, copy and delete models.",
       ...kit,
     }),
-    registries: option(z.array(host()).max(64).default(["registry.ollama.ai"]), {
+    registries: option(z.array(registryHost()).max(64).default(["registry.ollama.ai"]), {
       description: "Registries that models may be pulled from, pushed to and created from.",
       ...kit,
       example: ["registry.ollama.ai", "hf.co"],

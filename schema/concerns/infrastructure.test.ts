@@ -87,7 +87,7 @@ describe("ranges and forms", () => {
     [
       "api.tls.cert_file",
       "node.crt",
-      'cert_file must be an absolute path, for example /var/lib/quorumkit, got "node.crt"',
+      'cert_file must be an absolute path, for example /etc/ssl/certs/node.crt, got "node.crt"',
     ],
     ["api.body_limit", "2Gi", "body_limit must be between 1Ki and 1Gi, got 2Gi"],
     ["api.request_timeout", "0s", "request_timeout must be between 1s and 1h0m0s, got 0s"],
@@ -135,7 +135,11 @@ describe("ranges and forms", () => {
     ["resources.cpu.affinity", "numa-node-0"],
     ["resources.cpu.affinity", "0-3,8"],
     ["resources.requests.memory", "32GB"],
-    ["resources.requests.cpu", "two", 'cpu must be a CPU quantity, for example 500m, 1 or 2.5, got "two"'],
+    [
+      "resources.requests.cpu",
+      "two",
+      'cpu must be a number of cores, or of thousandths of one with m, for example 2, 0.25 or 500m, got "two"',
+    ],
     ["resources.storage.read_ahead", "2MB"],
     ["gc.max_pause", "10ms"],
     ["gc.target_percentage", 5, "target_percentage must be between 10 and 1000, got 5"],

@@ -1,8 +1,9 @@
 /** A cluster on Kubernetes: what is particular to the place. Nothing here reaches a node's own config. */
 import { z } from "zod";
+import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, cidr, dnsLabel, host, port } from "../kit/text.ts";
+import { absolutePath, cidr, dnsLabel, labelValue, objectName, port } from "../kit/text.ts";
 import { keepData, startTimeout } from "./target-waiting.ts";
 
 /**
@@ -22,11 +23,11 @@ export const stopPhasesSeconds = 145;
 const labelKey = () =>
   z
     .string()
-    .regex(/^(?:[a-z0-9]([-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/, "a label key");
-const labelValue = () =>
-  z.string().regex(/^(?:[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$/, "a label value of at most 63 characters");
+    .regex(
+      /^(?:[a-z0-9]([-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/,
+      "a label key: up to 63 letters (A to Z) and digits, with . _ - inside, and perhaps a domain and a slash before them, for example team or example.com/team",
+    );
 const labels = () => z.record(labelKey(), labelValue());
-const objectName = () => z.string().regex(/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/, "a name of a Kubernetes object");
 
 const mount = section(
   { title: "Mount", description: "An existing Secret or ConfigMap that nodes and load balancer see as files." },
@@ -39,6 +40,7 @@ const mount = section(
     configMap: option(objectName().optional(), {
       description: "ConfigMap to mount; either this or secret.",
       apply: "rolling",
+      example: "api-authorities",
     }),
     directory: option(absolutePath(), {
       description: "Where its keys are seen as files. Options that name files, as api.tls.cert_file, name them there.",
@@ -54,12 +56,13 @@ const toleration = section(
     key: option(labelKey().optional(), {
       description: "Key of the taint; every taint where none is given.",
       apply: "rolling",
+      example: "dedicated",
     }),
     operator: option(z.enum(["Equal", "Exists"]).default("Equal"), {
       description: "Whether the value has to be the same.",
       apply: "rolling",
     }),
-    value: option(labelValue().optional(), { description: "Its value.", apply: "rolling" }),
+    value: option(labelValue().optional(), { description: "Its value.", apply: "rolling", example: "orders" }),
     effect: option(z.enum(["NoSchedule", "PreferNoSchedule", "NoExecute"]).optional(), {
       description: "Its effect; every effect where none is given.",
       apply: "rolling",
@@ -78,6 +81,7 @@ const scheduling = section(
     nodeSelector: option(labels().default({}), {
       description: "Labels that a machine must have.",
       apply: "rolling",
+      example: { disk: "nvme" },
     }),
     tolerations: option(z.array(toleration).max(32).default([]), {
       description: "Taints of machines that are accepted.",
@@ -86,6 +90,7 @@ const scheduling = section(
     priorityClass: option(objectName().optional(), {
       description: "Existing priority class of the nodes, so that others are evicted before them.",
       apply: "rolling",
+      example: "high-priority",
     }),
   },
 );
@@ -101,6 +106,7 @@ const certificates = section(
     issuer: option(objectName().optional(), {
       description: "Existing issuer of cert-manager; it has to issue from an authority of its own (ca.crt).",
       apply: "rolling",
+      example: "cluster-ca",
     }),
     issuerKind: option(z.enum(["Issuer", "ClusterIssuer"]).default("Issuer"), {
       description: "Kind of that issuer.",
@@ -126,6 +132,7 @@ const networkPolicies = section(
     clientNamespaces: option(z.array(dnsLabel()).max(64).default([]), {
       description: "Namespaces whose pods may use the API. Everybody may where neither these nor networks are given.",
       apply: "hot",
+      example: ["shop"],
     }),
     clientNetworks: option(z.array(cidr()).max(64).default([]), {
       description: "Networks outside of Kubernetes that may use the API, through the load balancer's address.",
@@ -140,6 +147,7 @@ const networkPolicies = section(
       description:
         "Networks that nodes and Alertmanager may reach beyond the cluster: webhooks, buckets, model servers.",
       apply: "hot",
+      example: ["10.0.0.0/8"],
     }),
   },
 );
@@ -159,22 +167,27 @@ const ingress = section(
     className: option(objectName().optional(), {
       description: "Ingress class; the cluster's default where none is given.",
       apply: "hot",
+      example: "nginx",
     }),
     tlsSecret: option(objectName().optional(), {
       description: "Existing Secret with the certificate of the host name.",
       apply: "hot",
+      example: "orders-certificate",
     }),
     gateway: option(objectName().optional(), {
       description: "Existing Gateway that an HTTPRoute is attached to.",
       apply: "hot",
+      example: "public",
     }),
     gatewayNamespace: option(dnsLabel().optional(), {
       description: "Its namespace; that of the cluster where none is given.",
       apply: "hot",
+      example: "gateways",
     }),
     annotations: option(z.record(labelKey(), z.string()).default({}), {
       description: "Annotations, for example those of an ingress controller.",
       apply: "hot",
+      example: { "example.com/owner": "orders" },
     }),
   },
 );
@@ -202,14 +215,17 @@ export const kubernetes = section(
     kubeconfig: option(absolutePath().optional(), {
       description: "Kubeconfig file. Without it: KUBECONFIG, then ~/.kube/config.",
       apply: "hot",
+      example: "/home/ada/.kube/config",
     }),
     context: option(z.string().min(1).optional(), {
       description: "Context of the kubeconfig; its current one where none is given.",
       apply: "migrate",
+      example: "production",
     }),
     namespace: option(dnsLabel().optional(), {
       description: "Namespace; the name of the cluster where none is given.",
       apply: "migrate",
+      example: "orders",
     }),
     createNamespace: option(z.boolean().default(true), {
       description: "Makes the namespace, with restricted pod security. Off: it has to be there.",
@@ -218,12 +234,14 @@ export const kubernetes = section(
     serviceAccount: option(objectName().optional(), {
       description: "Existing service account of the nodes; one is made where none is given.",
       apply: "rolling",
+      example: "orders-nodes",
     }),
     joinTokenSecret: option(objectName().optional(), {
       description: "Existing Secret with the key join-token; one is made where none is given.",
       apply: "rolling",
+      example: "orders-join-token",
     }),
-    image: option(z.string().min(1).default("quorumkit/node:0.1.0"), {
+    image: option(imageName().default("quorumkit/node:0.1.0"), {
       description: "Image of the node.",
       apply: "rolling",
     }),
@@ -234,6 +252,7 @@ export const kubernetes = section(
     imagePullSecrets: option(z.array(objectName()).max(16).default([]), {
       description: "Existing Secrets that registries are entered with.",
       apply: "rolling",
+      example: ["registry-login"],
     }),
     storageClass: option(objectName().optional(), {
       description: "Storage class of the volumes; the cluster's default where none is given.",
@@ -247,10 +266,12 @@ export const kubernetes = section(
     labels: option(labels().default({}), {
       description: "Labels that every object gets beside the kit's own.",
       apply: "hot",
+      example: { team: "orders" },
     }),
     annotations: option(z.record(labelKey(), z.string()).default({}), {
       description: "Annotations of the load balancer's Service, for example those of a cloud.",
       apply: "hot",
+      example: { "example.com/owner": "orders" },
     }),
     balancers: option(z.int().min(1).max(10).default(2), {
       description: "Load balancers (load_balancer) behind the Service; with that off the Service leads to the nodes.",

@@ -1,9 +1,10 @@
 /** The load balancer in front of the nodes, and balancing between regions. */
 import { z } from "zod";
+import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { absolutePath, cidr, host, port } from "../kit/text.ts";
+import { absolutePath, cidr, port } from "../kit/text.ts";
 import { tls } from "./tls.ts";
 
 const hot = "hot" as const;
@@ -247,7 +248,7 @@ export const loadBalancer = section(
       description: "Type of the Kubernetes Service that clients use.",
       apply: hot,
     }),
-    image: option(z.string().min(1).default("quorumkit/load-balancer:0.1.0"), {
+    image: option(imageName().default("quorumkit/load-balancer:0.1.0"), {
       description: "Image of the load balancer; it has to be on the host or in a registry that the host can reach.",
       apply: "rolling",
     }),

@@ -1,8 +1,9 @@
 /** The model servers that a target makes beside the nodes (system ollamamax). Nodes see them as `inference.backends`. */
 import { z } from "zod";
+import { imageName } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { cpuQuantity } from "../kit/text.ts";
+import { cpuQuantity, objectName } from "../kit/text.ts";
 import { systems, type SystemName } from "../presets/systems.ts";
 
 const kit = { source: "quorumkit" } as const;
@@ -19,14 +20,17 @@ const gpus = section(
     resource: option(
       z
         .string()
-        .regex(/^[a-z0-9][a-z0-9.-]{0,200}\/[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, "a resource such as nvidia.com/gpu")
+        .regex(
+          /^[a-z0-9][a-z0-9.-]{0,200}\/[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
+          "the name of a resource of Kubernetes: a domain, a slash and a name",
+        )
         .default("nvidia.com/gpu"),
       { description: "Name under which Kubernetes gives them out.", apply: "rolling", ...kit },
     ),
     driver: option(
       z
         .string()
-        .regex(/^[a-z0-9][a-z0-9.-]{0,62}$/, "a driver name")
+        .regex(/^[a-z0-9][a-z0-9.-]{0,62}$/, "a driver name: up to 63 lower-case letters, digits and . -")
         .default("nvidia"),
       {
         description: "Driver of the device request on a Docker host.",
@@ -40,18 +44,12 @@ const gpus = section(
       ...kit,
       example: ["0"],
     }),
-    runtimeClass: option(
-      z
-        .string()
-        .regex(/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/, "a runtime class")
-        .optional(),
-      {
-        description: "Runtime class of the pods, where GPUs need one.",
-        apply: "rolling",
-        ...kit,
-        example: "nvidia",
-      },
-    ),
+    runtimeClass: option(objectName().optional(), {
+      description: "Runtime class of the pods, where GPUs need one.",
+      apply: "rolling",
+      ...kit,
+      example: "nvidia",
+    }),
   },
 );
 
@@ -97,7 +95,7 @@ export const modelServers = section(
         "Who makes them. beside: the target, one for each member. external: nobody, those of inference.backends are there already. auto: beside on compose and kubernetes, external on processes of a machine.",
       apply: "migrate",
     }),
-    image: option(z.string().min(1).default("ollama/ollama:0.9.6"), {
+    image: option(imageName().default("ollama/ollama:0.9.6"), {
       description: "Image of the model server, where it is a container.",
       apply: "rolling",
       ...kit,

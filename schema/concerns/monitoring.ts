@@ -1,10 +1,10 @@
 /** Metrics, logs and traces of a node, and how they are collected. */
 import { z } from "zod";
+import { host, httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { httpUrl } from "../kit/http-url.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { absolutePath, host, port } from "../kit/text.ts";
+import { absolutePath, port } from "../kit/text.ts";
 
 const tracing = section(
   { title: "Tracing", description: "Traces of requests over OTLP." },

@@ -1,14 +1,11 @@
 /** What a node knows of the other regions of its cluster. The plan writes it from `regions` of a spec. */
 import { z } from "zod";
-import { httpUrl } from "../kit/http-url.ts";
+import { httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, dnsLabel } from "../kit/text.ts";
+import { absolutePath, dnsLabel, token } from "../kit/text.ts";
 import { disasterRecovery } from "./disaster-recovery.ts";
 
 export const regionModes = ["stretched", "standby"] as const;
-
-export const sharedSecret = () =>
-  z.string().regex(/^[\x21-\x7e]{32,512}$/, "32 to 512 printable ASCII characters without spaces");
 
 const region = section(
   { title: "Region with data", description: "A region that can be the primary." },
@@ -53,7 +50,7 @@ export const multiRegion = section(
       apply: "hot",
       example: ["https://orders-witness-us-west-2-1.us-west-2.orders.internal:8443"],
     }),
-    witnessToken: option(sharedSecret().optional(), {
+    witnessToken: option(token(32).optional(), {
       description: "Bearer token that the witnesses take.",
       apply: "hot",
       secret: true,

@@ -1,19 +1,28 @@
 /** The node itself: who it is, which of the two roles it has, and where it stands. */
 import { z } from "zod";
+import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { dnsLabel, host } from "../kit/text.ts";
+import { dnsLabel, labelValue } from "../kit/text.ts";
 
 /** The name of a region, zone or rack: `us-west-2`, `us-west-2a`, `East US`, `rack-1`. */
 export const placeName = () =>
-  z.string().regex(/^[A-Za-z0-9](?:[A-Za-z0-9 ._-]{0,62})$/, "letters, digits, spaces, dots, underscores and hyphens");
+  z
+    .string()
+    .regex(
+      /^[A-Za-z0-9](?:[A-Za-z0-9 ._-]{0,62})$/,
+      "a letter or digit, then up to 62 letters (A to Z), digits, spaces and . _ -",
+    );
 
 /** Labels in the form of Kubernetes: names and values of at most 63 characters. */
 export const nodeLabels = () =>
   z.record(
-    z.string().regex(/^[A-Za-z0-9](?:[A-Za-z0-9._/-]{0,61}[A-Za-z0-9])?$/, "a label name of at most 63 characters"),
     z
       .string()
-      .regex(/^(?:[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)?$/, "a label value of at most 63 characters"),
+      .regex(
+        /^[A-Za-z0-9](?:[A-Za-z0-9._/-]{0,61}[A-Za-z0-9])?$/,
+        "a label name: up to 63 letters (A to Z) and digits, with . _ / - inside",
+      ),
+    labelValue(),
   );
 
 /** `node` in files. Leading is no role: leaders are elected. What a node does for artifacts is `artifacts.role`. */

@@ -1,16 +1,16 @@
 /** What watches a cluster: Prometheus, alerts, Alertmanager, Grafana and exporters. Nothing here reaches a node's config. */
 import { z } from "zod";
+import { host, httpUrl, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { httpUrl } from "../kit/http-url.ts";
 import { option, section } from "../kit/option.ts";
-import { dnsLabel, host, port } from "../kit/text.ts";
+import { dnsLabel, port } from "../kit/text.ts";
 
 const hot = "hot" as const;
 
 const enabled = (byDefault: boolean, description: string) =>
   option(z.boolean().default(byDefault), { description, apply: hot });
 const image = (byDefault: string, what: string) =>
-  option(z.string().min(1).default(byDefault), {
+  option(imageName().default(byDefault), {
     description: `Image of ${what}; it has to be on the host or in a registry that the host can reach.`,
     apply: "rolling",
   });
@@ -108,7 +108,7 @@ const receiver = section(
       description: "How it is told: webhook and slack need url, pagerduty needs key.",
       apply: hot,
     }),
-    url: option(httpUrl().optional(), {
+    url: option(httpUrl({ query: true, password: true }).optional(), {
       description: "Where alerts are posted; whoever knows it can post there.",
       apply: hot,
       secret: true,
@@ -138,7 +138,14 @@ const alertmanager = section(
     port: uiPort(9093, "its pages"),
     groupBy: option(
       z
-        .array(z.string().regex(/^[a-zA-Z_][a-zA-Z0-9_]*$/, "a label name"))
+        .array(
+          z
+            .string()
+            .regex(
+              /^[a-zA-Z_][a-zA-Z0-9_]*$/,
+              "a label name of Prometheus: letters, digits and underscores, no digit first",
+            ),
+        )
         .max(16)
         .default(["cluster", "alertname"]),
       {
@@ -167,7 +174,7 @@ const alertmanager = section(
       description: "Where alerts are sent. Without any they are only seen in Alertmanager.",
       apply: hot,
     }),
-    watchdogUrl: option(httpUrl().optional(), {
+    watchdogUrl: option(httpUrl({ query: true, password: true }).optional(), {
       description: "A dead man's switch: it is called all the time, and has to raise the alarm when it is not.",
       apply: hot,
       secret: true,

@@ -1,5 +1,6 @@
 /** The libp2p host: discovery, join requests, gossip and block transfer. Never membership or durable state. */
 import { z } from "zod";
+import { portPattern } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath, multiaddr, port } from "../kit/text.ts";
 import { tls } from "./tls.ts";
@@ -9,12 +10,11 @@ const listenMultiaddr = () =>
   z
     .string()
     .regex(
-      /^\/(?:ip4\/\d{1,3}(?:\.\d{1,3}){3}|ip6\/[0-9A-Fa-f:]+)\/tcp\/(?:[1-9]\d{0,3}|[1-5]\d{4}|6[0-4]\d{3}|65[0-4]\d{2}|655[0-2]\d|6553[0-5])$/,
+      new RegExp(String.raw`^/(?:ip4/\d{1,3}(?:\.\d{1,3}){3}|ip6/[0-9A-Fa-f:]+)/tcp/${portPattern}$`),
       "a TCP multiaddr of this host, for example /ip4/0.0.0.0/tcp/4001",
     );
 
-const peerId = () =>
-  z.string().regex(/^(?:12D3KooW|Qm|16Uiu2HA)[1-9A-HJ-NP-Za-km-z]{38,60}$/, "a libp2p peer id, for example 12D3KooW…");
+const peerId = () => z.string().regex(/^(?:12D3KooW|Qm|16Uiu2HA)[1-9A-HJ-NP-Za-km-z]{38,60}$/, "a libp2p peer id");
 
 const discovery = section(
   { title: "Discovery", description: "How nodes find each other beside bootstrap_peers." },
@@ -79,6 +79,7 @@ export const p2p = section(
     allowedPeers: option(z.array(peerId()).default([]), {
       description: "Peer ids that may connect beside the nodes of the cluster; everyone else is refused.",
       apply: "hot",
+      example: ["12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp"],
     }),
     identityFile: option(absolutePath().optional(), {
       description: "Private key that the peer id comes from; p2p.key in the data directory where none is given.",

@@ -1,21 +1,24 @@
 /** Regions and clouds that a cluster is deployed to, and what holds when one is lost. */
 import { z } from "zod";
+import { host, httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { httpUrl } from "../kit/http-url.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { bucketName, cidr, dnsLabel, host } from "../kit/text.ts";
+import { bucketName, cidr, dnsLabel, token } from "../kit/text.ts";
 import { disasterRecovery } from "./disaster-recovery.ts";
-import { regionModes, sharedSecret } from "./multi-region.ts";
+import { regionModes } from "./multi-region.ts";
 import { placeName } from "./node.ts";
 import { regionsDns } from "./regions-dns.ts";
 
 const resourceName = () =>
   z
     .string()
-    .regex(/^[A-Za-z0-9][A-Za-z0-9 ._/-]{0,127}$/, "letters, digits, spaces, dots, slashes, underscores and hyphens");
+    .regex(
+      /^[A-Za-z0-9][A-Za-z0-9 ._/-]{0,127}$/,
+      "a letter or digit, then up to 127 letters, digits, spaces and . _ / -",
+    );
 
-const jurisdiction = () => z.string().regex(/^[A-Z]{2}$/, "a two-letter code, for example EU or US");
+const jurisdiction = () => z.string().regex(/^[A-Z]{2}$/, "a code of two capitals, for example EU or US");
 
 const location = section(
   { title: "Location", description: "Where the region is, for geographic balancing." },
@@ -204,7 +207,7 @@ export const regions = section(
       apply: "migrate",
       example: "us-west-2",
     }),
-    secret: option(sharedSecret().optional(), {
+    secret: option(token(32).optional(), {
       description:
         "The same in the stack of each region: tokens and the authority of certificates that regions share are derived from it. Draw it: openssl rand -hex 32.",
       apply: "rolling",

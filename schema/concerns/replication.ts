@@ -5,10 +5,7 @@
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
-
-/** A region, as clouds name theirs: `us-west-2`, `East US`. */
-const regionName = () =>
-  z.string().regex(/^[A-Za-z0-9](?:[A-Za-z0-9 ._-]{0,62})$/, "letters, digits, spaces, dots, underscores and hyphens");
+import { placeName } from "./node.ts";
 
 const crossRegion = section(
   { title: "Cross-region replication", description: "Copies in other regions." },
@@ -17,7 +14,7 @@ const crossRegion = section(
       description: "Copies data to the other regions.",
       apply: "rolling",
     }),
-    regions: option(z.array(regionName()).default([]), {
+    regions: option(z.array(placeName()).default([]), {
       description: "Regions that hold copies.",
       apply: "rolling",
       example: ["us-west-2", "us-east-1", "eu-west-1"],

@@ -1,23 +1,28 @@
 /** Security of the API: who gets in, what they may do, what is written down, and which TLS is spoken. */
 import { z } from "zod";
+import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, cidr, host } from "../kit/text.ts";
+import { absolutePath, cidr, time, token } from "../kit/text.ts";
 import { authentication } from "./authentication.ts";
 
 const name = () =>
   z
     .string()
-    .regex(/^[A-Za-z0-9](?:[A-Za-z0-9 ._@-]{0,126}[A-Za-z0-9])?$/, "letters, digits, spaces and . _ @ - inside");
-const roleName = () => z.string().regex(/^[a-z][a-z0-9_-]{0,62}$/, "a lower-case name, for example admin");
+    .regex(
+      /^[A-Za-z0-9](?:[A-Za-z0-9 ._@+-]{0,126}[A-Za-z0-9])?$/,
+      "up to 128 letters (A to Z) and digits, with spaces and . _ @ + - inside",
+    );
+const roleName = () =>
+  z.string().regex(/^[a-z][a-z0-9_-]{0,62}$/, "a lower-case name: a letter, then up to 62 letters, digits and _ -");
 const permission = () =>
   z
     .string()
     .regex(
       /^(?:\*|[a-z][a-z0-9_-]{0,62}(?::(?:\*|[a-z][a-z0-9_-]{0,62}))?)$/,
-      "a permission or role: *, read, data:write or cluster:*",
+      "a permission or role in lower case, for example *, read, data:write or cluster:*",
     );
-const taskType = () => z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "the type of a task, for example build");
-const token = () => z.string().regex(/^[\x21-\x7e]{16,512}$/, "16 to 512 printable ASCII characters without spaces");
+const taskType = () =>
+  z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "the type of a task: up to 63 letters, digits and . _ : -");
 
 const user = section(
   { title: "User", description: "Somebody who logs in with a password." },
@@ -60,7 +65,7 @@ const role = section(
 const apiKey = section(
   { title: "API key", description: "A key of a program, with its permissions and limits." },
   {
-    key: option(token().optional(), { description: "The key itself.", apply: "hot", secret: true }),
+    key: option(token(16).optional(), { description: "The key itself.", apply: "hot", secret: true }),
     keyHash: option(
       z
         .string()
@@ -132,7 +137,10 @@ const apiKey = section(
             .array(
               z
                 .string()
-                .regex(/^[A-Za-z0-9*][A-Za-z0-9._/:*-]{0,254}$/, "a model name, where * stands for any characters"),
+                .regex(
+                  /^[A-Za-z0-9*][A-Za-z0-9._/:*-]{0,254}$/,
+                  "a model name: up to 255 letters, digits and . _ / : -, where * stands for any characters",
+                ),
             )
             .max(256)
             .default([]),
@@ -163,8 +171,9 @@ const apiKey = section(
       apply: "hot",
       example: ["10.0.0.0/8"],
     }),
-    expiresAt: option(z.iso.datetime({ offset: true }).optional(), {
-      description: "Time from which the key is refused. Without it the key doesn't expire.",
+    expiresAt: option(time.optional(), {
+      description:
+        "Time from which the key is refused; a date alone is the start of that day in UTC. Without it the key doesn't expire.",
       apply: "hot",
       example: "2027-12-31T23:59:59Z",
     }),
@@ -273,7 +282,7 @@ const tls = section(
 export const security = section(
   { title: "Security", description: "Credentials, permissions, audit and TLS policy." },
   {
-    adminToken: option(token().optional(), {
+    adminToken: option(token(16).optional(), {
       description: "Bearer token with every permission. Without any credential admin paths are closed.",
       apply: "hot",
       secret: true,

@@ -1,15 +1,24 @@
 /** Where a cluster runs, and what is particular to that place. Nothing here reaches the node's own config. */
 import { z } from "zod";
+import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, cidr, dnsLabel, host, port } from "../kit/text.ts";
+import { absolutePath, cidr, port } from "../kit/text.ts";
 import { kubernetes } from "./kubernetes.ts";
 import { keepData, startTimeout, stopTimeout } from "./target-waiting.ts";
+
+const account = () =>
+  z
+    .string()
+    .regex(
+      /^[a-z_][a-z0-9_-]{0,31}$/,
+      "an account name: up to 32 lower-case letters, digits and _ -, a letter or _ first",
+    );
 
 const container = section(
   { title: "Container", description: "One container on a Docker host, through @pulumi/docker." },
   {
-    image: option(z.string().min(1).default("quorumkit/node:0.1.0"), {
+    image: option(imageName().default("quorumkit/node:0.1.0"), {
       description: "Image of the node; it has to be on the Docker host or in a registry that the host can reach.",
       apply: "rolling",
     }),
@@ -43,12 +52,14 @@ const systemd = section(
     identityFile: option(absolutePath().optional(), {
       description: "Private key for ssh. Without it ssh decides (agent, ~/.ssh/config).",
       apply: "hot",
+      example: "/home/ada/.ssh/id_ed25519",
     }),
     knownHostsFile: option(absolutePath().optional(), {
       description: "Known hosts of ssh. An unknown host key is always refused.",
       apply: "hot",
+      example: "/etc/ssh/ssh_known_hosts",
     }),
-    serviceUser: option(dnsLabel().default("quorumkit"), {
+    serviceUser: option(account().default("quorumkit"), {
       description: "Account that the node runs as; made as a system user where it is missing.",
       apply: "rolling",
     }),
@@ -60,6 +71,7 @@ const systemd = section(
       description:
         "Node.js 24 on the host. Without it the Node that runs Pulumi is copied there, which needs a host of the same system and processor.",
       apply: "rolling",
+      example: "/usr/bin/node",
     }),
     restartDelay: option(duration({ min: "1s", max: "10m" }).default("5s"), {
       description: "Wait before systemd restarts a failed node (RestartSec).",
@@ -68,7 +80,10 @@ const systemd = section(
     memoryMax: option(
       z
         .string()
-        .regex(/^(?:\d+[KMGT]?|infinity)$/, "a systemd size, for example 512M")
+        .regex(
+          /^(?:\d+(?:\.\d+)?[KMGT]?|(?:[1-9]\d?|100)%|infinity)$/,
+          "a size as systemd has it, for example 512M, 1.5G, 80% or infinity",
+        )
         .default("infinity"),
       {
         description: "Memory limit of the unit (MemoryMax).",
@@ -112,7 +127,7 @@ const compose = section(
     description: "A cluster with everything around it as containers of one Docker host.",
   },
   {
-    image: option(z.string().min(1).default("quorumkit/node:0.1.0"), {
+    image: option(imageName().default("quorumkit/node:0.1.0"), {
       description: "Image of the node; it has to be on the Docker host or in a registry that the host can reach.",
       apply: "rolling",
     }),

@@ -1,9 +1,12 @@
 /** Says what is wrong with a value: one problem a place, each with its path, the value it got and the value it wants. */
 import { z } from "zod";
-import { formatDuration, durationBounds, durationPattern, parseDuration } from "./duration.ts";
-import { snakeCase, wirePath } from "./naming.ts";
-import { sizeBounds, sizePattern } from "./size.ts";
-import { listOptions, rangeOf, schemaAt, typeOf, unionBranch, unwrap, shapeOf } from "./walk.ts";
+import { durationPattern } from "./duration.ts";
+import { camelCase, snakeCase, toWire } from "./naming.ts";
+import { sizePattern } from "./size.ts";
+import { defaultOf, findDetails, listOptions, schemaAt, unionBranch, unwrap, shapeOf } from "./walk.ts";
+import { describeWanted, isMalformed } from "./wanted.ts";
+
+type Path = readonly (string | number)[];
 
 /** One thing that is wrong, or (a warning) unwise. */
 export interface Problem {
@@ -36,97 +39,93 @@ export function describeIssues(
   input: unknown,
   issues: readonly z.core.$ZodIssue[],
 ): Problem[] {
-  return issues.flatMap((issue) => describeIssue(schema, input, issue));
+  const problems = issues.flatMap((issue) => describeIssue(schema, input, issue));
+  // A value that is too long and of the wrong form is one mistake, and so is a list where a text belongs.
+  return problems.filter(({ path }, index) => problems.findIndex((other) => other.path === path) === index);
 }
 
 function describeIssue(schema: z.core.$ZodType, input: unknown, issue: z.core.$ZodIssue): Problem[] {
-  const path = issue.path as (string | number)[];
+  const path = issue.path as Path;
   if (issue.code === "unrecognized_keys") {
     return issue.keys.map((key) => unknownKey(schema, [...path, key], input));
   }
-  if (issue.code === "invalid_key" || issue.code === "invalid_element") {
-    return issue.issues.flatMap((inner) => describeIssue(schema, input, { ...inner, path: [...path, ...inner.path] }));
-  }
-  const field = schemaAt(schema, path, input);
-  const value = valueAt(input, path);
-  const name = leafName(path);
-  const want = describeWanted(field, issue);
-  if (value === undefined) {
-    return [{ severity: "error", path: wirePath(path), message: `${name} is required`, want, rule: "required" }];
-  }
-  const got = isSecret(field) || isPasted(path, value) ? hidden : value;
-  const rule = ruleOf(field, issue, value);
-  const message = `${name} must be ${want}, got ${show(got)}`;
-  return [{ severity: "error", path: wirePath(path), message, got, want, rule }];
+  if (issue.code === "invalid_key") return issue.issues.map((inner) => wrongKey(schema, path, input, inner));
+  const field = schemaAt(schema, path, input) ?? kindsAt(schema, path, input);
+  const name = leafName(schema, path, input);
+  const want = describeWanted(field, issue, exampleAt(schema, path, input));
+  const told = { severity: "error", path: writtenPath(schema, path, input), want } as const;
+  if (valueAt(input, path) === undefined) return [{ ...told, message: `${name} is required`, rule: "required" }];
+  const got = shownValue(schema, path, input);
+  return [{ ...told, message: `${name} must be ${want}, got ${show(got)}`, got, rule: ruleOf(field, issue) }];
 }
 
-/** What a field wants: `between 10s and 30m0s`, `one of info, warn`, `an integer of at least 1`. */
-export function describeWanted(field: z.core.$ZodType | undefined, issue?: z.core.$ZodIssue): string {
-  if (field === undefined) return issue?.message ?? "another value";
-  const range = rangeOf(field);
-  const inner = unwrap(field);
-  const type = typeOf(field);
-  const noun = type.startsWith("one of") || inner instanceof z.ZodLiteral ? type : withArticle(type);
-  if (range !== undefined) {
-    const text = durationBounds.has(inner)
-      ? (bound: string) => formatDuration(parseDuration(bound))
-      : (bound: string) => bound;
-    const wrongType = issue !== undefined && (issue.code === "invalid_type" || isMalformed(inner, issue.input));
-    const prefix = wrongType ? `${noun} ` : "";
-    if (range.min !== undefined && range.max !== undefined)
-      return `${prefix}between ${text(range.min)} and ${text(range.max)}`;
-    if (range.min !== undefined) return `${prefix}at least ${text(range.min)}`;
-    if (range.max !== undefined) return `${prefix}at most ${text(range.max)}`;
-  }
-  if (issue?.code === "invalid_format" && issue.format === "regex") return issue.message;
-  // Says more than the types of its branches, where the schema has words for it.
-  if (issue?.code === "invalid_union" && issue.message !== "Invalid input") return issue.message;
-  if (issue?.code === "invalid_format" && issue.format === "datetime") {
-    return "a time with its zone, for example 2027-12-31T23:59:59Z";
-  }
-  if (issue?.code === "invalid_format") return `a valid ${issue.format}`;
-  if (issue?.code === "too_small") return `${noun} with at least ${String(issue.minimum)} ${unitOf(issue.origin)}`;
-  if (issue?.code === "too_big") return `${noun} with at most ${String(issue.maximum)} ${unitOf(issue.origin)}`;
-  if (issue?.code === "custom" && !durationBounds.has(inner) && !sizeBounds.has(inner)) return issue.message;
-  if (durationBounds.has(inner)) return "a duration, for example 150ms, 5s or 10m";
-  if (sizeBounds.has(inner)) return "a size, for example 512Mi or 50Gi";
-  return noun;
-}
-
-function unitOf(origin: string): string {
-  return origin === "string" ? "characters" : "items";
-}
-
-function isMalformed(inner: z.core.$ZodType, value: unknown): boolean {
-  if (durationBounds.has(inner)) return typeof value !== "string" || !durationPattern.test(value);
-  if (sizeBounds.has(inner)) return typeof value !== "string" || !sizePattern.test(value);
-  return false;
-}
-
-function ruleOf(field: z.core.$ZodType | undefined, issue: z.core.$ZodIssue, value: unknown): string {
+function ruleOf(field: z.core.$ZodType | undefined, issue: z.core.$ZodIssue): string {
   if (issue.code === "invalid_type" || issue.code === "invalid_value" || issue.code === "invalid_union") return "type";
   if (issue.code === "invalid_format") return "format";
-  if (field !== undefined && isMalformed(unwrap(field), value)) return "format";
-  return "range";
+  return field !== undefined && isMalformed(field, issue.input) ? "format" : "range";
+}
+
+/** The kinds that a section may be of, where the path is that of the field which names none of them. */
+function kindsAt(schema: z.core.$ZodType, path: Path, input: unknown): z.core.$ZodType | undefined {
+  const parent = innerAt(schema, path.slice(0, -1), input);
+  if (!(parent instanceof z.ZodDiscriminatedUnion)) return undefined;
+  return z.enum([...(parent._zod.propValues[parent.def.discriminator] ?? [])].map(String));
+}
+
+/** The example of the option at a path, or its default; for an item of a list or map, one out of that of the whole. */
+function exampleAt(schema: z.core.$ZodType, path: Path, input: unknown): unknown {
+  const field = schemaAt(schema, path, input);
+  if (field === undefined || path.length === 0) return undefined;
+  const details = findDetails(field);
+  if (details !== undefined) {
+    const example = details.example ?? defaultOf(field);
+    return typeof example === "object" && Object.keys(example ?? {}).length === 0 ? undefined : toWire(field, example);
+  }
+  if (innerAt(schema, path.slice(0, -1), input) instanceof z.ZodObject) return undefined;
+  return Object.values(exampleAt(schema, path.slice(0, -1), input) ?? {})[0];
+}
+
+/** The problem of a key that a map doesn't take. */
+function wrongKey(schema: z.core.$ZodType, path: Path, input: unknown, issue: z.core.$ZodIssue): Problem {
+  const ofMap = path.slice(0, -1);
+  const map = innerAt(schema, ofMap, input);
+  const [example] = Object.keys(exampleAt(schema, ofMap, input) ?? {});
+  const want = describeWanted(map instanceof z.ZodRecord ? map.def.keyType : undefined, issue, example);
+  const got = path.at(-1);
+  const message = `a key of ${leafName(schema, ofMap, input)} must be ${want}, got ${show(got)}`;
+  return { severity: "error", path: writtenPath(schema, path, input), message, got, want, rule: "format" };
 }
 
 /** The problem of a key that the model doesn't have. Its value is not shown: it may be a secret under a mistyped name. */
-export function unknownKey(schema: z.core.$ZodType, path: readonly (string | number)[], input?: unknown): Problem {
+export function unknownKey(schema: z.core.$ZodType, path: Path, input?: unknown): Problem {
   const key = String(path.at(-1));
-  const parentPath = path.slice(0, -1);
-  const parent = schemaAt(schema, parentPath, input);
-  const inner = parent === undefined ? undefined : unionBranch(unwrap(parent), valueAt(input, parentPath));
-  const known = inner instanceof z.ZodObject ? Object.keys(shapeOf(inner)).map(snakeCase) : [];
+  const known = keysBeside(schema, path, input);
   const near = nearest(key, known);
-  const owner = parentPath.length === 0 ? "the spec" : wirePath(parentPath);
+  const owner = writtenPath(schema, path.slice(0, -1), input);
   return {
     severity: "error",
-    path: parentPath.length === 0 ? key : `${wirePath(parentPath)}.${key}`,
-    message: `${key} is not an option of ${owner}${near === undefined ? "" : `; did you mean ${near}?`}`,
+    path: owner === "" ? key : `${owner}.${key}`,
+    message: `${key} is not an option of ${owner || "the spec"}${near === undefined ? "" : `; did you mean ${near}?`}`,
     got: hidden,
     want: near ?? (known.length > 0 && known.length <= 12 ? `one of ${known.join(", ")}` : "it left out"),
     rule: "unknown-key",
   };
+}
+
+/** The option that an unknown key is likely to stand for, by its name in the schema. */
+export function meantKey(schema: z.core.$ZodType, path: readonly PropertyKey[], input: unknown): string | undefined {
+  const near = nearest(String(path.at(-1)), keysBeside(schema, path, input));
+  return near === undefined ? undefined : camelCase(near);
+}
+
+function keysBeside(schema: z.core.$ZodType, path: readonly PropertyKey[], input: unknown): string[] {
+  const section = innerAt(schema, path.slice(0, -1), input);
+  return section instanceof z.ZodObject ? Object.keys(shapeOf(section)).map(snakeCase) : [];
+}
+
+function innerAt(schema: z.core.$ZodType, path: readonly PropertyKey[], input: unknown): z.core.$ZodType | undefined {
+  const field = schemaAt(schema, path, input);
+  return field === undefined ? undefined : unionBranch(unwrap(field), valueAt(input, path));
 }
 
 /** The known name nearest to a mistyped one, at most two letters or a third of them away. */
@@ -157,8 +156,16 @@ export function isSecret(field: z.core.$ZodType | undefined): boolean {
   return field !== undefined && listOptions(field).some(({ details }) => details.secret === true);
 }
 
+/** The value at a path as a problem may have it. Of an URL that is no secret, password and query may still be one. */
+export function shownValue(schema: z.core.$ZodType, path: Path, input: unknown): unknown {
+  const value = valueAt(input, path);
+  if (isSecret(schemaAt(schema, path, input)) || isPasted(path, value)) return hidden;
+  if (typeof value !== "string" || !value.includes("://")) return value;
+  return value.replace(/(?<=:\/\/).*(?=@)/s, hidden).replace(/(?<=\?).+/s, hidden);
+}
+
 /** Whether something else than a path stands where the file of a secret is named: people paste the secret itself there. */
-function isPasted(path: readonly (string | number)[], value: unknown): boolean {
+function isPasted(path: Path, value: unknown): boolean {
   return (
     /(?:key|keys|token|password|secret|identity)File$/i.test(String(path.at(-1))) && !String(value).startsWith("/")
   );
@@ -173,16 +180,22 @@ export function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
   );
 }
 
-function leafName(path: readonly (string | number)[]): string {
-  const names = path.filter((part) => typeof part === "string");
-  const last = names.at(-1);
-  const position = path.at(-1);
-  if (last === undefined) return "the spec";
-  return typeof position === "number" ? `${snakeCase(last)}[${position}]` : snakeCase(last);
+/** A path as it stands in a file: keys of maps, as the names of labels and variables, are the user's own. */
+export function writtenPath(schema: z.core.$ZodType, path: Path, input: unknown): string {
+  return writtenParts(schema, path, input).join(".").replaceAll(".[", "[");
 }
 
-function withArticle(noun: string): string {
-  return /^[aeio]/.test(noun) ? `an ${noun}` : `a ${noun}`;
+/** The last name of a path, with the positions that follow it. */
+export function leafName(schema: z.core.$ZodType, path: Path, input: unknown): string {
+  const names = path.map((part) => typeof part === "string");
+  return writtenParts(schema, path, input).slice(names.lastIndexOf(true)).join("") || "the spec";
+}
+
+function writtenParts(schema: z.core.$ZodType, path: Path, input: unknown): string[] {
+  return path.map((part, index) => {
+    if (typeof part === "number") return `[${part}]`;
+    return innerAt(schema, path.slice(0, index), input) instanceof z.ZodRecord ? part : snakeCase(part);
+  });
 }
 
 /** A value in an error: texts of durations and sizes bare, other texts quoted, long values cut. */

@@ -1,21 +1,87 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { clusterSpecSchema, readClusterSpec } from "../cluster-spec.ts";
 import { readNodeConfig } from "../node-config.ts";
+import { layer } from "./maps.ts";
+import { describeProblem } from "./problems.ts";
+import { cpuQuantity, cron, isTime } from "./text.ts";
+import { listOptions } from "./walk.ts";
+
+const read = (config: Record<string, unknown>) =>
+  readNodeConfig(layer({ system: "coordinator", node: { id: "node-1" } }, config));
+const refusals = (config: Record<string, unknown>) =>
+  read(config).errors.map((problem) => `${problem.path}: ${describeProblem(problem)}`);
 
 test("an address where a network belongs is answered with how to write it", () => {
-  const security = { client_networks: ["10.0.0.7"] };
-  const { errors } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, security });
+  assert.deepEqual(refusals({ security: { client_networks: ["10.0.0.7"] } }), [
+    'security.client_networks[0]: client_networks[0] must be a network (/32 for one address), for example 10.0.0.0/8 or 10.0.0.7/32, got "10.0.0.7"',
+  ]);
+});
+
+test("a time is a date, or has its zone", () => {
+  const key = { name: "billing", key_hash: "a".repeat(64), permissions: ["worker"] };
+  const expiring = (time: string) => refusals({ security: { api_keys: [{ ...key, expires_at: time }] } });
+  assert.deepEqual(["2027-06-30", "2027-06-30T12:00:00Z", "2027-06-30T12:00:00.5+02:00"].flatMap(expiring), []);
+  assert.deepEqual(expiring("2027-06-30T12:00:00"), [
+    'security.api_keys[0].expires_at: expires_at must be a date, or a time with its zone, for example 2027-12-31 or 2027-12-31T23:59:59Z, got "2027-06-30T12:00:00"',
+  ]);
+  assert.equal(expiring("2027-02-30").length, 1);
+  const times = listOptions(clusterSpecSchema).filter(({ schema }) => isTime(schema));
   assert.deepEqual(
-    errors.map(({ message }) => message),
-    ['client_networks[0] must be a network, for example 10.0.0.0/8, or 10.0.0.7/32 for one address, got "10.0.0.7"'],
+    times.map(({ path }) => path.join(".")),
+    ["security.apiKeys.[].expiresAt"],
   );
 });
 
-test("a date where a time belongs, too", () => {
-  const key = { name: "billing", key_hash: "a".repeat(64), permissions: ["worker"], expires_at: "2027-06-30" };
-  const { errors } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, security: { api_keys: [key] } });
+test("cores-as-number: a number of cores means what its text means", () => {
+  const config = (requests: unknown, limits: unknown) =>
+    read({ resources: { requests: { cpu: requests }, limits: { cpu: limits } } });
+  assert.equal(config(0.25, 2).value?.resources.requests.cpu, "0.25");
+  assert.deepEqual(config(0.25, 2), config("0.25", "2"));
   assert.deepEqual(
-    errors.map(({ message }) => message),
-    ['expires_at must be a time with its zone, for example 2027-12-31T23:59:59Z, got "2027-06-30"'],
+    config(2, "500m").errors.map(({ rule }) => rule),
+    ["requests-within-limits"],
   );
+  assert.deepEqual(
+    [0, 0.1 + 0.2, 1e-7, ".5", -1, Infinity, "2 cores", true].map((cores) => cpuQuantity().safeParse(cores).data),
+    ["0", "0.3", "0", ".5", undefined, undefined, undefined, undefined],
+  );
+});
+
+test("cores-as-number: any other number where a text belongs is told to get quotes, since it may have lost digits", () => {
+  assert.deepEqual(refusals({ node: { rack: 7 }, inference: { model_server: { environment: { OLLAMA_DEBUG: 1 } } } }), [
+    "node.rack: rack must be a string: put it in quotes, for example rack-1, got 7",
+    'inference.model_server.environment.OLLAMA_DEBUG: OLLAMA_DEBUG must be a string: put it in quotes, for example "4", got 1',
+  ]);
+});
+
+test("a size or a duration without a known unit is told the units", () => {
+  assert.deepEqual(refusals({ api: { drain_timeout: 30 }, resources: { limits: { memory: "512M" } } }), [
+    "api.drain_timeout: drain_timeout must be a duration with a unit (ms, s, m, h, d or w) between 0ms and 10m0s, got 30",
+    'resources.limits.memory: memory must be a size with a unit (B, KB, MB, GB, TB, Ki, Mi, Gi or Ti) between 128Mi and 64Ti, got "512M"',
+  ]);
+});
+
+test("label-refusals: a label of a node is told which characters it may have, its name too", () => {
+  assert.deepEqual(refusals({ node: { labels: { ownerName: "O'Brien & Söhne", "cost centre": "a" } } }), [
+    `node.labels.ownerName: ownerName must be a label value: up to 63 letters (A to Z) and digits, with . _ - inside, for example team-a, got "O'Brien & Söhne"`,
+    'node.labels.cost centre: a key of labels must be a label name: up to 63 letters (A to Z) and digits, with . _ / - inside, for example disk, got "cost centre"',
+  ]);
+});
+
+test("a schedule may name days and months in any case, and list them", () => {
+  const accepted = ["0 2 * * sun", "0 2 * * MON,WED,FRI", "0 2 1 Jan-Jun *", "*/5  2 * * 1-5", "@annually"];
+  const refused = ["0 2 * *", "0 0 2 * * *", "0 2 * * SUNDAY", "daily"];
+  assert.deepEqual(
+    [...accepted, ...refused].filter((text) => cron().safeParse(text).success),
+    accepted,
+  );
+});
+
+test("a unit takes the accounts and the limits that systemd takes", () => {
+  const refused = (systemd: object) =>
+    readClusterSpec({ name: "a", system: "coordinator", target: { single_node: { systemd } } }).errors.length;
+  const accepted = [{ service_user: "svc_orders" }, { memory_max: "1.5G" }, { memory_max: "80%" }];
+  assert.deepEqual(accepted.map(refused), [0, 0, 0]);
+  assert.deepEqual([{ service_user: "1st" }, { memory_max: "120%" }].map(refused), [1, 1]);
 });

@@ -1,5 +1,7 @@
 /** Texts with a fixed form that several concerns use. The message of each says the form that is wanted. */
 import { z } from "zod";
+import { portPattern } from "./address.ts";
+import { unwrap } from "./walk.ts";
 
 /** A DNS label: names of clusters, nodes and everything that becomes a host or resource name. */
 export const dnsLabel = () =>
@@ -8,26 +10,38 @@ export const dnsLabel = () =>
     .max(63)
     .regex(/^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/, "a DNS label: lower-case letters, digits and inner hyphens");
 
-/** A host name or an IP address, without a port. */
-export const host = (wanted = "a host name or an IP address") =>
-  z
-    .string()
-    .max(253)
-    .regex(/^(?:[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?|[0-9A-Fa-f:.]+)$/, wanted);
-
 /** A TCP or UDP port that a service listens on. */
 export const port = () => z.int().min(1).max(65535);
 
+const paths = z.registry();
+
 /** An absolute path on the node's host. */
 export const absolutePath = () =>
-  z.string().regex(/^\/(?:[^\0]*)$/, "an absolute path, for example /var/lib/quorumkit");
+  z
+    .string()
+    .regex(/^\/(?:[^\0]*)$/, "an absolute path")
+    .register(paths);
+
+/** Whether a schema is that of a path. */
+export const isPath = (schema: z.core.$ZodType) => paths.has(unwrap(schema));
+
+/** A moment. A date alone is the start of its day in UTC, as YAML and JavaScript have it. */
+export const time = z.union(
+  [z.iso.datetime({ offset: true }), z.iso.date()],
+  "a date, or a time with its zone, for example 2027-12-31 or 2027-12-31T23:59:59Z",
+);
+
+/** Whether a schema is that of a moment. */
+export const isTime = (schema: z.core.$ZodType) => unwrap(schema) === time;
 
 /** A libp2p multiaddr; peers are `/dns4/<name>/tcp/<port>/p2p/<id>`. */
 export const multiaddr = () =>
   z
     .string()
     .regex(
-      /^\/(?:ip4|ip6|dns|dns4|dns6)\/[^/\s]+\/(?:tcp|udp)\/\d{1,5}(?:\/[a-z0-9-]+(?:\/[^/\s]+)?)*$/,
+      new RegExp(
+        String.raw`^/(?:ip4|ip6|dns|dns4|dns6)/[^/\s]+/(?:tcp|udp)/${portPattern}(?:/[a-z0-9-]+(?:/[^/\s]+)?)*$`,
+      ),
       "a multiaddr, for example /dns4/node-1/tcp/4001",
     );
 
@@ -36,19 +50,65 @@ export const cron = () =>
   z
     .string()
     .regex(
-      /^(?:@(?:hourly|daily|weekly|monthly|yearly)|(?:[\d*,/-]+|[A-Z]{3}(?:-[A-Z]{3})?)(?: (?:[\d*,/-]+|[A-Z]{3}(?:-[A-Z]{3})?)){4})$/,
+      /^(?:@(?:hourly|daily|weekly|monthly|yearly|annually)|(?:[\d*,/-]|[A-Za-z]{3}\b)+(?: +(?:[\d*,/-]|[A-Za-z]{3}\b)+){4})$/,
       "a cron expression of five fields, for example 0 2 * * *",
     );
 
-/** A Kubernetes CPU quantity: cores, or thousandths of a core with `m`. */
-export const cpuQuantity = () => z.string().regex(/^\d+(?:\.\d+)?m?$/, "a CPU quantity, for example 500m, 1 or 2.5");
+const quantity = "a number of cores, or of thousandths of one with m, for example 2, 0.25 or 500m";
+
+/** A Kubernetes CPU quantity. A number is read to its text, to the thousandth, so that what follows knows one form. */
+export const cpuQuantity = () =>
+  z
+    .union(
+      [z.string().regex(/^(?:\d+|\d*\.\d+)m?$/, quantity), z.number().min(0, quantity).max(1e6, quantity)],
+      quantity,
+    )
+    .overwrite((cores) => (typeof cores === "number" ? String(Number(cores.toFixed(3))) : cores)) as z.ZodType<
+    string,
+    string | number
+  >;
+
+/** The cores of a CPU quantity. */
+export function coresOf(quantity: string): number {
+  return quantity.endsWith("m") ? Number(quantity.slice(0, -1)) / 1_000 : Number(quantity);
+}
+
+/** The value of a label, as Kubernetes has it. */
+export const labelValue = () =>
+  z
+    .string()
+    .regex(
+      /^(?:[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)?$/,
+      "a label value: up to 63 letters (A to Z) and digits, with . _ - inside, for example team-a",
+    );
+
+/** The name of an object of Kubernetes. */
+export const objectName = () =>
+  z
+    .string()
+    .regex(
+      /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/,
+      "a name of a Kubernetes object: up to 253 lower-case letters and digits, with . - inside",
+    );
+
+/** A secret that is sent in a header or signed with. It has no example, which somebody would use. */
+export const token = (least: number) =>
+  z
+    .string()
+    .regex(
+      new RegExp(String.raw`^[\x21-\x7e]{${least},512}$`),
+      `${least} to 512 printable ASCII characters without spaces, as openssl rand -hex 32 draws them`,
+    );
 
 /** An IPv4 or IPv6 network, for example `10.0.0.0/8`. */
 export const cidr = () =>
-  z.union([z.cidrv4(), z.cidrv6()], "a network, for example 10.0.0.0/8, or 10.0.0.7/32 for one address");
+  z.union([z.cidrv4(), z.cidrv6()], "a network (/32 for one address), for example 10.0.0.0/8 or 10.0.0.7/32");
 
 /** The name of a bucket of S3. */
 export const bucketName = () =>
   z
     .string()
-    .regex(/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/, "a bucket name: 3 to 63 lower-case letters, digits, dots and hyphens");
+    .regex(
+      /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/,
+      "a bucket name: 3 to 63 lower-case letters and digits, with . - inside",
+    );

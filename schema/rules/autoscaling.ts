@@ -2,6 +2,7 @@
 import type { z } from "zod";
 import type { autoscaling } from "../concerns/autoscaling.ts";
 import { parseSize } from "../kit/size.ts";
+import { coresOf } from "../kit/text.ts";
 import type { Rule } from "./rule.ts";
 
 interface Scope {
@@ -9,11 +10,6 @@ interface Scope {
 }
 
 const base = "autoscaling";
-
-/** Reads a Kubernetes CPU quantity to thousandths of a core. */
-function parseCpu(text: string): number {
-  return text.endsWith("m") ? Number(text.slice(0, -1)) : Number(text) * 1_000;
-}
 
 /** Rules for cluster specs. */
 export const autoscalingRules: readonly Rule<Scope>[] = [
@@ -70,7 +66,7 @@ export const autoscalingRules: readonly Rule<Scope>[] = [
     reads: [`${base}.vertical`],
     check: ({ autoscaling: { vertical } }) =>
       [
-        { name: "cpu", fits: parseCpu(vertical.cpu.min) <= parseCpu(vertical.cpu.max), max: vertical.cpu.max },
+        { name: "cpu", fits: coresOf(vertical.cpu.min) <= coresOf(vertical.cpu.max), max: vertical.cpu.max },
         {
           name: "memory",
           fits: parseSize(vertical.memory.min) <= parseSize(vertical.memory.max),

@@ -6,6 +6,7 @@ import { minReplicasOf, type replication } from "../concerns/replication.ts";
 import type { resources } from "../concerns/resources.ts";
 import type { storage } from "../concerns/storage.ts";
 import { parseSize } from "../kit/size.ts";
+import { coresOf } from "../kit/text.ts";
 import type { Rule, Violation } from "./rule.ts";
 
 interface Scope {
@@ -17,11 +18,6 @@ interface Scope {
   /** Unknown to a node config. */
   members?: number;
   gateways?: number;
-}
-
-/** Cores of a CPU quantity: `500m` is half a core. */
-function cores(quantity: string): number {
-  return quantity.endsWith("m") ? Number.parseFloat(quantity) / 1_000 : Number.parseFloat(quantity);
 }
 
 function isInside(path: string, directory: string): boolean {
@@ -173,7 +169,7 @@ export const storageRules: readonly Rule<Scope>[] = [
     reads: ["resources.requests", "resources.limits"],
     check: ({ resources: { requests, limits } }) => {
       const tooMuch = {
-        cpu: cores(requests.cpu) > cores(limits.cpu),
+        cpu: coresOf(requests.cpu) > coresOf(limits.cpu),
         memory: parseSize(requests.memory) > parseSize(limits.memory),
       };
       return (["cpu", "memory"] as const)

@@ -78,6 +78,7 @@ const texts = [
   "https://example.com/jwks",
   "http://10.0.0.7:8080",
   "2027-01-01T00:00:00Z",
+  "2027-01-01",
   "infinity",
   "OLLAMA_NUM_PARALLEL",
   "nvidia.com/gpu",

@@ -1,0 +1,87 @@
+/** Hosts and addresses of services. The message of each says the form that is wanted. */
+import { z } from "zod";
+
+/** DNS has no underscore in host names, but resolvers and TLS take it, and services of compose files are often called so. */
+const label = String.raw`\w(?:[\w-]*\w)?`;
+const name = String.raw`${label}(?:\.${label})*`;
+const ipv6 = "(?:[0-9A-Fa-f]{0,4}:){2,8}[0-9A-Fa-f.]*";
+const hostBeforePort = String.raw`(?:${name}\.?|\[${ipv6}\])`;
+
+/** A number from 1 to 65535, as part of a pattern. */
+export const portPattern = String.raw`(?:[1-9]\d{0,3}|[1-5]\d{4}|6[0-4]\d{3}|65[0-4]\d{2}|655[0-2]\d|6553[0-5])`;
+
+const whole = (pattern: string) => new RegExp(`^(?:${pattern})$`);
+
+/** A host name or an IP address, without a port. */
+export const hostPattern = whole(`${name}|${ipv6}`);
+
+/** `host:port`, an IPv6 address in brackets. */
+export const hostAndPortPattern = whole(`${hostBeforePort}:${portPattern}`);
+
+/** A host name or an IP address, without a port. */
+export const host = (wanted = "a host name or an IP address, without scheme, port or brackets") =>
+  z.string().max(253).regex(hostPattern, wanted);
+
+/** Where a registry is, as the names of what it holds begin. */
+export const registryHost = () =>
+  z
+    .string()
+    .max(260)
+    .regex(
+      whole(`${hostBeforePort}(?::${portPattern})?|${ipv6}`),
+      "a host name or an IP address, with or without a port, for example hf.co or registry.example.com:5000",
+    );
+
+/** What an URL may have beside scheme and host. */
+interface UrlForm {
+  /** It is called as it stands, so it may have a query. Any other is the base of paths that are added to it. */
+  query?: boolean;
+  /** Only for secret options, which are never shown. */
+  password?: boolean;
+}
+
+/** An http or https URL. */
+export function httpUrl(form: UrlForm = {}) {
+  const user = form.password === true ? "(?:[!$&-.0-;=A-Z_a-z~%]+@)?" : "";
+  const query = form.query === true ? String.raw`(?:\?[!$&-;=?-[\]_a-z|~%]*)?` : "";
+  const pattern = whole(`https?://${user}${hostBeforePort}(?::${portPattern})?(?:/[!$&-;=@-Z_a-z~%]*)?${query}`);
+  return z.string().regex(pattern, {
+    error: ({ input }) => `an http or https URL${flawOf(String(input), form)}, for example https://service.example.com`,
+  });
+}
+
+/** What an URL that was refused has to be like. */
+function flawOf(text: string, form: UrlForm): string {
+  const authority = /^https?:\/\/([^/?#]*)/.exec(text)?.[1];
+  if (authority === undefined) return "";
+  if (authority.includes("@") && form.password !== true) return " without user name and password";
+  if (text.includes("?") && form.query !== true) return " without a query, since paths are added to it";
+  if (text.includes("#")) return " without a fragment (#), which is never sent";
+  const [, host = "", port] = /^(?:.*@)?(\[.*\]|[^:]*)(?::(.*))?$/s.exec(authority) ?? [];
+  if (!whole(hostBeforePort).test(host)) return " with a host name or an IP address, one of IPv6 in brackets";
+  if (port !== undefined && !whole(portPattern).test(port)) return " with a port from 1 to 65535";
+  return " in which spaces and other special characters are percent-encoded";
+}
+
+/** Where an etcd takes clients. */
+export const etcdUrl = () =>
+  z
+    .string()
+    .regex(
+      whole(`https?://${hostBeforePort}:${portPattern}`),
+      "an URL of scheme, host and port alone, for example https://etcd-1:2379",
+    );
+
+const imageHost = String.raw`[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)+|localhost|\[${ipv6}\]|[A-Za-z0-9-]+(?=:)`;
+const imagePart = "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*";
+
+/** The name of a container image, by the grammar of OCI's distribution: registry, repository, tag and digest. */
+export const imageName = () =>
+  z
+    .string()
+    .regex(
+      whole(
+        String.raw`(?:(?:${imageHost})(?::\d+)?/)?${imagePart}(?:/${imagePart})*(?::\w[\w.-]{0,127})?(?:@[a-z0-9]+:[0-9a-f]{32,})?`,
+      ),
+      "the name of an image, [registry/]repository[:tag][@digest], without spaces, and without capitals in the repository",
+    );

@@ -1,0 +1,64 @@
+/** What a refusal says, for every option there is. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parse } from "yaml";
+import { z } from "zod";
+import { clusterSpecSchema } from "./cluster-spec.ts";
+import { describeIssues, describeProblem, isSecret } from "./kit/problems.ts";
+import { fromWire, wirePath } from "./kit/naming.ts";
+import { listOptions, typeOf, unwrap } from "./kit/walk.ts";
+import { nodeConfigSchema } from "./node-config.ts";
+
+const wrongValues = [undefined, null, "", "No such thing!", "a".repeat(600), -1e9, 1.5, 30, true, ["?"], { a: 1 }];
+
+/** What somebody would copy out of a refusal: its examples, its bounds or its choices. */
+function offered(want: string): unknown[] {
+  const found = /(?:for example|^one of) (.*)$|(?:between|at least|at most) (\S+(?: and \S+)?)$|^(true or false)$/.exec(
+    want,
+  );
+  const text = found?.slice(1).find(Boolean);
+  const parts = text === undefined ? [] : /^["[{]/.test(text) ? [text] : text.split(/, | or | and /);
+  return parts.map((part): unknown => (part === "*" ? part : parse(part)));
+}
+
+/** An option, an item of it or a key of it: the value that has `part` in that place, and where a problem of it is. */
+function placesIn(field: z.core.$ZodType): { path: RegExp; around: (part: unknown) => unknown }[] {
+  const inner = unwrap(field);
+  const own = { path: /^option$/, around: (part: unknown) => part };
+  if (typeOf(field) === "list of section") return [];
+  if (inner instanceof z.ZodArray) return [own, { path: /^option\[0\]$/, around: (part) => [part] }];
+  if (!(inner instanceof z.ZodRecord)) return [own];
+  const key = ["a", "OLLAMA_DEBUG"].find((name) => z.safeParse(inner.def.keyType, name).success) ?? "";
+  const value = ["a", "1s"].find((text) => z.safeParse(inner.def.valueType, text).success);
+  return [
+    own,
+    { path: /^option\./, around: (part) => ({ [key]: part }) },
+    { path: /^option\./, around: (part) => ({ [String(part)]: value }) },
+  ];
+}
+
+test("every refusal names the option and what it got, and offers values that the option takes", () => {
+  const faults = new Set<string>();
+  let examples = 0;
+  for (const { path, schema: field } of [clusterSpecSchema, nodeConfigSchema].flatMap((each) => listOptions(each))) {
+    const schema = z.object({ option: field });
+    const problemsOf = (option: unknown) => {
+      const { value } = fromWire(schema, { option });
+      return describeIssues(schema, value, schema.safeParse(value, { reportInput: true }).error?.issues ?? []);
+    };
+    for (const place of placesIn(field)) {
+      const problems = wrongValues.flatMap((wrong) => problemsOf(place.around(wrong)));
+      for (const problem of problems.filter((each) => place.path.test(each.path))) {
+        const fault = (what: string) => faults.add(`${wirePath(path)} ${what}: ${problem.want}`);
+        if (!/, got |is required/.test(describeProblem(problem))) fault("doesn't say what it got");
+        const values = unwrap(field) instanceof z.ZodLiteral ? [problem.want] : offered(problem.want);
+        // Somebody would use the example of a secret.
+        if (values.length === 0 && !isSecret(field)) fault("has no example");
+        examples += values.length;
+        for (const value of values) if (problemsOf(place.around(value)).length > 0) fault(`refuses ${String(value)}`);
+      }
+    }
+  }
+  assert.deepEqual([...faults], []);
+  assert.ok(examples > 5_000, `${examples} examples`);
+});
