@@ -9,13 +9,14 @@ import { placement } from "./concerns/placement.ts";
 import { regions } from "./concerns/regions.ts";
 import { target } from "./concerns/target.ts";
 import { option, section } from "./kit/option.ts";
+import { soundPart, unlessDoubtful } from "./kit/sound-part.ts";
 import { dnsLabel } from "./kit/text.ts";
 import { type Model, readWire, validateOver, type Validation } from "./kit/validate.ts";
 import { fromArgs } from "./kit/naming.ts";
 import { environmentNames, environmentPresets } from "./presets/environments.ts";
 import { sizeNames, sizePresets } from "./presets/sizes.ts";
 import { systemNames, systemPresets } from "./presets/systems.ts";
-import { closingDefaults } from "./reach.ts";
+import { closedByDefault, closingDefaults } from "./reach.ts";
 import { clusterRules } from "./rules/all.ts";
 import { sharedSections } from "./sections.ts";
 
@@ -73,6 +74,7 @@ export const clusterSpecModel: Model<ClusterSpec> = {
   schema: clusterSpecSchema,
   rules: clusterRules,
   smallest: { name: "example", system: "coordinator" },
+  readBy: "pulumi",
 };
 
 /**
@@ -88,9 +90,9 @@ export function readClusterArgs(args: unknown): Validation<ClusterSpec> {
   const given = fromArgs(clusterSpecSchema, args);
   const presets = fromArgs(clusterSpecSchema, presetsOf(given)) as Record<string, unknown>;
   // By its shape alone: options may fit only together with these defaults, as api.tls_port does.
-  const { data: open } = clusterSpecSchema.safeParse(isMap(given) ? layer(presets, given) : given);
-  const closing = open === undefined ? {} : closingDefaults(open);
-  return validateOver(clusterSpecModel, layer(closing, presets), given);
+  const open = soundPart(clusterSpecModel, isMap(given) ? layer(presets, given) : given);
+  const closing = open === undefined ? undefined : unlessDoubtful(open, closingDefaults);
+  return validateOver(clusterSpecModel, layer(closing ?? {}, presets), given, closing ? [] : closedByDefault);
 }
 
 /** Lays what a file says over the presets that it names. Anything that isn't a map is left for validation to refuse. */

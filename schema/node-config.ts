@@ -38,6 +38,7 @@ export const nodeConfigModel: Model<NodeConfig> = {
   schema: nodeConfigSchema,
   rules: nodeRules,
   smallest: { system: "coordinator", node: { id: "node-1" } },
+  readBy: "node",
 };
 
 /** Reads a node config as written in a file (snake_case), over the defaults of its system. All problems come at once. */

@@ -33,6 +33,14 @@ export function clientTlsOf({ loadBalancer, target }: Spec): "api" | "loadBalanc
   return balanced ? "loadBalancer" : "api";
 }
 
+/** The options that {@link closingDefaults} may set. */
+export const closedByDefault = [
+  "security.auth.enabled",
+  "monitoring.metricsHost",
+  "api.tls.enabled",
+  "loadBalancer.tls.enabled",
+];
+
 /**
  * Defaults that close what others reach. An Ingress or a route ends TLS itself, and speaks HTTP to what is behind it.
  */

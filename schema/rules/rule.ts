@@ -21,9 +21,9 @@ export interface Rule<Value> {
   severity: "error" | "warning";
   /** The rule in one sentence, for the reference pages. */
   description: string;
-  /** The fields it reads, as dotted TypeScript names. It is not run while one of them has a problem of its own. */
+  /** The fields it reads, as dotted TypeScript names. */
   reads: readonly string[];
-  /** Returns where the rule is broken; an empty list where it holds. */
+  /** Returns where the rule is broken; an empty list where it holds. It says nothing where it has looked at a wrong value. */
   check: (value: Value) => Violation[];
   /** A partial spec, as in a file (snake_case), that breaks this rule alone when laid over the smallest valid spec. */
   counterexample: Record<string, unknown>;

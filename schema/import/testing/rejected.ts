@@ -31,6 +31,8 @@ export const rejected: Readonly<Record<string, readonly string[]>> = {
   "003-597-auth.json": [
     "auth_users[0].password_hash: import.placeholders",
     "auth_users[1].password_hash: import.placeholders",
+    // It is published, and too short.
+    "jwt_secret: import.published-secrets",
     "jwt_secret: import.published-secrets",
   ],
   "003-675-database.json": ["db_pragma.synchronous: import.synchronous-normal"],

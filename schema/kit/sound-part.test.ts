@@ -1,0 +1,56 @@
+/** All mistakes come at once, and each of them once. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readClusterSpec } from "../cluster-spec.ts";
+import { readNodeConfig } from "../node-config.ts";
+import { clusterRules } from "../rules/all.ts";
+import { layer } from "./maps.ts";
+import type { Validation } from "./validate.ts";
+
+const spec = { name: "example", system: "coordinator" };
+const found = ({ errors }: Validation<unknown>) => errors.map(({ path, rule }) => `${path} ${rule}`);
+
+test("no rule is hidden by a mistake that it doesn't rest on", () => {
+  const mistakes = { name: "No Name", gc: { max_pause: true, no_such_option: 1 }, p2p: { allowed_peers: [7] } };
+  for (const rule of clusterRules) {
+    const { errors, warnings } = readClusterSpec(layer(spec, rule.counterexample, mistakes));
+    const rules = [...errors, ...(rule.severity === "warning" ? warnings : [])].map((problem) => problem.rule);
+    assert.deepEqual(rules.sort(), ["format", "type", "type", "unknown-key", rule.id].sort(), rule.id);
+  }
+});
+
+test("nor by a wrong value that its section can't do without, or one in the same list", () => {
+  const resources = { requests: { cpu: 64 } };
+  const config = { system: "coordinator", node: { id: "Node 1" }, multi_region: { mode: "both" }, resources };
+  assert.deepEqual(found(readNodeConfig(config)).slice(-1), ["resources.requests.cpu requests-within-limits"]);
+  const receivers = [{ name: "on-call", send_resolved: "sometimes" }];
+  assert.deepEqual(found(readClusterSpec({ ...spec, observability: { alertmanager: { receivers } } })), [
+    "observability.alertmanager.receivers[0].send_resolved type",
+    "observability.alertmanager.receivers[0].url receiver-has-its-destination",
+  ]);
+});
+
+test("nothing follows from a wrong value, a mistyped key or one that is spelled as in TypeScript", () => {
+  const withReceiver = (receiver: object) =>
+    found(readClusterSpec({ ...spec, observability: { alertmanager: { receivers: [{ name: "a", ...receiver }] } } }));
+  assert.deepEqual(withReceiver({ url: "hook" }), ["observability.alertmanager.receivers[0].url format"]);
+  assert.deepEqual(withReceiver({ urls: "https://a" }), ["observability.alertmanager.receivers[0].urls unknown-key"]);
+  const tls = { enabled: true, certFile: "/a.crt", key_file: "/a.key" };
+  assert.deepEqual(found(readNodeConfig({ system: "coordinator", node: { id: "a" }, api: { tls } })), [
+    "api.tls.certFile unknown-key",
+  ]);
+});
+
+test("the defaults that close a cluster hold beside a mistake, and nothing rests on them where its address is one", () => {
+  const api = { host: "0.0.0.0", tls_port: 9443 };
+  assert.deepEqual(found(readClusterSpec({ ...spec, api, gateways: "none" })), ["gateways type"]);
+  assert.deepEqual(found(readClusterSpec({ ...spec, api: { ...api, host: "0.0.0.0:80" } })), ["api.host format"]);
+});
+
+test("a provider of an unknown type is told the types", () => {
+  const { errors } = readClusterSpec({ ...spec, security: { auth: { providers: [{ type: "ldap" }] } } });
+  assert.deepEqual(
+    errors.map(({ message }) => message),
+    ['type must be one of jwt, oauth2, api_key, got "ldap"'],
+  );
+});

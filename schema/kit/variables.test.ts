@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readClusterSpec } from "../cluster-spec.ts";
+import { readNodeConfig } from "../node-config.ts";
+
+const node = { system: "coordinator", node: { id: "node-1" } };
+const said = "has ${…} in it, but variables aren't put in, got";
+
+test("variable-in-file: a secret or a path with a variable is refused with the way that there is for it", () => {
+  const { errors } = readNodeConfig({
+    ...node,
+    cluster: { join_token: "${JOIN}" },
+    storage: { data_dir: "/srv/${STAGE:-dev}/data", wal_dir: "${WAL}" },
+    security: {
+      admin_token: "hunter2-${COORDINATOR_ADMIN_TOKEN}",
+      api_keys: [{ name: "billing", key: "${KEY_OF_THE_BILLING}", permissions: ["read"] }],
+      auth: { providers: [{ type: "jwt", secret: "${JWT}" }] },
+    },
+  });
+  assert.deepEqual(errors.map(({ message }) => message).sort(), [
+    `admin_token ${said} (hidden); use the environment variable QUORUMKIT_ADMIN_TOKEN, or a file that security.admin_token_file names`,
+    `data_dir ${said} "/srv/\${STAGE:-dev}/data"; use the path itself, or the environment variable DATA_DIR`,
+    `join_token ${said} (hidden); use the environment variable QUORUMKIT_JOIN_TOKEN, or a file that cluster.join_token_file names`,
+    `key ${said} (hidden); use a file that security.api_keys_file names`,
+    `secret ${said} (hidden); use the secret itself, in a second config file that only the node may read`,
+    `wal_dir ${said} "\${WAL}"; use the path itself`,
+  ]);
+  assert.doesNotMatch(JSON.stringify(errors), /hunter2|COORDINATOR|BILLING/);
+});
+
+test("variable-in-file: in a spec the way is Pulumi's own command", () => {
+  const receivers = [{ name: "on-call", url: "https://example.com/hook?token=${TOKEN}" }];
+  const { errors } = readClusterSpec({
+    name: "a",
+    system: "coordinator",
+    observability: { alertmanager: { receivers } },
+  });
+  assert.deepEqual(
+    errors.map(({ want }) => want),
+    ["pulumi config set --secret --path 'quorumkit:cluster.observability.alertmanager.receivers[0].url'"],
+  );
+});
+
+test("dollars and braces that make no variable are text, and so is a variable in what is neither secret nor path", () => {
+  const config = {
+    system: "coordinator",
+    node: { id: "node-1", name: "${NAME}" },
+    storage: { data_dir: "/srv/$data" },
+    security: { admin_token: "x7$Qk{2}${9}${!a}zz" },
+  };
+  assert.deepEqual(readNodeConfig(config).errors, []);
+});

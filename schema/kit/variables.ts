@@ -1,0 +1,58 @@
+/** `${NAME}` in a file. Nothing puts a variable in, so the text itself would be the secret or the path. */
+import type { z } from "zod";
+import { isMap } from "./maps.ts";
+import { hidden, isSecret, leafName, type Problem, show, shownValue, writtenPath } from "./problems.ts";
+import { isPath } from "./text.ts";
+import { findDetails, schemaAt } from "./walk.ts";
+
+type Path = readonly (string | number)[];
+
+/** Also with a default, as shells and compose files have it. */
+const variable = /\$\{[A-Za-z_]\w*(?::?[-?+=][^}]*)?\}/;
+
+/** The places of secrets and paths that have a variable in them. */
+export function placesWithVariables(schema: z.core.$ZodType, input: unknown): Path[] {
+  const find = (value: unknown, path: Path): Path[] => {
+    if (typeof value === "string") return variable.test(value) ? [path] : [];
+    if (Array.isArray(value)) return value.flatMap((item, index) => find(item, [...path, index]));
+    // Deeper than any option: an alias of YAML can make a value hold itself.
+    if (!isMap(value) || schemaAt(schema, path, input) === undefined) return [];
+    return Object.entries(value).flatMap(([key, item]) => find(item, [...path, key]));
+  };
+  return find(input, []).filter((path) => {
+    const field = schemaAt(schema, path, input);
+    return field !== undefined && (findDetails(field)?.secret === true || isPath(field));
+  });
+}
+
+/** Says how the value gets there instead. The variable's name isn't shown in a secret: it may be a part of it. */
+export function variableProblem(
+  { schema, readBy }: { schema: z.core.$ZodType; readBy?: "node" | "pulumi" },
+  input: unknown,
+  path: Path,
+): Problem {
+  const field = schemaAt(schema, path, input);
+  const secret = isSecret(field);
+  const written = writtenPath(schema, path, input);
+  const [name] = (field === undefined ? undefined : findDetails(field)?.env) ?? [];
+  const ways = [
+    secret ? undefined : "the path itself",
+    readBy === "node" && name !== undefined ? `the environment variable ${name}` : undefined,
+    readBy === "pulumi" && secret ? `pulumi config set --secret --path 'quorumkit:cluster.${written}'` : undefined,
+    secret ? fileOption(schema, path, input) : undefined,
+  ].filter((way) => way !== undefined);
+  const want = ways.join(", or ") || "the secret itself, in a second config file that only the node may read";
+  const got = secret ? hidden : shownValue(schema, path, input);
+  const message = `${leafName(schema, path, input)} has \${…} in it, but variables aren't put in, got ${show(got)}; use ${want}`;
+  return { severity: "error", path: written, message, got, want, rule: "no-variables" };
+}
+
+/** The option that names a file for a secret, or for the list that it stands in. */
+function fileOption(schema: z.core.$ZodType, path: Path, input: unknown): string | undefined {
+  if (path.length === 0) return undefined;
+  const beside = [...path.slice(0, -1), `${String(path.at(-1))}File`];
+  const found = typeof path.at(-1) === "string" && schemaAt(schema, beside, input) !== undefined;
+  return found
+    ? `a file that ${writtenPath(schema, beside, input)} names`
+    : fileOption(schema, path.slice(0, -1), input);
+}
