@@ -58,6 +58,11 @@ test("a gateway serves beside three members without a vote, through the loss of 
     })) as unknown as Task;
   const submitted = await task(gateway, 1);
   assert.equal((await running.yes("node-2", `/api/v1/tasks/${submitted.id}`))["status"], submitted.status);
+  const payload = '"payload":{"id": 9007199254740993, "__proto__": 1e400}';
+  const sent = { method: "POST", headers: { "content-type": "application/json" }, body: `{"type":"odd",${payload}}` };
+  const odd = (await (await fetch(`${place.url}/api/v1/tasks`, sent)).json()) as Task;
+  const read = await (await fetch(`${running.place("node-2").url}/api/v1/tasks/${odd.id}`)).text();
+  assert.ok(read.includes(payload), read);
   await running.put("node-3", "through-a-member", "a");
   assert.equal((await running.yes(gateway, "/api/v1/kv/through-a-member"))["value"], "a");
 
