@@ -35,6 +35,7 @@ export { hostAndPortPattern, hostPattern } from "./kit/address.ts";
 export { canonicalJson, checksumOf } from "./kit/canonical.ts";
 export { type Change, listChanges, strongestApply, withoutHotOptions, withoutSecrets } from "./kit/changes.ts";
 export { formatDuration, parseDuration } from "./kit/duration.ts";
+export { describeJsonFault } from "./kit/json-fault.ts";
 export { type LocatedDocument, readLocated } from "./kit/locate.ts";
 export { decodeText, dialectOf, type Location, type SyntaxProblem } from "./kit/read-yaml.ts";
 export { valueAt } from "./kit/problems.ts";

@@ -78,9 +78,7 @@ test("json-byte-order-mark: JSON as Notepad and PowerShell save it is read", asy
 test("json-error-shows-secret: a comma too many is told by line and column, and by nothing else", async (t) => {
   const path = join(await temporaryDirectory(t), "node.json");
   await writeFile(path, '{"system": "grape",\n "security": {"api_keys": [{"key": "k7Qx2mVt9LpR4sWz"},]\n}}\n');
-  assert.deepEqual(await refusal(path), [
-    `${path}:2:56: not JSON from here on: it has no comments, single quotes, or comma before ] or }; want well-formed YAML or JSON`,
-  ]);
+  assert.deepEqual(await refusal(path), [`${path}:2:56: not JSON: value is expected; want well-formed YAML or JSON`]);
 });
 
 test("merge-key: a node's config may have one", async (t) => {

@@ -1,7 +1,7 @@
 /** Reads bodies as JSON, or says what keeps them from being that. */
 import { isUtf8 } from "node:buffer";
 import type { FastifyBodyParser, FastifyInstance } from "fastify";
-import { describeJsonFault } from "../common/json-fault.ts";
+import { describeJsonFault } from "@quorumkit/schema";
 import { type JsonText, splitJson } from "../common/json-text.ts";
 import { ApiProblem } from "./problem.ts";
 

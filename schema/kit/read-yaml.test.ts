@@ -37,8 +37,8 @@ test("a mistake of JSON has its place", () => {
   assert.equal(placeOf('{\n "a": [1,]\n}'), "2:10");
   assert.equal(placeOf('{\n "a": 1,\n}'), "3:1");
   assert.equal(placeOf('{\n // why\n "a": 1}'), "2:2");
-  assert.equal(placeOf('{"a": tru}'), "1:10");
-  assert.deepEqual(mistakes('{"a": "b', "json"), ["1:9 not JSON from here on: it ends too early"]);
+  assert.equal(placeOf('{"a": tru}'), "1:7");
+  assert.deepEqual(mistakes('{"a": "b"', "json"), ["1:10 not JSON: , or } is expected, but it ends"]);
   assert.deepEqual(mistakes('\ufeff{\r\n\t"a": 1\r\n}', "json"), []);
 });
 

@@ -1,5 +1,6 @@
 /** Reads YAML and JSON that people wrote. What is wrong is told by its place, never by its content: that may be a secret. */
 import { type Document, type ErrorCode, LineCounter, parseAllDocuments, visit } from "yaml";
+import { findJsonFault } from "./json-fault.ts";
 import { pulumiScalar } from "./yaml-scalars.ts";
 
 /** A place in a text; both count from 1. */
@@ -68,7 +69,7 @@ export function readDocuments(marked: string, dialect: Dialect = "yaml"): ReadTe
     const { line, col } = lineCounter.linePos(offset);
     return { line: Math.max(line, 1), column: Math.max(col, 1) };
   };
-  const mistakes = dialect === "json" && text.trim() !== "" ? [...notJson(text)] : [];
+  const mistakes = dialect === "json" && text.trim() !== "" ? notJson(text) : [];
   if (mistakes.length === 0) mistakes.push(...syntaxMistakes(trees));
   const documents = (mistakes.length > 0 ? [] : trees).flatMap((tree) => {
     const result = valueOf(tree, dialect);
@@ -125,28 +126,9 @@ function valueOf(tree: Document, dialect: Dialect): { value: unknown } | Mistake
   }
 }
 
-/** `JSON.parse` says where it stopped for some mistakes only, so it is found as the shortest beginning that is wrong by itself. */
-function* notJson(text: string): Generator<Mistake> {
-  if (whyNotJson(text) === undefined) return;
-  let [good, bad] = [0, text.length + 1];
-  while (bad - good > 1) {
-    const length = Math.floor((good + bad) / 2);
-    const reason = whyNotJson(text.slice(0, length));
-    const isCutShort =
-      reason === undefined || new RegExp(`^Unexpected end| position ${length}(?: \\(.*\\))?$`).test(reason);
-    if (isCutShort) good = length;
-    else bad = length;
-  }
-  const message =
-    good === text.length ? "it ends too early" : "it has no comments, single quotes, or comma before ] or }";
-  yield { message: `not JSON from here on: ${message}`, offset: good };
-}
-
-function whyNotJson(text: string): string | undefined {
-  try {
-    JSON.parse(text);
-    return undefined;
-  } catch (error) {
-    return (error as Error).message;
-  }
+function notJson(text: string): Mistake[] {
+  const { position, expected } = findJsonFault(text);
+  const ends = position === text.length;
+  if (ends && expected === "the end") return [];
+  return [{ message: `not JSON: ${expected} is expected${ends ? ", but it ends" : ""}`, offset: position }];
 }

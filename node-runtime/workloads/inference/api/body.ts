@@ -1,7 +1,7 @@
 /** Takes the bodies of requests as bytes, which go to the backend unchanged, and reads them once. */
 import type { IncomingMessage } from "node:http";
 import type { FastifyInstance, FastifyRequest } from "fastify";
-import { describeJsonFault } from "../../../common/json-fault.ts";
+import { describeJsonFault } from "@quorumkit/schema";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { checkDepth } from "../../../http/json-body.ts";
 import { ApiProblem } from "../../../http/problem.ts";
