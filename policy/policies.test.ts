@@ -77,7 +77,7 @@ describe("a rule of clusters", () => {
   });
 
   test("takes the other fields from the nodes' configs", () => {
-    const spec = { system: "grape", vectors: { replication_factor: 3 } };
+    const spec = { system: "grape", vectors: { replication_factor: 2 } };
     assert.deepEqual(findingsOf("vector-copies-within-members", clusterResources(spec)), []);
     const [finding] = findingsOf("vector-copies-within-members", clusterResources(spec, members(1)));
     assert.match(finding?.message ?? "", /fewer members than copies of a shard.*want at most 1/);

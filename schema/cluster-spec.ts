@@ -95,6 +95,16 @@ export function readClusterArgs(args: unknown): Validation<ClusterSpec> {
   return validateOver(clusterSpecModel, layer(closing ?? {}, presets), given, closing ? [] : closedByDefault);
 }
 
+/** Args by their shape alone, and what holds for each option that they leave out; undefined where the shape is wrong. */
+export function defaultsOf(args: object): { spec: ClusterSpec; defaults: ClusterSpec } | undefined {
+  const given = fromArgs(clusterSpecSchema, args) as Record<string, unknown>;
+  const presets = fromArgs(clusterSpecSchema, presetsOf(given)) as Record<string, unknown>;
+  const { data: spec } = clusterSpecSchema.safeParse(layer(presets, given));
+  return (
+    spec && { spec, defaults: clusterSpecSchema.parse(layer(closingDefaults(spec), presets, { name: spec.name })) }
+  );
+}
+
 /** Lays what a file says over the presets that it names. Anything that isn't a map is left for validation to refuse. */
 export function withPresets(input: unknown): unknown {
   return isMap(input) ? layer(presetsOf(input), input) : input;

@@ -4,15 +4,14 @@ export {
   type ClusterSpecInput,
   clusterSpecModel,
   clusterSpecSchema,
+  defaultsOf,
   readClusterArgs,
   readClusterSpec,
   withPresets,
 } from "./cluster-spec.ts";
+export { chosenValues, engineOfNode, p2pRuns, usesP2p } from "./chosen.ts";
 export {
   configChecksum,
-  engineOfNode,
-  p2pRuns,
-  usesP2p,
   type NodeConfig,
   nodeConfigModel,
   nodeConfigSchema,

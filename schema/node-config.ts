@@ -1,16 +1,16 @@
 /** The config of one node: the file that `quorumkit-node start --config` reads, made from a cluster spec or by hand. */
 import { z } from "zod";
+import { chosenValues } from "./chosen.ts";
 import { cluster } from "./concerns/cluster.ts";
-import { engineOf } from "./concerns/consensus.ts";
 import { multiRegion } from "./concerns/multi-region.ts";
 import { node } from "./concerns/node.ts";
 import { camelCase, fromArgs, toWire } from "./kit/naming.ts";
 import { option, section } from "./kit/option.ts";
 import { checksumOf } from "./kit/canonical.ts";
-import { withoutHotOptions } from "./kit/changes.ts";
+import { declareChosen, withoutHotOptions } from "./kit/changes.ts";
 import { type Model, readWire, validateOver, type Validation } from "./kit/validate.ts";
 import { isMap } from "./kit/maps.ts";
-import { isSystemName, systemNames, systemPresets, systems } from "./presets/systems.ts";
+import { isSystemName, systemNames, systemPresets } from "./presets/systems.ts";
 import { nodeRules } from "./rules/all.ts";
 import { sharedSections } from "./sections.ts";
 
@@ -32,6 +32,8 @@ export const nodeConfigSchema = section(
 
 /** A node config with every default filled in. */
 export type NodeConfig = z.output<typeof nodeConfigSchema>;
+
+declareChosen(nodeConfigSchema, chosenValues);
 
 /** Shape and rules of a node config. */
 export const nodeConfigModel: Model<NodeConfig> = {
@@ -61,25 +63,11 @@ export function configChecksum(config: NodeConfig): string {
   return checksumOf(toWire(nodeConfigSchema, config));
 }
 
-/** Checksum of what a reload can't change: where it differs, the node has to restart. */
+/**
+ * Checksum of what a reload can't change: where it differs, the node has to restart. The engine is no part of it: no update
+ * changes it, but the last member of a cluster has to name it.
+ */
 export function restartChecksum(config: NodeConfig): string {
-  return checksumOf(toWire(nodeConfigSchema, withoutHotOptions(nodeConfigSchema, config)));
-}
-
-/** Whether nodes have a use for libp2p: their workload moves models or files by it, or the config names peers or a port. */
-export function usesP2p({ system, p2p }: Pick<NodeConfig, "system" | "p2p">): boolean {
-  return (
-    p2p.enabled ?? (systems[system].movesFiles || p2p.bootstrapPeers.length > 0 || p2p.discovery.port !== undefined)
-  );
-}
-
-/** Whether the libp2p host runs, which takes about 50 MB: a lone node runs it only where it is told to. */
-export function p2pRuns(config: Pick<NodeConfig, "system" | "p2p" | "cluster">): boolean {
-  const { p2p, cluster } = config;
-  return p2p.enabled ?? (usesP2p(config) && (cluster.peers.length > 0 || cluster.joinAddress !== undefined));
-}
-
-/** The engine that a node's config means: it knows of itself, of its peers, and of the node that it joins through. */
-export function engineOfNode({ consensus, cluster }: Pick<NodeConfig, "consensus" | "cluster">): "embedded" | "etcd" {
-  return engineOf(consensus, 1 + cluster.peers.length + (cluster.joinAddress === undefined ? 0 : 1));
+  const compared = { ...config, consensus: { ...config.consensus, engine: undefined } };
+  return checksumOf(toWire(nodeConfigSchema, withoutHotOptions(nodeConfigSchema, compared)));
 }

@@ -1,6 +1,9 @@
 /** Turns a cluster spec into a plan: what has to exist, as plain data. Same spec, same plan; nothing is read or written. */
 import {
+  chosenValues,
   configChecksum,
+  isMap,
+  listChanges,
   nodeConfigSchema,
   restartChecksum,
   toWire,
@@ -52,16 +55,41 @@ export function planCluster(spec: ClusterSpec, place: Place = {}): Plan {
   const gateways = Array.from({ length: spec.gateways }, (_, index) => identityOf(spec.name, "gateway", index + 1));
   const own = [...members, ...gateways];
   const all = [...own, ...(place.region?.elsewhere ?? [])];
-  const nodes = own.map((identity) => planNode(spec, identity, all, place));
+  const derive = (from: ClusterSpec) => own.map((identity) => deriveNodeConfig(from, identity, all, place));
+  const nodes = leanestConfigs(spec, derive).map(planNode);
   return { name: place.region?.cluster ?? spec.name, system: spec.system, nodes };
 }
 
-function planNode(spec: ClusterSpec, identity: NodeIdentity, all: readonly NodeIdentity[], place: Place): PlannedNode {
-  const config = deriveNodeConfig(spec, identity, all, place);
+/**
+ * The configs without options that only write down what is chosen anyway. So files and checksums stay as they were, and no
+ * target finds anything to replace.
+ */
+function leanestConfigs(given: ClusterSpec, derive: (spec: ClusterSpec) => NodeConfig[]): NodeConfig[] {
+  let [spec, configs] = [given, derive(given)];
+  for (const option of Object.keys(chosenValues)) {
+    const leaner = without(spec, option.split(".")) as ClusterSpec;
+    if (leaner === spec) continue;
+    const others = derive(leaner);
+    const alike = others.every((other, index) => listChanges(nodeConfigSchema, configs[index], other).length === 0);
+    if (alike) [spec, configs] = [leaner, others];
+  }
+  return configs;
+}
+
+/** A copy without the value at a path; the same where there is none. */
+function without(map: unknown, [key = "", ...rest]: readonly string[]): unknown {
+  if (!isMap(map) || map[key] === undefined) return map;
+  const { [key]: value, ...others } = map;
+  if (rest.length === 0) return others;
+  const inner = without(value, rest);
+  return inner === value ? map : { ...map, [key]: inner };
+}
+
+function planNode(config: NodeConfig): PlannedNode {
   const content = splitSecrets(toWire(nodeConfigSchema, config) as Record<string, unknown>);
   return {
-    id: identity.id,
-    role: identity.role,
+    id: config.node.id,
+    role: config.node.role,
     config,
     checksum: configChecksum(config),
     coldChecksum: restartChecksum(config),

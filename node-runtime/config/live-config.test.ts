@@ -97,3 +97,11 @@ test("never logs a secret", async (t) => {
   assert.match(JSON.stringify(records), /\(hidden\)/);
   assert.equal(config.credentials.adminToken, "very-secret-admin-token");
 });
+
+test("three-to-one: a reload takes what only writes down what holds, and changes nothing", async (t) => {
+  const { config, write } = await live(t);
+  await write(`${base}consensus: { engine: embedded }\nmonitoring: { metrics_host: ${config.current.api.host} }\n`);
+  assert.deepEqual(await config.reload(), { outcome: "unchanged", generation: 1 });
+  await write(`${base}consensus: { engine: etcd }\n`);
+  assert.equal((await config.reload()).outcome, "not-hot");
+});

@@ -16,9 +16,27 @@ export interface Change {
   after: string;
 }
 
-/** Compares two values of a schema option by option, in the order of the model. */
+/** What is chosen for options that have no value, by their paths. */
+type Chosen<Value> = Readonly<Record<string, (whole: Value) => unknown>>;
+
+const chosenBySchema = new WeakMap<z.core.$ZodType, Chosen<never>>();
+
+/** Tells {@link listChanges} what is chosen for options of a schema. */
+export function declareChosen<Schema extends z.ZodType>(schema: Schema, chosen: Chosen<z.output<Schema>>): void {
+  chosenBySchema.set(schema, chosen);
+}
+
+/**
+ * Compares two values of a schema option by option, in the order of the model. To give an option the value that was chosen
+ * for it, or to leave that out again, is no change.
+ */
 export function listChanges(schema: z.core.$ZodType, before: unknown, after: unknown): Change[] {
-  return compare(schema, [], before, after);
+  const unchanged = Object.entries(chosenBySchema.get(schema) ?? {}).flatMap(([option, choose]) => {
+    const path = option.split(".");
+    const [was, is] = [before, after].map((whole) => path.reduce(part, whole) ?? choose(whole as never));
+    return same(was, is) ? [wirePath(path)] : [];
+  });
+  return compare(schema, [], before, after).filter(({ path }) => !unchanged.includes(path));
 }
 
 /** The most disturbing of the changes; undefined where nothing changed. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { p2pRuns, readNodeConfig } from "../node-config.ts";
+import { p2pRuns } from "../chosen.ts";
+import { readNodeConfig } from "../node-config.ts";
 import { isSystemName, systemNames, systemPresets, systems } from "./systems.ts";
 
 test("the four systems run the four workloads under metric prefixes of their own", () => {

@@ -329,3 +329,32 @@ test("destroy stops all and keeps the data; up resumes it", async () => {
   for (const [key, value] of experience.acknowledged) assert.equal(await get(first, key), value, key);
   await stack.destroy({ color: "never" });
 });
+
+test("three-to-one: naming the engine changes nothing, and then one member serves all data", async () => {
+  await project.write(name, cluster(3));
+  await up();
+  await project.write(name, cluster(1));
+  assert.match(await failingUp(), /engine/);
+  await requireVoters(3);
+
+  const named = { consensus: { engine: "etcd" }, p2p: { tls: { enabled: false } } };
+  await project.write(name, cluster(3, named));
+  await stack.preview({ expectNoChanges: true });
+
+  for (const [index, address] of addresses(3).entries()) await put(address, `through-${index}`, index);
+  const [first] = await pids(3);
+  await project.write(name, cluster(1, named));
+  await underLoad(1, up);
+  await requireVoters(1);
+  assert.deepEqual(await pids(1), [first]);
+  for (const id of ids(3).slice(1)) assert.equal((await findNodes(fileOf(id, "node.yaml"))).length, 0, id);
+
+  // It needs nobody else to start, either.
+  await stack.destroy({ color: "never" });
+  await up();
+  const [lone = ""] = addresses(1);
+  for (const index of [0, 1, 2]) assert.equal(await get(lone, `through-${index}`), index);
+  for (const [key, value] of experience.acknowledged) assert.equal(await get(lone, key), value, key);
+  await put(lone, "alone", true);
+  await stack.destroy({ color: "never" });
+});

@@ -6,7 +6,6 @@ import {
   listChanges,
   type NodeConfig,
   nodeConfigSchema,
-  strongestApply,
 } from "@quorumkit/schema";
 
 /** Longer values are cut: a preview has one line for each option. */
@@ -108,7 +107,7 @@ export function decide(recorded: NodeConfig | undefined, observed: Observation, 
     return { steps: [...write, "restart"], changes, drift: "the node runs another config than the one recorded" };
   }
   const drift = known === recorded ? undefined : "the node runs a config that was changed by hand";
-  const hot = strongestApply(changes) === "hot" && observed.runtime === "current";
+  const hot = changes.every(({ apply }) => apply === "hot") && observed.runtime === "current";
   return { steps: [...write, hot ? "reload" : "restart"], changes, drift };
 }
 
@@ -152,10 +151,7 @@ function remedy(last: Step | undefined): string {
 /** Changes that need data to be moved, which no update does by itself: one sentence each, with the way that works. */
 export function refuseMigrations(recorded: NodeConfig, wanted: NodeConfig): { path: string; reason: string }[] {
   const engines = [engineOfNode(recorded), engineOfNode(wanted)] as const;
-  const changes = listChanges(nodeConfigSchema, recorded, wanted)
-    .filter(({ apply }) => apply === "migrate")
-    // To name the engine that it has changes nothing: so several members become one that keeps their state.
-    .filter(({ path }) => path !== "consensus.engine" || engines[0] !== engines[1]);
+  const changes = listChanges(nodeConfigSchema, recorded, wanted).filter(({ apply }) => apply === "migrate");
   // The number of nodes decides the engine where the config doesn't.
   const silently = engines[0] !== engines[1] && changes.every(({ path }) => path !== "consensus.engine");
   return [

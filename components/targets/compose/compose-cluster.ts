@@ -1,13 +1,14 @@
 /** A cluster with everything around it, as containers of one Docker host. */
 import * as pulumi from "@pulumi/pulumi";
-import { clusterSpecSchema, mapAt, toWire, withPresets } from "@quorumkit/schema";
+import { defaultsOf, mapAt } from "@quorumkit/schema";
 import { openingsOfServices } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
+import { withoutWhatHolds } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
-import { argsFromWire, hasOwnCertificates, optionAt } from "../../plan/args/wire.ts";
+import { hasOwnCertificates, optionAt } from "../../plan/args/wire.ts";
 import { tryItOf } from "../../plan/credentials.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { drawnBackupPassword, drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
@@ -84,7 +85,7 @@ export class ComposeCluster extends ClusterComponent {
     const { overrides: given = {}, ...cluster } = args;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
-    super(type, name, { cluster, recorded: recordedArgs(cluster, overrides) }, opts);
+    super(type, name, { cluster, recorded: recordedArgs(withoutWhatHolds(cluster), overrides) }, opts);
     const { known, plan } = planArgs(this, subject, cluster, planCompose);
     const deciding = decide(cluster);
     if (deciding === undefined) {
@@ -197,7 +198,7 @@ export function decide(args: Readonly<Record<string, unknown>>): Deciding | unde
     if (found !== undefined) place(picked, path.split("."), found);
   }
   // By its shape alone: rules may ask for what is left out here, as a bucket for backups of type s3.
-  const { data: spec } = clusterSpecSchema.safeParse(argsFromWire(withPresets(toWire(clusterSpecSchema, picked))));
+  const spec = defaultsOf(picked)?.spec;
   if (spec === undefined) return undefined;
   const ownCertificates = hasOwnCertificates(args);
   const { services } = planServices(spec, ownCertificates).services;

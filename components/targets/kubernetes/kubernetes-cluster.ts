@@ -7,6 +7,7 @@ import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
+import { withoutWhatHolds } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { planArgs } from "../../resources/planning.ts";
 import { withShortTraces } from "../../resources/short-traces.ts";
@@ -103,7 +104,7 @@ export class KubernetesCluster extends ClusterComponent {
     super(
       type,
       name,
-      { cluster, recorded: recordedArgs(cluster, hidden, { discovered }) },
+      { cluster, recorded: recordedArgs(withoutWhatHolds(cluster), hidden, { discovered }) },
       withProvider(name, connectionOf(shape), opts),
     );
     const outputs = outputPaths(cluster);

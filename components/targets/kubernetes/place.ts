@@ -136,8 +136,11 @@ function splitConfig({ config, content }: PlannedNode): Omit<ConfigFiles, "hot">
   };
 }
 
-/** What differs from node to node though a restart alone applies it, as in files. Everything else of that kind is shared. */
-const ownPaths = [["node"], ["p2p", "tls", "cert_file"], ["p2p", "tls", "key_file"]] as const;
+/**
+ * What differs from node to node though a restart alone applies it, as in files; and the engine, which is named or not with
+ * the number of peers. Everything else of that kind is shared.
+ */
+const ownPaths = [["node"], ["consensus", "engine"], ["p2p", "tls", "cert_file"], ["p2p", "tls", "key_file"]] as const;
 
 function move(from: WireMap, to: WireMap, [key = "", ...rest]: readonly string[]): void {
   const value = from[key];

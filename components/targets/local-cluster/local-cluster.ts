@@ -6,6 +6,7 @@ import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
+import { withoutWhatHolds } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { hasOwnCertificates } from "../../plan/args/wire.ts";
 import { planInPlace, requireOverrides } from "../../resources/planning.ts";
@@ -72,7 +73,7 @@ export class LocalCluster extends ClusterComponent {
     const { overrides: given = {}, runtime, ...cluster } = args;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
-    super(type, name, { cluster, recorded: recordedArgs(cluster, overrides, { runtime }) }, opts);
+    super(type, name, { cluster, recorded: recordedArgs(withoutWhatHolds(cluster), overrides, { runtime }) }, opts);
     const { known, plan, place } = planInPlace({ component: this, name, subject }, cluster, planLocalCluster);
 
     this.nodes = createChildren({

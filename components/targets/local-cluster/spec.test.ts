@@ -44,7 +44,7 @@ test("a lone member has the config that a single node has, but for the declared 
       assert.ok(single && member);
       const changed = listChanges(nodeConfigSchema, single, member).map(({ path }) => path);
       const backups = single.backup.enabled ? ["backup.storage.password_file", "backup.storage.path"] : [];
-      assert.deepEqual(changed.toSorted(), [...backups, "node.address", "storage.data_dir"]);
+      assert.deepEqual(changed.toSorted(), [...backups, "storage.data_dir"]);
       const declared = new Set<string>(targetOptions);
       assert.ok(changed.every((path) => declared.has(path)));
     }),

@@ -5,6 +5,7 @@ import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
+import { withoutWhatHolds } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { optionAt } from "../../plan/args/wire.ts";
 import { planArgs, planInPlace, requireOverrides } from "../../resources/planning.ts";
@@ -74,7 +75,7 @@ export class SingleNode extends ClusterComponent {
     const { overrides: given = {}, runtime, ...cluster } = args;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
-    super(type, name, { cluster, recorded: recordedArgs(cluster, overrides, { runtime }) }, opts);
+    super(type, name, { cluster, recorded: recordedArgs(withoutWhatHolds(cluster), overrides, { runtime }) }, opts);
     const runOn = optionAt(cluster, "target.single_node.run_on");
     const keepData = optionAt(cluster, "target.single_node.keep_data") !== false;
     // On another host a node has its files where the spec says.

@@ -1,0 +1,119 @@
+/** To write down what holds already changes nothing, for every option and on every target. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { type ClusterSpec, layer, listChanges, nodeConfigSchema, readClusterArgs } from "@quorumkit/schema";
+import { recordResources } from "../test/engine/mocks.ts";
+import { ComposeCluster, KubernetesCluster, LocalCluster, planCluster, SingleNode } from "./index.ts";
+import { refuseMigrations } from "./provider/node/decide.ts";
+import { stateDirectory } from "./resources/state-directory.ts";
+import { planKubernetes } from "./targets/kubernetes/plan.ts";
+
+type Args = Record<string, unknown>;
+
+const home = stateDirectory("project", "stack", "orders");
+const data = "/var/lib/quorumkit";
+const inData = (directory: string) => ({
+  p2p: { identityFile: `${directory}/p2p.key` },
+  recovery: { dir: `${directory}/recovery` },
+  artifacts: { storage: { directory: `${directory}/artifacts` } },
+});
+const alone = { consensus: { engine: "embedded", clusterSize: 1 }, replication: { minReplicas: 1 } };
+const three = {
+  consensus: { engine: "etcd", clientPort: 2379, peerPort: 2380, clusterSize: 3 },
+  replication: { minReplicas: 2 },
+  p2p: { discovery: { dht: { mode: "server" } } },
+  backup: { storage: { prefix: "orders" } },
+};
+
+/** `chosen` is what the kit chooses there. */
+const targets: Record<string, { type: new (name: string, args: never) => unknown; args: Args; chosen: Args }> = {
+  "a process": {
+    type: SingleNode,
+    args: { backup: { enabled: true } },
+    chosen: layer(alone, inData(`${home}/data`), {
+      storage: { dataDir: `${home}/data` },
+      backup: { storage: { path: `${home}/data-backups` } },
+      monitoring: { metricsHost: "127.0.0.1" },
+      security: { localAdmin: true },
+    }),
+  },
+  "a container": {
+    type: SingleNode,
+    args: { target: { singleNode: { runOn: "container" } }, api: { tls: { enabled: true } } },
+    chosen: layer(alone, inData(data), { api: { tlsPort: 8443 } }),
+  },
+  "a unit": {
+    type: SingleNode,
+    args: {
+      target: { singleNode: { runOn: "systemd", systemd: { host: "orders.example.com" } } },
+      storage: { dataDir: "/srv/orders" },
+    },
+    chosen: layer(alone, inData("/srv/orders"), { p2p: { enabled: false } }),
+  },
+  "a local cluster": {
+    type: LocalCluster,
+    args: { members: 3, target: { kind: "local-cluster" }, backup: { enabled: true } },
+    chosen: layer(three, { backup: { storage: { path: `${home}/backups` } } }),
+  },
+  compose: {
+    type: ComposeCluster,
+    args: { system: "ollamamax", members: 3, target: { kind: "compose" } },
+    chosen: layer(three, inData(data), { p2p: { enabled: true }, target: { compose: { pagesAddress: "127.0.0.1" } } }),
+  },
+  Kubernetes: {
+    type: KubernetesCluster,
+    args: { members: 3, preset: "staging", target: { kind: "kubernetes" } },
+    chosen: layer(three, inData(data), { target: { kubernetes: { namespace: "orders" } } }),
+  },
+};
+
+function specOf(args: Args): ClusterSpec {
+  const { value, errors } = readClusterArgs(args);
+  return value ?? assert.fail(JSON.stringify(errors));
+}
+
+for (const [title, { type, args: own, chosen }] of Object.entries(targets)) {
+  const args = { name: "orders", system: "coordinator", ...own };
+  const resourcesOf = async (given: Args) => {
+    const resources = await recordResources();
+    new type("orders", given as never);
+    await pulumi.runtime.disconnect();
+    return Object.fromEntries(resources.map(({ name, inputs }) => [name, inputs]));
+  };
+
+  test(`three-to-one: with every default and every choice written down, no resource of ${title} changes`, async () => {
+    const before = await resourcesOf(args);
+    // On this machine the target chooses where data lies.
+    const placed = title === "a process" || title === "a local cluster" ? { storage: { dataDir: undefined } } : {};
+    assert.deepEqual(await resourcesOf(layer(specOf(args), placed, chosen)), before);
+  });
+}
+
+const cluster = { name: "orders", system: "coordinator", target: { kind: "kubernetes" } };
+const firstOf = (args: Args) => planCluster(specOf({ ...cluster, ...args })).nodes[0] ?? assert.fail();
+const etcd = { consensus: { engine: "etcd" } };
+
+test("three-to-one: the member that stays names its engine, and only hears of its peers", () => {
+  const [before, after] = [firstOf({ members: 3 }), firstOf({ members: 1, ...etcd })];
+  assert.deepEqual(refuseMigrations(before.config, after.config), []);
+  assert.deepEqual(
+    listChanges(nodeConfigSchema, before.config, after.config).map(({ path }) => path),
+    ["cluster.peers"],
+  );
+  assert.equal(after.coldChecksum, before.coldChecksum);
+  const [many, one] = [3, 1].map((members) => {
+    const objects = planKubernetes({ ...cluster, members, ...etcd }).value?.objects;
+    return objects?.find(({ key }) => key === "config-cold") ?? assert.fail();
+  });
+  assert.deepEqual(one, many);
+});
+
+test("three-to-one: an engine or a port that isn't the chosen one is still a migration", () => {
+  const refused = (before: Args, after: Args) =>
+    refuseMigrations(firstOf(before).config, firstOf(after).config).map(({ path }) => path);
+  assert.deepEqual(refused({ members: 3, ...etcd }, { members: 1 }), ["consensus.engine"]);
+  assert.deepEqual(refused({ members: 1 }, { members: 3, ...etcd }), ["consensus.engine"]);
+  assert.deepEqual(refused({ members: 1 }, { members: 1, ...etcd }), ["consensus.engine"]);
+  assert.deepEqual(refused({ members: 3 }, { members: 3, consensus: { peerPort: 2390 } }), ["consensus.peer_port"]);
+});
