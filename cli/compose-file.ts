@@ -1,8 +1,7 @@
 /** `quorumkit compose-file`: writes the cluster of a stack file as a compose file, or as a stack of a Docker swarm. */
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { writeYaml } from "@quorumkit/schema";
-import { shellQuote } from "../components/plan/shell.ts";
+import { shellQuote, writeYaml } from "@quorumkit/schema";
 import {
   composeFile,
   labelCommands,

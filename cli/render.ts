@@ -1,8 +1,7 @@
 /** `quorumkit render`: writes the objects of a Kubernetes stack as plain manifests, for those who use GitOps. */
 import { join, resolve } from "node:path";
-import { writeYaml } from "@quorumkit/schema";
+import { shellQuote, writeYaml } from "@quorumkit/schema";
 import { reachedByOthers } from "../components/plan/access.ts";
-import { shellQuote } from "../components/plan/shell.ts";
 import { writtenFiles, type WrittenFile } from "../components/targets/compose/file/written-files.ts";
 import { publicOpenings } from "../components/targets/kubernetes/around/index.ts";
 import { discoverKubernetes } from "../components/targets/kubernetes/discover.ts";

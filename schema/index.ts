@@ -62,6 +62,7 @@ export {
 } from "./regions.ts";
 export { type Apply, applyOrder, type OptionDetails } from "./kit/option.ts";
 export { describeProblem, hidden, nearest, type Problem, show } from "./kit/problems.ts";
+export { shellQuote } from "./kit/shell.ts";
 export { parseSize } from "./kit/size.ts";
 export { coresOf, isTime } from "./kit/text.ts";
 export { type Model, validate, validateWire, type Validation } from "./kit/validate.ts";

@@ -1,8 +1,7 @@
 /** `quorumkit init`: a project of one stack in somebody's own directory. What is there already stays as it is. */
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
-import type { SystemName } from "@quorumkit/schema";
-import { shellQuote } from "../../components/plan/shell.ts";
+import { shellQuote, type SystemName } from "@quorumkit/schema";
 import { readTextFile } from "../../components/plan/stack-file/project.ts";
 import { version } from "../../components/version.ts";
 import { block, type Surroundings } from "../options.ts";

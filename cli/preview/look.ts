@@ -1,7 +1,7 @@
 /** Previews one stack: asks the engine, or says why it can't. */
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
-import { mapAt } from "@quorumkit/schema";
+import { mapAt, shellQuote } from "@quorumkit/schema";
 import { readTextFile, stackFile } from "../../components/plan/stack-file/project.ts";
 import { describePlan, readStack, type StackTexts, type TargetPlan, withShared } from "../stack.ts";
 import type { Git, StackFile } from "./changed.ts";
@@ -128,7 +128,7 @@ export function describeGone(stack: string, path: string, project: string, base:
     }),
     warnings: [
       `Take it down before you merge: \`pulumi destroy --stack ${stack}\`. ` +
-        `Or bring its file back: \`git checkout ${base.slice(0, 12)} -- ${file}\`. ` +
+        `Or bring its file back: \`git checkout ${base.slice(0, 12)} -- ${shellQuote(file)}\`. ` +
         `Under another name it is another stack: \`pulumi stack rename --stack ${stack} NAME\`.`,
     ],
   };

@@ -68,6 +68,6 @@ export function tryItOf(
 ): string {
   if (node === undefined || address === "") return "";
   // In the directory of the project; where its stack isn't the selected one, it takes --stack.
-  const authority = issuesForClients(spec) ? "<(pulumi stack output caCertificate)" : undefined;
+  const authority = issuesForClients(spec) ? "pulumi stack output caCertificate" : undefined;
   return tryItLine(node.config, address, { ...options, authority });
 }

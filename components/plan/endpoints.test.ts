@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress, healthCheckCommand, listEndpoints, metricsAddress, tryItLine } from "./endpoints.ts";
@@ -64,4 +65,26 @@ test("P2P ports", () => {
     host: "127.0.0.1",
     port: 4100,
   });
+});
+
+/** What a shell prints for a line whose curl prints its arguments, and the authority that it gets through a pipe. */
+function curlOf(line: string): string[] {
+  const programs = [
+    `curl() { for word; do case $word in /dev/*) cat "$word";; *) printf '%s\\n' "$word";; esac; done; }`,
+    // As ssh does, it gives its words to another shell.
+    'ssh() { shift; eval "$*"; }',
+  ];
+  return execFileSync("bash", ["-c", [...programs, line].join("\n")], { encoding: "utf8" })
+    .trimEnd()
+    .split("\n");
+}
+
+test("path-in-try-it: curl gets the path of the certificate as it is, here and through ssh", () => {
+  const path = "/srv/Clés d'été; $HOME `id`/node.crt";
+  const config = configOf({ api: { host: "::1", tls: { ...tls, cert_file: path } } });
+  for (const login of [undefined, "ssh db-1"]) {
+    const words = (authority?: string) => curlOf(tryItLine(config, apiAddress(config), { login, authority }));
+    assert.deepEqual(words(), ["-sS", "--cacert", path, "https://[::1]:8443/api/health"]);
+    assert.equal(words("echo the-authority")[2], "the-authority");
+  }
 });

@@ -5,6 +5,7 @@ import {
   listenPort,
   type NodeConfig,
   p2pRuns,
+  shellQuote,
   systems,
   tlsPortOf,
 } from "@quorumkit/schema";
@@ -123,7 +124,7 @@ export function healthCheckCommand(config: NodeConfig): string[] {
 interface TryIt {
   /** An ssh command, for a node that only its own host reaches. */
   login?: string | undefined;
-  /** The authority of the certificate, as an argument of curl; the node's own certificate where none is given. */
+  /** A command that prints the authority of the certificate; the node's own certificate where none is given. */
   authority?: string | undefined;
   /** The name in the certificate, where the address isn't. */
   name?: string | undefined;
@@ -132,15 +133,21 @@ interface TryIt {
 /** One line for a shell that works as it stands: the health of the node, which anybody may ask for. */
 export function tryItLine(config: NodeConfig, address: string, { login, authority, name }: TryIt = {}): string {
   const secure = address.startsWith("https:");
-  const trusted = secure ? (authority ?? config.api.tls.certFile) : undefined;
   const { host, port } = new URL(address);
   const asked = secure && name !== undefined ? `https://${name}${port === "" ? "" : `:${port}`}` : address;
-  const words = [
-    ...(login === undefined ? [] : [login]),
-    "curl -sS",
-    ...(trusted === undefined ? [] : [`--cacert ${trusted}`]),
-    ...(asked === address ? [] : [`--connect-to ::${port === "" ? `${host}:443` : host}`]),
-    `${asked}${systems[config.system].paths.health}`,
-  ];
-  return words.join(" ");
+  const curl = (trusted: string | undefined) =>
+    [
+      "curl -sS",
+      ...(secure && trusted !== undefined ? [`--cacert ${trusted}`] : []),
+      ...(asked === address ? [] : [`--connect-to ${shellQuote(`::${port === "" ? `${host}:443` : host}`)}`]),
+      shellQuote(`${asked}${systems[config.system].paths.health}`),
+    ].join(" ");
+  const { certFile } = config.api.tls;
+  const own = certFile === undefined ? undefined : shellQuote(certFile);
+  if (login === undefined) return curl(authority === undefined ? own : `<(${authority})`);
+  // What this machine knows gets there through ssh alone.
+  const piped = secure && authority !== undefined;
+  const there = curl(piped ? "/dev/stdin" : own);
+  // The shell of that host reads the words once more.
+  return `${piped ? `${authority} | ` : ""}${login} ${there.includes("'") ? shellQuote(there) : there}`;
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -8,8 +8,8 @@ import { promisify } from "node:util";
 import { renderUnit, unitName, type UnitOptions } from "./systemd-unit.ts";
 
 /** Runs systemd-analyze; without it the test fails and says how to get it. */
-async function analyze(...args: string[]): Promise<{ stdout: string; stderr: string }> {
-  return promisify(execFile)("systemd-analyze", args).catch((error: unknown) => {
+async function analyze(args: string[], env = process.env): Promise<{ stdout: string; stderr: string }> {
+  return promisify(execFile)("systemd-analyze", args, { env }).catch((error: unknown) => {
     const { code } = error as NodeJS.ErrnoException;
     throw code === "ENOENT"
       ? new Error("systemd-analyze is missing: apt-get install systemd", { cause: error })
@@ -76,15 +76,39 @@ test("paths with spaces, quotes and specifiers stay one word", () => {
 
 test("systemd accepts the unit without a word", async () => {
   await withUnit(renderUnit(options), async (path) => {
-    const { stdout, stderr } = await analyze("verify", "--man=no", path);
+    const { stdout, stderr } = await analyze(["verify", "--man=no", path]);
     assert.equal(stdout + stderr, "");
   });
 });
 
 test("systemd rates the exposure of the unit as OK (2.0 or less)", async () => {
   await withUnit(renderUnit(options), async (path) => {
-    const { stdout } = await analyze("security", "--offline=true", "--no-pager", path);
+    const { stdout } = await analyze(["security", "--offline=true", "--no-pager", path]);
     const exposure = /Overall exposure level for \S+: ([\d.]+)/.exec(stdout)?.[1];
     assert.ok(exposure !== undefined && Number(exposure) <= 2, stdout);
   });
+});
+
+test("unit-dollar-path: systemd reads folders and the program as they are; $ is doubled in arguments alone", async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), "quorumkit-unit-"));
+  t.after(() => rm(directory, { recursive: true }));
+  const writable = ["/srv/100$", "/srv/$HOME/50%", `/srv/Clés d'été/"a"\\b`];
+  for (const name of ["100$ %i", "d'été"]) {
+    const nodeBinary = join(directory, name);
+    await symlink(process.execPath, nodeBinary);
+    const text = renderUnit({ ...options, nodeBinary, writable, configFile: "/etc/$HOME/node.yaml" });
+    assert.match(text, /--config \/etc\/\$\$HOME\/node\.yaml$/m);
+    await withUnit(text, async (path) => {
+      // It fails where the program isn't found, and at this level prints what it has understood.
+      const { stdout } = await analyze(["verify", "--man=no", path], { ...process.env, SYSTEMD_LOG_LEVEL: "debug" });
+      assert.equal(/^\s*ReadWritePaths: (.*)$/m.exec(stdout)?.[1], writable.join(" "));
+    });
+  }
+});
+
+test("unit-dollar-path: a line break in a path is refused, and makes no line of the unit", () => {
+  assert.throws(
+    () => renderUnit({ ...options, writable: ["/srv/a\nUser=root"] }),
+    /systemd can't use the path "\/srv\/a\\nUser/,
+  );
 });

@@ -49,7 +49,7 @@ export function renderUnit(options: UnitOptions): string {
     "Type=exec",
     `User=${user}`,
     `Group=${user}`,
-    `ExecStart=${[nodeBinary, entry, "start", "--config", configFile].map(quote).join(" ")}`,
+    `ExecStart=${commandLine(nodeBinary, [entry, "start", "--config", configFile])}`,
     "ExecReload=/bin/kill -HUP $MAINPID",
     "Restart=on-failure",
     `RestartSec=${restartSeconds}s`,
@@ -67,7 +67,7 @@ export function renderUnit(options: UnitOptions): string {
     "CapabilityBoundingSet=",
     "AmbientCapabilities=",
     "ProtectSystem=strict",
-    `ReadWritePaths=${writable.map(quote).join(" ")}`,
+    `ReadWritePaths=${writable.map(escaped).map(word).join(" ")}`,
     "ProtectHome=yes",
     "PrivateTmp=yes",
     "PrivateDevices=yes",
@@ -96,8 +96,26 @@ export function renderUnit(options: UnitOptions): string {
   return lines.join("\n");
 }
 
-/** A word of a command line or a path list: systemd splits at spaces and expands % and $. */
-function quote(word: string): string {
-  const escaped = word.replaceAll("%", "%%").replaceAll("$", "$$$$");
-  return /[\s"'\\;]/.test(escaped) ? `"${escaped.replaceAll("\\", "\\\\").replaceAll('"', '\\"')}"` : escaped;
+/** A text as it stands within a word: systemd expands `%` everywhere. */
+function escaped(text: string): string {
+  if (/\p{Cc}/u.test(text)) {
+    throw new Error(`systemd can't use the path ${JSON.stringify(text)}; rename it without line breaks and tabs`);
+  }
+  return text.replaceAll("%", "%%").replaceAll(/["\\]/g, "\\$&");
+}
+
+/** The same within an argument of a command, where alone it expands `$` too. */
+export function withinArgument(text: string): string {
+  return escaped(text).replaceAll("$", "$$$$");
+}
+
+/** systemd splits at spaces. */
+function word(text: string): string {
+  return /[\s"'\\;]/.test(text) ? `"${text}"` : text;
+}
+
+function commandLine(program: string, args: readonly string[]): string {
+  // systemd starts no program with one of these in its path.
+  if (/["'\\]/.test(program)) return commandLine("/usr/bin/env", [program, ...args]);
+  return [escaped(program), ...args.map(withinArgument)].map(word).join(" ");
 }

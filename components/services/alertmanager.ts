@@ -1,6 +1,7 @@
 /** Alertmanager, one without peers: its config, by which alerts go to receivers or are kept back, and the service. Pure. */
 import { inhibitions, promDuration } from "@quorumkit/alerts";
 import { type ClusterSpec, parseDuration, writeYaml } from "@quorumkit/schema";
+import { goTemplateText } from "../plan/go-template.ts";
 import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts, publishedAt, type WatcherPlace } from "./prometheus/service.ts";
 import { externalAddress, httpHealthCheck, type Published, publishedUrl, watcherService } from "./watcher.ts";
@@ -101,7 +102,7 @@ function receiverOf(receiver: Receiver): Record<string, unknown> {
         slack_configs: [
           {
             api_url: needed(url, receiver, "url"),
-            ...(channel === undefined ? {} : { channel }),
+            ...(channel === undefined ? {} : { channel: goTemplateText(channel) }),
             title,
             title_link: "{{ .CommonAnnotations.runbook_url }}",
             text: details,
@@ -114,7 +115,7 @@ function receiverOf(receiver: Receiver): Record<string, unknown> {
         name,
         pagerduty_configs: [
           {
-            routing_key: needed(key, receiver, "key"),
+            routing_key: goTemplateText(needed(key, receiver, "key")),
             description: title,
             severity: '{{ if eq .CommonLabels.severity "critical" }}critical{{ else }}warning{{ end }}',
             component: "{{ .CommonLabels.cluster }}",

@@ -160,6 +160,22 @@ describe("a Grafana for something else", () => {
     keepData: false,
   };
 
+  test("takes no $ of a folder or an address for a variable, and refuses an account in which it would", () => {
+    const service = grafanaService({
+      ...options,
+      folder: "$HOME",
+      prometheusUrl: "https://example.com/$a",
+      adminUser: "a$b",
+    });
+    assert.match(fileOf(service, "dashboards/quorumkit.yaml"), /folder: "?\$\$HOME/);
+    assert.match(fileOf(service, "datasources/quorumkit.yaml"), /example\.com\/\$\$a/);
+    assert.throws(() => grafanaService({ ...options, adminUser: "${USER}" }), /grafana\.admin_user: /);
+    assert.throws(
+      () => grafanaService({ ...options, password: { text: "hush$__file{/a}", secret: true } }),
+      ({ message }: Error) => message.includes("grafana.admin_password: ") && !message.includes("hush"),
+    );
+  });
+
   test("has its own dashboards and Prometheus", () => {
     const service = grafanaService(options);
     assert.equal(service.name, "shop-grafana");

@@ -42,7 +42,7 @@ function datasourcesFile({ prometheusUrl, alertmanagerUrl, scrapeInterval }: Gra
     uid: datasourceUid,
     type: "prometheus",
     access: "proxy",
-    url: prometheusUrl,
+    url: provisioned(prometheusUrl),
     isDefault: true,
     editable: false,
     jsonData: {
@@ -58,7 +58,7 @@ function datasourcesFile({ prometheusUrl, alertmanagerUrl, scrapeInterval }: Gra
     uid: alertmanagerUid,
     type: "alertmanager",
     access: "proxy",
-    url: alertmanagerUrl,
+    url: alertmanagerUrl && provisioned(alertmanagerUrl),
     editable: false,
     jsonData: { implementation: "prometheus", handleGrafanaManagedAlerts: false },
   };
@@ -75,9 +75,9 @@ function providersFile(directory: string, folder: string): ServiceFile {
     apiVersion: 1,
     providers: [
       {
-        name: folder,
+        name: provisioned(folder),
         type: "file",
-        folder,
+        folder: provisioned(folder),
         disableDeletion: false,
         // They come from code: what people would change in the browser would be lost.
         allowUiUpdates: false,
@@ -93,6 +93,17 @@ const emptyFiles: readonly ServiceFile[] = [
   yamlFile("plugins/none.yaml", { apiVersion: 1, apps: [] }),
   yamlFile("alerting/none.yaml", { apiVersion: 1 }),
 ];
+
+/** In these files Grafana puts variables in the place of `$NAME`. */
+function provisioned(text: string): string {
+  return text.replaceAll("$", "$$$$");
+}
+
+/** In its settings it does so with `${NAME}` and `$__env{NAME}`, and nothing keeps it from that. */
+function requireSetting(option: string, text: string | undefined): void {
+  if (text === undefined || !/\$(?:__\w+)?\{[^}]+\}/.test(text)) return;
+  throw new RangeError(`${option}: Grafana would take its \${…} for a variable; choose one without that`);
+}
 
 function yamlFile(name: string, content: unknown): ServiceFile {
   return { name, content: { text: writeYaml(content) } };
@@ -136,7 +147,7 @@ export interface GrafanaOptions extends GrafanaSources {
 /**
  * Plans a Grafana.
  *
- * @throws RangeError for dashboards without a uid, or with the same
+ * @throws RangeError for dashboards without a uid, or with the same; for an account that Grafana would read as another
  * @example
  * grafanaService({
  *   image: { name: "grafana/grafana:12.0.2", option: "grafana.image" },
@@ -149,6 +160,8 @@ export interface GrafanaOptions extends GrafanaSources {
  */
 export function grafanaService(options: GrafanaOptions): PlannedService {
   const { name = "grafana", image, password, folder = "quorumkit", publish, keepData, after = [] } = options;
+  requireSetting("observability.grafana.admin_user", options.adminUser);
+  requireSetting("observability.grafana.admin_password", "text" in password ? password.text : undefined);
   const dashboards = dashboardFiles(options.dashboards);
   const service: Omit<PlannedService, "checksum"> = {
     name,

@@ -1,5 +1,5 @@
 /** `restore-data` puts a backup in the place of the data of a node that is stopped; `drill` tries whether it could. */
-import type { NodeConfig } from "@quorumkit/schema";
+import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { type DrillReport, runDrill } from "../backup/restore/drill.ts";
 import { BackupError } from "../backup/errors.ts";
 import type { DrillResult } from "../backup/latest.ts";
@@ -111,7 +111,7 @@ function documentOf(report: RestoreReport, config: NodeConfig): Record<string, u
 function restoredText(report: RestoreReport, config: NodeConfig, files: readonly string[]): string {
   const { point, built, claimedTasks, dataDirectory, replaced, tookMilliseconds } = report;
   const others = othersOf(config);
-  const start = `${programName} start ${files.map((file) => `--config ${file}`).join(" ")}`;
+  const start = `${programName} start ${files.map((file) => `--config ${shellQuote(file)}`).join(" ")}`;
   return [
     `restored ${point.full.id} to ${dataDirectory} in ${(tookMilliseconds / 1000).toFixed(1)} s: ` +
       `${built.keys} keys as of ${point.at.toISOString()}, all read back and the same (${built.digest})`,

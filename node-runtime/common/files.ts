@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { access, open, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { shellQuote } from "@quorumkit/schema";
 
 /** Writes beside a file and renames, both synced: readers, and whoever comes after a crash, see the old or the new one whole. */
 export async function replaceFile(path: string, text: string, mode: number): Promise<void> {
@@ -36,5 +37,5 @@ export function exists(path: string): Promise<boolean> {
 export function howToOwn(path: string): string {
   const owned = existsSync(path) ? path : dirname(path);
   const account = `${process.getuid?.() ?? "?"}:${process.getgid?.() ?? "?"}`;
-  return `Give ${owned} to the account of the node (chown -R ${account} ${owned})`;
+  return `Give ${owned} to the account of the node (chown -R ${account} ${shellQuote(owned)})`;
 }

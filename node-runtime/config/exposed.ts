@@ -1,7 +1,7 @@
 /** Finds config files whose secrets everybody on the machine may read. */
 import { constants } from "node:fs";
 import { stat } from "node:fs/promises";
-import { canonicalJson, fromWire, nodeConfigSchema, withoutSecrets } from "@quorumkit/schema";
+import { canonicalJson, fromWire, nodeConfigSchema, shellQuote, withoutSecrets } from "@quorumkit/schema";
 import type { ConfigFile } from "./file.ts";
 import { fileProblem, type LocatedProblem } from "./problems.ts";
 
@@ -13,7 +13,11 @@ export async function exposedFiles(files: readonly ConfigFile[]): Promise<Locate
   return files
     .filter((_file, position) => found[position])
     .map(({ path }) => ({
-      ...fileProblem(path, "has secrets in it, and every account of this machine may read it", `chmod 600 ${path}`),
+      ...fileProblem(
+        path,
+        "has secrets in it, and every account of this machine may read it",
+        `chmod 600 ${shellQuote(path)}`,
+      ),
       severity: "warning",
       rule: "exposed-secrets",
     }));

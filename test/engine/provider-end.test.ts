@@ -1,5 +1,7 @@
 /** A provider ends with the Pulumi that started it, however that one ended, and finishes first what it does to a node. */
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -32,11 +34,22 @@ before(async () => {
 
 after(() => project.remove());
 
-test("one whose Pulumi is killed in a preview is gone soon", async () => {
+test("provider-left-behind: one whose Pulumi is killed in a preview is gone soon", async () => {
   const preview = pulumi("preview");
   const { engine, provider } = await findProvider();
   await signalProcess(engine, "SIGKILL");
   assert.notEqual((await preview).code, 0);
+  assert.ok(await waitUntilGone(provider, 60_000));
+});
+
+test("provider-left-behind: so is one whose Pulumi finds nobody to read its preview", async () => {
+  await write("3Mi");
+  const env = { ...process.env, ...project.environment };
+  const preview = spawn("pulumi", ["preview", "--diff", "--stack", name], { cwd: project.directory, env });
+  const ended = once(preview, "exit");
+  const { provider } = await findProvider();
+  preview.stdout.destroy();
+  assert.notEqual((await ended)[0], 0);
   assert.ok(await waitUntilGone(provider, 60_000));
 });
 

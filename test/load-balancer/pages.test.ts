@@ -53,6 +53,11 @@ test("pages of what watches a cluster are shown over TLS, with a password where 
   assert.equal((await ask(prometheus, "admin:another-password")).status, 401);
   // Grafana has accounts of its own.
   assert.equal((await ask(grafana)).status, 200);
+
+  // nginx reads the file for each request.
+  await writeFile(join(balanced.directory, pageUsers), pageUsersText(specOf({}), "before:after"));
+  assert.equal((await ask(prometheus, "admin:before:after")).status, 200);
+  assert.equal((await ask(prometheus, "admin:before")).status, 401);
 });
 
 test("behind a proxy that is trusted, clients are who it says, and the nearest is not", async (t) => {

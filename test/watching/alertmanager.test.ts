@@ -1,15 +1,21 @@
 /** Configs of Alertmanager through the real amtool: accepted whatever receivers there are, and routed as the spec says. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { json } from "node:stream/consumers";
 import { before, describe, test } from "node:test";
 import { clusterSpecSchema, readClusterSpec, schemaAt, type ClusterSpec } from "@quorumkit/schema";
 import fc from "fast-check";
 import { alertmanagerConfig, ownReceivers } from "../../components/services/alertmanager.ts";
 import { arbitraryOf } from "../../schema/testing/arbitrary.ts";
 import { attempt, run } from "../support/command.ts";
+import { startAlertmanager } from "../support/prometheus.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
+import { until } from "../support/until.ts";
 
 before(() => ensureDebianPackages(["prometheus-alertmanager"]));
 
@@ -84,4 +90,27 @@ describe("amtool config routes test", () => {
       assert.equal(answer.trim(), receivers);
     });
   }
+});
+
+test("slack-channel-braces: Alertmanager tells Slack the channel as it was typed", async (t) => {
+  const channel = `#ops {{ .Name }} {{{ "50%" O'Brien`;
+  let posted: { channel: string } | undefined;
+  const slack = createServer((request, response) => {
+    void json(request).then((body) => {
+      posted = body as typeof posted;
+      response.end("ok");
+    });
+  }).listen(0, "127.0.0.1");
+  t.after(() => slack.close());
+  await once(slack, "listening");
+  const url = `http://127.0.0.1:${(slack.address() as AddressInfo).port}/`;
+  const spec = specOf({ group_wait: "0s", receivers: [{ name: "team", type: "slack", url, channel }] });
+  assert.ok(spec);
+  const { address } = await startAlertmanager(t, alertmanagerConfig(spec).text);
+  await fetch(`http://${address}/api/v2/alerts`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify([{ labels: { alertname: "QuorumLost", severity: "critical" } }]),
+  });
+  assert.equal(await until("a message in Slack", 30_000, () => Promise.resolve(posted?.channel)), channel);
 });

@@ -4,7 +4,7 @@
  */
 import { accessSync, constants } from "node:fs";
 import { z } from "zod";
-import { shellQuote } from "../../plan/shell.ts";
+import { shellQuote } from "@quorumkit/schema";
 import { Claims } from "../core/ownership.ts";
 import type { CheckFailure, Context, Difference, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, decidedBefore, kindOf } from "../core/inputs.ts";

@@ -221,7 +221,7 @@ describe("the Kubernetes cluster of the last update", () => {
       reason,
       /^connection: target\.kubernetes\.context: the context test leads to another Kubernetes cluster/,
     );
-    assert.match(reason, /pulumi up --refresh --replace 'urn'/);
+    assert.match(reason, /pulumi up --refresh --replace urn /);
     assert.deepEqual(others, []);
     assert.deepEqual(await reasons({}, inputs({ clusterUid: "two" })), []);
   });

@@ -2,7 +2,7 @@
  * `quorumkit:kubernetes:ClusterPreflight`: the Kubernetes cluster that a cluster is made in. It finds everything that is
  * known to go wrong before anything is made, in previews too.
  */
-import { canonicalJson } from "@quorumkit/schema";
+import { canonicalJson, shellQuote } from "@quorumkit/schema";
 import { z } from "zod";
 import { instanceLabel } from "../../plan/kubernetes-names.ts";
 import { Claims } from "../core/ownership.ts";
@@ -164,7 +164,7 @@ async function refuseElsewhere({ urn, kubernetes, olds }: Search): Promise<Check
   const reason =
     `target.kubernetes.context: the context ${kubernetes.context} leads to another Kubernetes cluster than at the last update, and the data isn't there. ` +
     "Fix: set target.kubernetes.context and kubeconfig to the former one. To move, make the cluster in a stack of its own there, and restore a backup. " +
-    `If the former one is gone for good, and this one has taken its place: pulumi up --refresh --replace '${urn}' makes everything anew, without the data`;
+    `If the former one is gone for good, and this one has taken its place: pulumi up --refresh --replace ${shellQuote(urn)} makes everything anew, without the data`;
   return [{ property: "connection", reason }];
 }
 

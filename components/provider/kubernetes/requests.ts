@@ -2,6 +2,7 @@
 import type { RequestOptions } from "node:http";
 import type { KubeConfig } from "@kubernetes/client-node";
 import { z } from "zod";
+import { shellQuote } from "@quorumkit/schema";
 import { send } from "../core/requests.ts";
 
 /** Requests by path. Objects are read by objects.ts. */
@@ -79,7 +80,7 @@ export function requestsOf(config: KubeConfig, { server, context }: { server: st
       signal?.throwIfAborted();
       throw new UnreachableError(
         `target.kubernetes.context: the Kubernetes cluster of the context ${context} (${server}) does not answer: ${describe(error)}. ` +
-          `Fix: start it, or set target.kubernetes.context to another; kubectl --context ${context} version says whether it answers`,
+          `Fix: start it, or set target.kubernetes.context to another; kubectl --context ${shellQuote(context)} version says whether it answers`,
         { cause: error },
       );
     }

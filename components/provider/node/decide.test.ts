@@ -191,6 +191,12 @@ describe("explain", () => {
 });
 
 describe("refuseMigrations", () => {
+  test("path-in-try-it: the command that moves the data has its paths in quotes", () => {
+    const [before, after] = ["/my data", "/d'été"].map((path) => configOf({ storage: { data_dir: path } }));
+    assert.ok(before && after);
+    assert.ok(refuseMigrations(before, after)[0]?.reason.includes(`mv '/my data' '/d'\\''été';`));
+  });
+
   test("names the procedure", () => {
     const moved = configOf({ storage: { data_dir: "/data" } });
     assert.deepEqual(refuseMigrations(config, moved), [

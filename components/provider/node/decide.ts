@@ -6,6 +6,7 @@ import {
   listChanges,
   type NodeConfig,
   nodeConfigSchema,
+  shellQuote,
 } from "@quorumkit/schema";
 
 /** Longer values are cut: a preview has one line for each option. */
@@ -177,6 +178,7 @@ function refuseEngine(before: string, after: string): { path: string; reason: st
 }
 
 function migration(path: string, recorded: NodeConfig, after: string): string {
-  if (path === "storage.data_dir") return `mv ${recorded.storage.dataDir} ${JSON.parse(after) as string}`;
+  if (path === "storage.data_dir")
+    return `mv ${shellQuote(recorded.storage.dataDir)} ${shellQuote(JSON.parse(after) as string)}`;
   return `give the new node a data directory of its own, or move ${recorded.storage.dataDir} away`;
 }

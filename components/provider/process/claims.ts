@@ -1,8 +1,7 @@
 /** What nodes of this machine can't share, and what a new resource may not take over. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import type { NodeConfig } from "@quorumkit/schema";
-import { shellQuote } from "../../plan/shell.ts";
+import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { backupFolder } from "../../plan/backups.ts";
 import { listEndpoints, portsMeet, type Endpoint } from "../../plan/endpoints.ts";
 import { readIfThere } from "../core/files.ts";

@@ -1,7 +1,6 @@
 /** `quorumkit:host:NodeUnit`: a node as a systemd unit of a host that is reached by ssh. Its id is `host/unit`. */
 import { basename } from "node:path";
-import { checksumOf, configChecksum, parseDuration, type NodeConfig } from "@quorumkit/schema";
-import { shellQuote } from "../../plan/shell.ts";
+import { checksumOf, configChecksum, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { Claims, isOwnedBy, newOwner, parseOwner } from "../core/ownership.ts";
 import type { CheckFailure, Context, Difference, Handler, Previews, Properties } from "../core/handler.ts";
 import { kindOf, readInputs } from "../core/inputs.ts";
@@ -150,7 +149,7 @@ function refuseOtherHost(urn: string, olds: Properties | undefined, news: Proper
   const reason =
     `host can't change from ${before} to ${after} in place: the data of ${recorded.node.id} are in ${dataDir} of ${before}. ` +
     `Set it back, or: 1. pulumi destroy (keeps the data); 2. copy ${dataDir} to ${after}; 3. pulumi up. ` +
-    `If both are names of one machine, or to start empty on ${after}: pulumi up --replace '${urn}'`;
+    `If both are names of one machine, or to start empty on ${after}: pulumi up --replace ${shellQuote(urn)}`;
   return [{ property: "host", reason }];
 }
 

@@ -3,10 +3,10 @@ import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { machine, type } from "node:os";
-import type { NodeConfig } from "@quorumkit/schema";
-import { shellQuote } from "../../plan/shell.ts";
+import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { backupFolder } from "../../plan/backups.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
+import { withinArgument } from "../../plan/systemd-unit.ts";
 import { askThrough, type ReadyAnswer } from "../node/ready.ts";
 import type { Bundle } from "./bundle.ts";
 import { writableDirectories, type NodeUnitInputs, type UnitPlaces } from "./inputs.ts";
@@ -126,7 +126,7 @@ export async function removeUnit(
       "systemctl daemon-reload",
       `systemctl reset-failed ${unit} 2>/dev/null || true`,
       data === undefined ? "" : `rm -rf --one-file-system -- ${shellQuote(data)}`,
-      `if ! grep -qs ${shellQuote(`${inputs.installDirectory}/`)} /etc/systemd/system/quorumkit-*.service; then`,
+      `if ! grep -qsF ${shellQuote(withinArgument(`${inputs.installDirectory}/`))} /etc/systemd/system/quorumkit-*.service; then`,
       `  rm -rf -- ${shellQuote(inputs.installDirectory)}/runtime-* ${shellQuote(`${inputs.installDirectory}/bin/node`)}`,
       `  rmdir ${shellQuote(`${inputs.installDirectory}/bin`)} ${shellQuote(inputs.installDirectory)} 2>/dev/null || true`,
       "fi",
@@ -158,11 +158,11 @@ export async function journal(target: SshTarget, unit: string): Promise<string> 
 async function sendFile(target: SshTarget, local: string, remote: string): Promise<void> {
   const wanted = await checksumFile(local);
   const path = shellQuote(remote);
-  const there = await runRemote(target, `sha256sum ${path} 2>/dev/null || true`);
+  const there = await runRemote(target, `sha256sum 2>/dev/null < ${path} || true`);
   if (there.stdout.startsWith(wanted)) return;
   const advice = `The Node.js of this machine (${type()} ${machine()}) doesn't run there. Fix: install Node.js 24 on the host, and name it in target.single_node.systemd.node_binary`;
   const script = [
-    `cat > ${path}.new; echo ${shellQuote(`${wanted}  ${remote}.new`)} | sha256sum -c --quiet -; chmod 0755 ${path}.new`,
+    `cat > ${path}.new; printf '%s\\n' ${shellQuote(`${wanted}  ${remote}.new`)} | sha256sum -c --quiet -; chmod 0755 ${path}.new`,
     `${path}.new --version >/dev/null || { rm -f ${path}.new; echo ${shellQuote(advice)} >&2; exit 1; }`,
     `mv -f ${path}.new ${path}`,
   ].join("\n");

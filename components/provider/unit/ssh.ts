@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { pipeline } from "node:stream/promises";
 import { Readable } from "node:stream";
-import { shellQuote } from "../../plan/shell.ts";
+import { shellQuote } from "@quorumkit/schema";
 
 /** How a host is reached. */
 export interface SshTarget {
@@ -49,7 +49,7 @@ function sshArguments(target: SshTarget, script: string): string[] {
 
 /** A path for ssh_config(5): one word of a list, without its tokens. */
 function onePath(path: string): string {
-  return `"${path.replaceAll("%", "%%")}"`;
+  return `"${path.replaceAll("%", "%%").replaceAll(/["\\]/g, "\\$&")}"`;
 }
 
 /** Runs a shell script on the host, as root. `input` goes to its standard input. */

@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync
 import { userInfo } from "node:os";
 import { delimiter, dirname, join, relative } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { shellQuote } from "../../plan/shell.ts";
+import { shellQuote } from "@quorumkit/schema";
 import { findProject, type Project } from "../../plan/stack-file/project.ts";
 import { version } from "../../version.ts";
 

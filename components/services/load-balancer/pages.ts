@@ -2,6 +2,7 @@
  * Pages of Prometheus, Alertmanager and Grafana for other machines. The first two ask for nothing, and none speaks TLS by
  * itself: the load balancer does both in front of them.
  */
+import { createHash } from "node:crypto";
 import type { ClusterSpec } from "@quorumkit/schema";
 import type { ServicePort } from "../../plan/service.ts";
 import { problemLocations } from "./problems.ts";
@@ -26,7 +27,12 @@ export const pageUsers = "page-users";
 /** Its text, in the form that nginx reads: Grafana's administrator, with the password of the spec or the one that is drawn. */
 export function pageUsersText({ observability }: Pick<ClusterSpec, "observability">, drawn: string): string {
   const { adminUser, adminPassword } = observability.grafana;
-  return `${adminUser}:{PLAIN}${adminPassword ?? drawn}\n`;
+  const password = adminPassword ?? drawn;
+  // nginx reads a password up to the first of these.
+  const written = /[:\r\n]/.test(password)
+    ? `{SHA}${createHash("sha1").update(password).digest("base64")}`
+    : `{PLAIN}${password}`;
+  return `${adminUser}:${written}\n`;
 }
 
 /** The ports on which the load balancer publishes them. */

@@ -128,3 +128,13 @@ test("a folder of the host for backups is written to, and a bucket needs no volu
   assert.deepEqual(planned({ path: "/mnt/backups" }), [["/mnt/backups"], ["orders-1-data"]]);
   assert.deepEqual(planned({ type: "s3", bucket: "orders-backups" }), [undefined, ["orders-1-data"]]);
 });
+
+test("an account that basic auth can't ask for is refused where it opens the pages", () => {
+  const observability = { grafana: { adminUser: "ops:admin" } };
+  assert.deepEqual(errorsOf({ observability }), []);
+  const errors = errorsOf({ observability, target: { kind: "compose", compose: { pagesAddress: "192.0.2.1" } } });
+  assert.deepEqual(
+    errors.map(([path]) => path),
+    ["observability.grafana.admin_user"],
+  );
+});

@@ -81,11 +81,22 @@ export function planCompose(args: Readonly<Record<string, unknown>>): Validation
 /** Pages ask for nothing themselves, or don't speak TLS: the load balancer does both. */
 function pageProblems(spec: ClusterSpec): Problem[] {
   const address = pagesAddress(spec);
-  if (spec.loadBalancer.enabled || isLoopback(address)) return [];
+  if (isLoopback(address)) return [];
+  if (spec.loadBalancer.enabled) return pageUserProblems(spec);
   const path = "target.compose.pages_address";
   const want = "a loopback address where load_balancer.enabled is false";
   const message = `${path} must be ${want}, got ${show(address)}`;
   return [{ severity: "error", path, message, got: address, want, rule: "pages-need-the-load-balancer" }];
+}
+
+/** The load balancer asks for Grafana's account by basic auth, and finds it in a file that has comments. */
+function pageUserProblems({ observability }: ClusterSpec): Problem[] {
+  const got = observability.grafana.adminUser;
+  if (!/^#|[:\p{Cc}]/u.test(got)) return [];
+  const path = "observability.grafana.admin_user";
+  const want = "a name without a colon, a line break or a leading #, for example admin";
+  const message = `${path} opens the pages through the load balancer, which can't ask for ${show(got)}`;
+  return [{ severity: "error", path, message, got, want, rule: "pages-need-a-plain-user" }];
 }
 
 function pathProblems(

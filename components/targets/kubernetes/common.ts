@@ -196,3 +196,8 @@ export function nodePorts(
     .map(({ port }) => port);
   return [...new Set(ports)];
 }
+
+/** A text for a command or a variable of a container, where Kubernetes replaces `$(NAME)`, and `$$` by `$`. */
+export function unexpanded(text: string): string {
+  return text.replaceAll(/\$(?=[$(])/g, "$$$$");
+}

@@ -1,5 +1,6 @@
 /** One node: as a process of this machine, as a container, or as a systemd unit on a host. */
 import * as pulumi from "@pulumi/pulumi";
+import { shellQuote } from "@quorumkit/schema";
 import { drawnBackupPassword, onceThere } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
@@ -160,7 +161,7 @@ function reachedBy({ spec }: SingleNodePlan): string | undefined {
 function loginTo({ spec }: SingleNodePlan): string | undefined {
   const { runOn, systemd } = spec.target.singleNode;
   return runOn === "systemd" && isLoopback(spec.api.host)
-    ? `ssh -p ${systemd.sshPort} ${systemd.sshUser}@${systemd.host}`
+    ? `ssh -p ${systemd.sshPort} ${shellQuote(`${systemd.sshUser}@${systemd.host}`)}`
     : undefined;
 }
 

@@ -190,3 +190,15 @@ test("backups of several nodes in volumes are warned of, and the nodes stay on m
   assert.equal(labelCommands(plan).length, 2);
   assert.deepEqual(rules(plan.services.slice(0, 1)), []);
 });
+
+test("braces in variables and in paths of mounts are no template for the swarm", () => {
+  const environment = { OPEN: { text: "{{.Node.ID}}" }, HIDDEN: { text: "a{{b", secret: true } };
+  const service = { ...grafana, environment, hostPaths: [{ host: "/srv/{{a}}", path: "/b" }] };
+  const plan = { ...fullPlan, services: [service] };
+  const written = parse(textOf(plan)) as {
+    services: Record<string, { environment: unknown; volumes: { source: string }[] }>;
+  };
+  assert.deepEqual(written.services[service.name]?.environment, { OPEN: '{{"{{"}}.Node.ID}}' });
+  assert.equal(written.services[service.name]?.volumes[0]?.source, '/srv/{{"{{"}}a}}');
+  assert.ok(swarmStack(plan, materials, requests).files.some(({ text }) => text === 'HIDDEN=a{{"{{"}}b\n'));
+});

@@ -1,6 +1,7 @@
 /** A plan of services as a `stack.yaml` for `docker stack deploy`, with the files of its configs and secrets. Pure. */
 import { createHmac } from "node:crypto";
 import { formatDuration, parseDuration, parseSize, show, type Problem } from "@quorumkit/schema";
+import { goTemplateText } from "../../../plan/go-template.ts";
 import type { PlannedService, ServiceGpus, ServicePlan, ServicePort } from "../../../plan/service.ts";
 import {
   commonParts,
@@ -50,7 +51,7 @@ export type NodeRequests = PlannedService["limits"];
  */
 export function swarmStack(plan: ServicePlan, materials: Materials, requests: NodeRequests): WrittenFiles {
   const { cluster, services } = plan;
-  const made = services.map((service) => ({ service, ...filesOf(cluster, service, materials) }));
+  const made = services.map(untemplated).map((service) => ({ service, ...filesOf(cluster, service, materials) }));
   const objects = made.flatMap((service) => service.objects);
   const text = yamlText(comment(plan), {
     // Older versions of Docker take a file without a version for one of Compose 1.
@@ -97,6 +98,19 @@ export function swarmStack(plan: ServicePlan, materials: Materials, requests: No
     ...(environmentFile === undefined ? [] : [environmentFile]),
   ]);
   return writtenFiles({ path: stackFileName, text, secret: false }, beside);
+}
+
+/** A swarm reads variables and the paths of mounts as templates. */
+function untemplated(service: PlannedService): PlannedService {
+  const { environment, hostPaths, writtenPaths = [] } = service;
+  return {
+    ...service,
+    environment: Object.fromEntries(
+      Object.entries(environment).map(([name, value]) => [name, { ...value, text: goTemplateText(value.text) }]),
+    ),
+    hostPaths: hostPaths.map((each) => ({ ...each, host: goTemplateText(each.host), path: goTemplateText(each.path) })),
+    writtenPaths: writtenPaths.map(goTemplateText),
+  };
 }
 
 /** What a swarm can't do, and warnings of what it does otherwise. */

@@ -4,7 +4,7 @@ import { parseSize } from "@quorumkit/schema";
 import type { PlannedService } from "../../../plan/service.ts";
 import type { Layout } from "../object.ts";
 import { selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
-import { confinedPod, containerSecurity, pullSecrets, secondsOf } from "../common.ts";
+import { confinedPod, containerSecurity, pullSecrets, secondsOf, unexpanded } from "../common.ts";
 
 type Container = types.input.core.v1.Container;
 type PodSpec = types.input.core.v1.PodSpec;
@@ -79,8 +79,8 @@ function container(
     name,
     image: image.name,
     imagePullPolicy: layout.spec.target.kubernetes.imagePullPolicy,
-    ...(entryPoint === undefined ? {} : { command: entryPoint }),
-    ...(command.length === 0 ? {} : { args: command }),
+    ...(entryPoint === undefined ? {} : { command: entryPoint.map(unexpanded) }),
+    ...(command.length === 0 ? {} : { args: command.map(unexpanded) }),
     ports: ports.map(({ name: purpose, port }) => ({ name: purpose, containerPort: port })),
     resources: { requests: requestsOf(limits), limits: { cpu: limits.cpu, memory: limits.memory } },
     securityContext: { runAsUser: user.uid, runAsGroup: user.gid, ...containerSecurity },
@@ -97,7 +97,9 @@ function probesOf(check: PlannedService["healthCheck"]): {
 } {
   if (check.command.length === 0) return {};
   const probe = {
-    ...(check.port === undefined ? { exec: { command: check.command } } : { tcpSocket: { port: check.port } }),
+    ...(check.port === undefined
+      ? { exec: { command: check.command.map(unexpanded) } }
+      : { tcpSocket: { port: check.port } }),
     periodSeconds: secondsOf(check.interval),
     timeoutSeconds: secondsOf(check.timeout),
   };

@@ -225,3 +225,10 @@ test("a program that is no workload of Kubernetes is refused", () => {
     message: "service node-exporter of kind node-exporter has no workload of its own on Kubernetes",
   });
 });
+
+test("Kubernetes finds no variable in the arguments and variables of a service", () => {
+  const objects = planned({ command: ["--a=$(HOME)", "100$"], environment: { A: { text: "a$$b $$(c)" } } });
+  const [container] = podOf(objects, "prometheus").containers;
+  assert.deepEqual(container?.args, ["--a=$$(HOME)", "100$"]);
+  assert.deepEqual(container.env, [{ name: "A", value: "a$$$b $$$$(c)" }]);
+});

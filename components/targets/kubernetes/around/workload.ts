@@ -5,7 +5,7 @@ import type { PlannedService } from "../../../plan/service.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { objectName, selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { planFiles, planMounts } from "./files.ts";
-import { claimSpec, makeObject, podLabels } from "../common.ts";
+import { claimSpec, makeObject, podLabels, unexpanded } from "../common.ts";
 import { podSpec } from "./pod.ts";
 
 /** Annotation of pods that changes with what they can't take over: of their files, and of what these stand for. */
@@ -161,7 +161,7 @@ function planEnvironment(
     variables: entries.map(([variable, { text, secret }]) =>
       secret === true
         ? { name: variable, valueFrom: { secretKeyRef: { name, key: variable } } }
-        : { name: variable, value: text },
+        : { name: variable, value: unexpanded(text) },
     ),
   };
 }

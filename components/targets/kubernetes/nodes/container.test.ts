@@ -121,3 +121,9 @@ describe("the model server of a pod", () => {
     }
   });
 });
+
+test("Kubernetes finds no variable in a variable of the model server", () => {
+  const inference = { model_server: { environment: { OLLAMA_ORIGINS: "$(HOME)" } } };
+  const [, container] = podOf(models({ inference })).containers;
+  assert.deepEqual((container?.["env"] as unknown[])[0], { name: "OLLAMA_ORIGINS", value: "$$(HOME)" });
+});

@@ -6,7 +6,7 @@ import { apiEndpoint } from "../../../plan/endpoints.ts";
 import { modelsDirectory, modelServerEnvironment } from "../../../plan/model-servers.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import { directories } from "../place.ts";
-import { containerSecurity, portName, quantityOf, secondsOf } from "../common.ts";
+import { containerSecurity, portName, quantityOf, secondsOf, unexpanded } from "../common.ts";
 import { admissionFile, configFile } from "./config.ts";
 import { backupsVolume, dataVolume, hasBackupsVolume, type Mounted, mountsOf } from "./pod.ts";
 
@@ -44,7 +44,10 @@ export function modelServerContainer(spec: ClusterSpec): types.input.core.v1.Con
     image,
     imagePullPolicy: target.kubernetes.imagePullPolicy,
     args: ["serve"],
-    env: Object.entries(modelServerEnvironment(spec, "127.0.0.1")).map(([name, value]) => ({ name, value })),
+    env: Object.entries(modelServerEnvironment(spec, "127.0.0.1")).map(([name, value]) => ({
+      name,
+      value: unexpanded(value),
+    })),
     startupProbe: {
       exec,
       periodSeconds: startupPeriodSeconds,
