@@ -1,11 +1,11 @@
 /** All mistakes come at once, and each of them once. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readClusterSpec } from "../cluster-spec.ts";
+import { clusterSpecModel, readClusterSpec } from "../cluster-spec.ts";
 import { readNodeConfig } from "../node-config.ts";
 import { clusterRules } from "../rules/all.ts";
 import { layer } from "./maps.ts";
-import type { Validation } from "./validate.ts";
+import { validate, type Validation } from "./validate.ts";
 
 const spec = { name: "example", system: "coordinator" };
 const found = ({ errors }: Validation<unknown>) => errors.map(({ path, rule }) => `${path} ${rule}`);
@@ -45,6 +45,14 @@ test("the defaults that close a cluster hold beside a mistake, and nothing rests
   const api = { host: "0.0.0.0", tls_port: 9443 };
   assert.deepEqual(found(readClusterSpec({ ...spec, api, gateways: "none" })), ["gateways type"]);
   assert.deepEqual(found(readClusterSpec({ ...spec, api: { ...api, host: "0.0.0.0:80" } })), ["api.host format"]);
+});
+
+test("a value that holds itself, or has a key called __proto__, is refused like any other", () => {
+  const list: unknown[] = [];
+  list.push(list);
+  assert.deepEqual(found(readClusterSpec({ ...spec, api: { allowed_hosts: list } })), ["api.allowed_hosts[0] type"]);
+  const odd: unknown = JSON.parse('{"name": "a", "system": "coordinator", "extra": 1, "__proto__": {"b": 1}}');
+  assert.ok(found(validate(clusterSpecModel, odd)).includes("extra unknown-key"));
 });
 
 test("a provider of an unknown type is told the types", () => {

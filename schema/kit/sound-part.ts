@@ -22,9 +22,13 @@ export function soundPart<Value>(
 ): SoundPart<Value> | undefined {
   const doubtful: string[] = [];
   let rest = input;
+  const told = new Set<string>();
   while (isMap(rest)) {
     const { data: value, error } = schema.safeParse(layer(smallest, rest));
     if (error === undefined) return { value, doubtful: [...doubtful, ...missing(smallest, input)] };
+    // What is inherited can't be taken out.
+    if (told.has(error.message)) return undefined;
+    told.add(error.message);
     const before = rest;
     for (const issue of error.issues) {
       const unknown = issue.code === "unrecognized_keys" ? issue.keys.map((key) => [...issue.path, key]) : undefined;

@@ -1,6 +1,5 @@
 /** `${NAME}` in a file. Nothing puts a variable in, so the text itself would be the secret or the path. */
 import type { z } from "zod";
-import { isMap } from "./maps.ts";
 import { hidden, isSecret, leafName, type Problem, show, shownValue, writtenPath } from "./problems.ts";
 import { isPath } from "./text.ts";
 import { findDetails, schemaAt } from "./walk.ts";
@@ -14,9 +13,9 @@ const variable = /\$\{[A-Za-z_]\w*(?::?[-?+=][^}]*)?\}/;
 export function placesWithVariables(schema: z.core.$ZodType, input: unknown): Path[] {
   const find = (value: unknown, path: Path): Path[] => {
     if (typeof value === "string") return variable.test(value) ? [path] : [];
+    // No deeper than options go: an alias of YAML can make a value hold itself.
+    if (typeof value !== "object" || value === null || schemaAt(schema, path, input) === undefined) return [];
     if (Array.isArray(value)) return value.flatMap((item, index) => find(item, [...path, index]));
-    // Deeper than any option: an alias of YAML can make a value hold itself.
-    if (!isMap(value) || schemaAt(schema, path, input) === undefined) return [];
     return Object.entries(value).flatMap(([key, item]) => find(item, [...path, key]));
   };
   return find(input, []).filter((path) => {
