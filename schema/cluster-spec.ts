@@ -17,6 +17,7 @@ import { environmentNames, environmentPresets } from "./presets/environments.ts"
 import { sizeNames, sizePresets } from "./presets/sizes.ts";
 import { systemNames, systemPresets } from "./presets/systems.ts";
 import { closedByDefault, closingDefaults } from "./reach.ts";
+import { requestsWithin } from "./requests.ts";
 import { clusterRules } from "./rules/all.ts";
 import { sharedSections } from "./sections.ts";
 
@@ -92,7 +93,11 @@ export function readClusterArgs(args: unknown): Validation<ClusterSpec> {
   // By its shape alone: options may fit only together with these defaults, as api.tls_port does.
   const open = soundPart(clusterSpecModel, isMap(given) ? layer(presets, given) : given);
   const closing = open === undefined ? undefined : unlessDoubtful(open, closingDefaults);
-  return validateOver(clusterSpecModel, layer(closing ?? {}, presets), given, closing ? [] : closedByDefault);
+  const fitting =
+    open === undefined
+      ? {}
+      : { resources: requestsWithin(open.value.resources), modelServers: requestsWithin(open.value.modelServers) };
+  return validateOver(clusterSpecModel, layer(closing ?? {}, presets, fitting), given, closing ? [] : closedByDefault);
 }
 
 /** Args by their shape alone, and what holds for each option that they leave out; undefined where the shape is wrong. */

@@ -9,8 +9,10 @@ import { option, section } from "./kit/option.ts";
 import { checksumOf } from "./kit/canonical.ts";
 import { declareChosen, withoutHotOptions } from "./kit/changes.ts";
 import { type Model, readWire, validateOver, type Validation } from "./kit/validate.ts";
-import { isMap } from "./kit/maps.ts";
+import { isMap, layer } from "./kit/maps.ts";
+import { soundPart } from "./kit/sound-part.ts";
 import { isSystemName, systemNames, systemPresets } from "./presets/systems.ts";
+import { requestsWithin } from "./requests.ts";
 import { nodeRules } from "./rules/all.ts";
 import { sharedSections } from "./sections.ts";
 
@@ -48,7 +50,10 @@ export function readNodeConfig(input: unknown): Validation<NodeConfig> {
   return readWire(nodeConfigModel, input, (config) => {
     const system = isMap(config) ? config["system"] : undefined;
     const preset = isSystemName(system) ? { system, ...nodePart(systemPresets[system]) } : {};
-    return validateOver(nodeConfigModel, fromArgs(nodeConfigSchema, preset) as Record<string, unknown>, config);
+    const presets = fromArgs(nodeConfigSchema, preset) as Record<string, unknown>;
+    const sound = soundPart(nodeConfigModel, isMap(config) ? layer(presets, config) : config);
+    const fitting = sound === undefined ? {} : { resources: requestsWithin(sound.value.resources) };
+    return validateOver(nodeConfigModel, layer(presets, fitting), config);
   });
 }
 

@@ -48,6 +48,20 @@ test("cores-as-number: a number of cores means what its text means", () => {
   );
 });
 
+test("cores-as-number: limits may stand alone, and the requests that nobody wrote follow them down", () => {
+  const limits = { cpu: 0.25, memory: "512Mi" };
+  const requests = { cpu: "0.25", memory: "512Mi", storage: "50Gi" };
+  assert.deepEqual(read({ resources: { limits } }).value?.resources.requests, requests);
+  assert.equal(read({ resources: { limits: { cpu: 2 } } }).value?.resources.requests.cpu, "1");
+  const { value } = readClusterSpec({
+    name: "a",
+    system: "coordinator",
+    resources: { limits },
+    model_servers: { limits },
+  });
+  assert.deepEqual([value?.resources.requests, value?.modelServers.requests], [requests, requests]);
+});
+
 test("cores-as-number: any other number where a text belongs is told to get quotes, since it may have lost digits", () => {
   assert.deepEqual(refusals({ node: { rack: 7 }, inference: { model_server: { environment: { OLLAMA_DEBUG: 1 } } } }), [
     "node.rack: rack must be a string: put it in quotes, for example rack-1, got 7",

@@ -6,7 +6,7 @@ import { minReplicasOf, type replication } from "../concerns/replication.ts";
 import type { resources } from "../concerns/resources.ts";
 import type { storage } from "../concerns/storage.ts";
 import { parseSize } from "../kit/size.ts";
-import { coresOf } from "../kit/text.ts";
+import { requestsWithin } from "../requests.ts";
 import type { Rule, Violation } from "./rule.ts";
 
 interface Scope {
@@ -165,15 +165,13 @@ export const storageRules: readonly Rule<Scope>[] = [
   {
     id: "requests-within-limits",
     severity: "error",
-    description: "What a node is given in any case is no more than its limit.",
+    description:
+      "What a node is given in any case is no more than its limit. A request that isn't written follows a lower limit.",
     reads: ["resources.requests", "resources.limits"],
     check: ({ resources: { requests, limits } }) => {
-      const tooMuch = {
-        cpu: coresOf(requests.cpu) > coresOf(limits.cpu),
-        memory: parseSize(requests.memory) > parseSize(limits.memory),
-      };
+      const tooMuch = requestsWithin({ requests, limits }).requests;
       return (["cpu", "memory"] as const)
-        .filter((name) => tooMuch[name])
+        .filter((name) => name in tooMuch)
         .map((name) => ({
           path: `resources.requests.${name}`,
           message: `resources.requests.${name} ${requests[name]} is more than resources.limits.${name} ${limits[name]}`,
