@@ -1,6 +1,5 @@
 /** What a stack needs of the machine that runs Pulumi. Pure. */
-import { parseSize } from "@quorumkit/schema";
-import { coresOf } from "../../components/plan/model-servers.ts";
+import { coresOf, parseSize } from "@quorumkit/schema";
 import type { TargetPlan } from "../stack.ts";
 
 /** A port that is to be free. */

@@ -1,6 +1,7 @@
 /** The model servers that a target makes beside members (system ollamamax): what it decides of them. Pure. */
 import {
   type ClusterSpec,
+  coresOf,
   hasModelServers,
   type NodeConfig,
   parseDuration,
@@ -181,9 +182,4 @@ function keepingProblems({ target, modelServers }: ClusterSpec): Problem[] {
 function problem(path: string, got: unknown, want: string, because = ""): Problem {
   const message = `${path} must be ${want}, got ${show(got)}${because === "" ? "" : `: ${because}`}`;
   return { severity: "error", path, message, got, want, rule: "model-servers-can-be-made" };
-}
-
-/** Cores of a quantity as Kubernetes has it: `500m` is half of one. */
-export function coresOf(quantity: string): number {
-  return quantity.endsWith("m") ? Number(quantity.slice(0, -1)) / 1000 : Number(quantity);
 }

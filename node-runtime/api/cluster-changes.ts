@@ -1,5 +1,6 @@
 /** Changes of the membership and the leadership: `POST /api/v1/cluster/*`, and the same under `/admin/cluster`. */
 import type { FastifyInstance } from "fastify";
+import { hostAndPortPattern } from "@quorumkit/schema";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -14,7 +15,7 @@ const nodeId = z
 const address = z
   .string()
   .max(320)
-  .regex(/^(?:[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\]):\d{1,5}$/, "must be host:port")
+  .regex(hostAndPortPattern, "must be host:port")
   .describe("host:port where the other members reach its etcd");
 const role = z
   .enum(["member", "follower", "gateway"], "must be member, follower or gateway")

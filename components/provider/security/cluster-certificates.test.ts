@@ -194,6 +194,15 @@ test("keys are secret", () => {
   assert.deepEqual(handler.secrets, ["caKey", "certificates", "authorityKey"]);
 });
 
+test("host-with-underscore: a certificate may be for one, and TLS takes it", async () => {
+  now = Date.now();
+  const inputs = inputsFor([], { nodes: [{ id: "a", hosts: ["shop_node_1"] }] });
+  assert.deepEqual(await handler.check?.(context, undefined, inputs), []);
+  const { state } = await handler.create(context, inputs);
+  const [own, authority] = [certificateOf(state, "a"), String(state["caCertificate"])];
+  await shakeHands(own, own, { server: authority, client: authority }, "shop_node_1");
+});
+
 test("bad inputs name the place", async () => {
   const failures = async (inputs: Properties) =>
     ((await handler.check?.(context, undefined, inputs)) ?? []).map(({ property, reason }) => `${property}: ${reason}`);

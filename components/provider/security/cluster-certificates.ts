@@ -1,6 +1,6 @@
 /** `quorumkit:security:ClusterCertificates`: an authority of one cluster, and a certificate for each of its nodes. */
 import { createHash, randomUUID, X509Certificate } from "node:crypto";
-import { canonicalJson, parseDuration } from "@quorumkit/schema";
+import { canonicalJson, hostPattern, parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import { unknownValue } from "../core/values.ts";
 import type { Difference, Handler, Properties, PropertyChange } from "../core/handler.ts";
@@ -16,9 +16,7 @@ const renewalWindow = 30 * day;
 /** How long the authority itself is good for. It is renewed with the same key, so that all it issued stays good. */
 const authorityValidity = 3_650 * day;
 
-const host = z
-  .string()
-  .regex(/^(?:[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?|[0-9A-Fa-f:.]+)$/, "must be a host name or an IP address");
+const host = z.string().regex(hostPattern, "must be a host name or an IP address");
 
 const shape = z.object({
   /** In the names of the certificates. */

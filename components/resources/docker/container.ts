@@ -2,10 +2,9 @@
 import { availableParallelism } from "node:os";
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import { checksumOf, parseDuration, parseSize } from "@quorumkit/schema";
+import { checksumOf, coresOf, parseDuration, parseSize } from "@quorumkit/schema";
 import { holdsHidden, reveal } from "../../plan/args/secrets.ts";
 import { dnsOptions, dockerName } from "../../plan/docker-host.ts";
-import { coresOf } from "../../plan/model-servers.ts";
 import type { PlannedService, ServiceGpus } from "../../plan/service.ts";
 import { confinement, dockerWords } from "../containers.ts";
 import type { ServiceFiles } from "../host/docker.ts";

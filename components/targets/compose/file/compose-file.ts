@@ -1,7 +1,7 @@
 /** A plan of services as a `compose.yaml` with the files that it mounts. Pure. */
+import { coresOf } from "@quorumkit/schema";
 import { dnsOptions } from "../../../plan/docker-host.ts";
 import type { PlannedService, ServicePlan } from "../../../plan/service.ts";
-import { coresOf } from "../../../plan/model-servers.ts";
 import { dockerWords } from "../../../resources/containers.ts";
 import {
   commonParts,

@@ -1,7 +1,6 @@
 /** Parts of a service that Compose and swarm write alike. */
-import { formatDuration, parseDuration, parseSize } from "@quorumkit/schema";
+import { coresOf, formatDuration, parseDuration, parseSize } from "@quorumkit/schema";
 import type { PlannedService } from "../../../plan/service.ts";
-import { coresOf } from "../../../plan/model-servers.ts";
 import { confinement, dockerWords } from "../../../resources/containers.ts";
 import type { YamlValue } from "./written-files.ts";
 

@@ -18,7 +18,7 @@ const podOf = (spec: ClusterSpec, key?: string) => (setOf(spec, key)["template"]
 
 describe("the model server of a pod", () => {
   test("listens inside of the pod, is asked there, and has the rights that the node has", () => {
-    const model_servers = { requests: { cpu: "500m", memory: "1GB" }, limits: { cpu: "2", memory: "4Gi" } };
+    const model_servers = { requests: { cpu: "500m", memory: "1GB" }, limits: { cpu: 2, memory: "4Gi" } };
     const [, container] = podOf(models({ model_servers })).containers;
     assert.deepEqual(container, {
       name: "ollama",
