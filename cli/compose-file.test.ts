@@ -125,6 +125,34 @@ describe("a first run", () => {
     assert.ok(Object.values(files).some((text) => text.includes(adminPassword)));
   });
 
+  test("address-with-query: a receiver's address is whole in Alertmanager's secret file, and nowhere else", async () => {
+    const url = "https://ada:pass@alert_hub.example.com/incoming?token=6f9c3a52&team=$a%20b";
+    writeStack("test", {
+      more: [`    observability: { alertmanager: { receivers: [{ name: on-call, url: "${url}" }] } }`],
+    });
+    const { code, out, errors } = await run(...usual());
+    assert.deepEqual([code, errors, out.includes("6f9c3a52")], [0, "", false]);
+    const [[path, text] = ["", ""], ...others] = Object.entries(tree(output)).filter(([, each]) =>
+      each.includes("6f9c3a52"),
+    );
+    assert.match(path, /^secrets\/[^/]*alertmanager\//);
+    assert.deepEqual(others, []);
+    const { receivers } = parse(text) as { receivers: { webhook_configs?: { url: string }[] }[] };
+    assert.deepEqual(
+      receivers.flatMap(({ webhook_configs: hooks = [] }) => hooks.map((hook) => hook.url)),
+      [url],
+    );
+  });
+
+  test("cores-as-number: they are the quota of a node's container", async () => {
+    writeStack("test", { more: ["    resources: { limits: { cpu: 0.25 } }"] });
+    assert.equal((await run(...usual())).code, 0);
+    const { services } = parse(tree(output)["compose.yaml"] ?? "") as {
+      services: Record<string, { cpu_quota: number; cpu_period: number }>;
+    };
+    assert.equal(Number(services["orders-1"]?.cpu_quota) / Number(services["orders-1"]?.cpu_period), 0.25);
+  });
+
   test("closes secrets to others, and leaves the rest open to the accounts in containers", async () => {
     await run(...usual());
     assert.equal(modeOf("compose.yaml"), 0o644);

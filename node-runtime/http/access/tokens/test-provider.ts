@@ -60,7 +60,7 @@ export async function startTestProvider(test: Pick<TestContext, "after">): Promi
     const chunks: Buffer[] = [];
     request.on("data", (chunk: Buffer) => chunks.push(chunk));
     request.on("end", () => {
-      const answer = provider.broken ? undefined : answers[path];
+      const answer = provider.broken ? undefined : answers[path.replace(/\?.*/, "")];
       response.writeHead(answer === undefined ? 500 : 200, { "content-type": "application/json" });
       response.end(JSON.stringify(answer?.(new URLSearchParams(Buffer.concat(chunks).toString())) ?? {}));
     });

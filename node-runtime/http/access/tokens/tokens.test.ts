@@ -93,6 +93,15 @@ test("a file without a good public key is refused", async (t) => {
   }
 });
 
+test("address-with-query: published keys are asked for with it", async (t) => {
+  const provider = await startTestProvider(t);
+  const jwt = { type: "jwt", algorithm: "RS256", jwks_url: `${provider.url}/keys?appid=1234&p=a%20b` };
+  const node = await startTestNode(t, { security: { auth: { enabled: true, providers: [jwt] } } });
+  const token = await provider.sign({ sub: "ada", exp: soon(), roles: ["readonly"] });
+  assert.equal((await call(node.url, "/api/v1/kv", bearer(token))).status, 200);
+  assert.deepEqual([...provider.asked.keys()], ["/keys?appid=1234&p=a%20b"]);
+});
+
 test("RS256 with published keys: fetched once, again for a new key, and an outage is not the token's fault", async (t) => {
   const provider = await startTestProvider(t);
   const jwt = { type: "jwt", algorithm: "RS256", jwks_url: `${provider.url}/keys` };
