@@ -78,6 +78,23 @@ test("validate-config says that a file is valid", async (t) => {
   assert.deepEqual([json["ok"], json["problems"]], [true, []]);
 });
 
+test("rust-log: validate-config judges the environment as start does, unless it is told not to", async (t) => {
+  const [file = ""] = await files(t, `${base}api: { prot: 1 }\n`);
+  const { env } = process;
+  t.after(() => (process.env = env));
+  process.env = { RUST_LOG: "info,hyper=warn", PORT: "http" };
+  const started = await run("start", "--config", file);
+  assert.equal(started.code, 78);
+  assert.match(
+    started.err,
+    /environment variable PORT: api\.port: port must be an integer between 1 and 65535, got "http"/,
+  );
+  assert.equal(started.err.split("\n").length, 2);
+  assert.deepEqual(await run("validate-config", "--config", file), started);
+  assert.deepEqual(await run("validate-config", "--config", file, "--with-environment"), started);
+  assert.doesNotMatch((await run("validate-config", "--config", file, "--without-environment")).err, /PORT/);
+});
+
 test("validate-config says everything that is wrong at once, with code 78", async (t) => {
   const [file = ""] = await files(t, `${base}api: { prot: 1 }\nmonitoring:\n  log_level: loud\n  metrics_port: 0\n`);
   const { code, out, err } = await run("validate-config", "--config", file);

@@ -18,15 +18,12 @@ import { resetComponent } from "../config/reset.ts";
 import { configOfNode, requireFromNode } from "./node-client.ts";
 import { CommandError, exitCode, type Output, printResult, problemDocumentOf, problemLines } from "./output.ts";
 
-/** `validate-config`: every problem of the files at once. @throws ConfigError */
+/** `validate-config`: every problem of the files and the environment at once. @throws ConfigError */
 export async function validateCommand(
-  { config: files, withEnvironment }: { config: readonly string[]; withEnvironment: boolean },
+  { config: files, withoutEnvironment }: { config: readonly string[]; withoutEnvironment: boolean },
   output: Output,
 ): Promise<void> {
-  const { config, warnings } = await checkConfig({
-    file: files,
-    ...(withEnvironment ? { environment: process.env } : {}),
-  });
+  const { config, warnings } = await checkConfig({ file: files, environment: withoutEnvironment ? {} : process.env });
   if (warnings.length > 0) output.err(problemLines(output, warnings));
   const checksum = configChecksum(config);
   printResult(

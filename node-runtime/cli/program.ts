@@ -97,12 +97,14 @@ export function buildProgram(output: Output): Command {
     );
 
   addCommand(program, "validate-config", {
-    description: "Say everything that is wrong with a config file.",
+    description:
+      "Say everything that is wrong with a config file and the environment variables over it, as start reads them.",
     config: "config file",
     lines: ["validate-config --config node.yaml", "validate-config --config node.yaml --json"],
   })
-    .option("--with-environment", "lay the environment variables over it, as start does", false)
-    .action(async (options: { config: string[]; withEnvironment: boolean }) =>
+    .option("--without-environment", "leave the environment variables out, for the file of another machine", false)
+    .addOption(new Option("--with-environment").hideHelp().conflicts("withoutEnvironment"))
+    .action(async (options: { config: string[]; withoutEnvironment: boolean }) =>
       (await import("./config.ts")).validateCommand(options, output),
     );
 

@@ -35,19 +35,41 @@ test("takes the first variable of an option, and none that is empty", () => {
   });
 });
 
-test("names the variable that can't be read, and never its secret", () => {
-  const { problems } = readEnvironment({ PORT: "http", PEERS: "a b" });
-  assert.deepEqual(
-    problems.map(({ where, path, message }) => ({ where, path, message })),
-    [
-      {
-        where: "environment variable PEERS",
-        path: "cluster.peers",
-        message: 'must be a list like node-2:8080,node-3:8080 or id@host:port, got "a b"',
-      },
-      { where: "environment variable PORT", path: "api.port", message: 'must be an integer, got "http"' },
-    ],
-  );
+test("names the variable that is no list of peers, with one that is", () => {
+  for (const text of ["a b", "shop_node_2:8080"]) {
+    const [problem, ...others] = readEnvironment({ PEERS: text }).problems;
+    assert.deepEqual(
+      [problem?.where, problem?.path, problem?.got, others],
+      ["environment variable PEERS", "cluster.peers", text, []],
+    );
+    assert.deepEqual(readEnvironment({ PEERS: problem?.want.split("for example ")[1] }).problems, []);
+  }
+});
+
+test("rust-log: its level for all modules counts, and what else it says is for other programs", () => {
+  const levels = {
+    "info,hyper=warn": "info",
+    "hyper=debug, WARN": "warn",
+    "error,debug/conn.*,x": "debug",
+    trace: "debug",
+    off: "error",
+    "hyper=warn": undefined,
+    my_crate: undefined,
+  };
+  for (const [text, level] of Object.entries(levels)) {
+    const { value, problems } = readEnvironment({ RUST_LOG: text });
+    assert.deepEqual([value, problems], [level === undefined ? {} : { monitoring: { log_level: level } }, []], text);
+  }
+  assert.deepEqual(readEnvironment({ LOG_LEVEL: "WARNING", RUST_LOG: "debug" }).value, {
+    monitoring: { log_level: "warn" },
+  });
+});
+
+test("a collector that other programs reach in another way is not the node's", () => {
+  assert.deepEqual(readEnvironment({ OTEL_EXPORTER_OTLP_ENDPOINT: "unix:///run/otel.sock" }).value, {});
+  assert.deepEqual(readEnvironment({ OTEL_EXPORTER_OTLP_ENDPOINT: "http://otel_collector:4318" }).value, {
+    monitoring: { tracing: { endpoint: "http://otel_collector:4318" } },
+  });
 });
 
 test("no two options are set by the same variable", () => {

@@ -1,15 +1,6 @@
 /** Environment variables over the file: which ones is said by the `env` of each option; their type by its schema. */
-import {
-  hidden,
-  listOptions,
-  nodeConfigSchema,
-  type OptionNode,
-  type Problem,
-  show,
-  snakeCase,
-  typeOf,
-  wirePath,
-} from "@quorumkit/schema";
+import { listOptions, nodeConfigSchema, type OptionNode, show, snakeCase, typeOf, wirePath } from "@quorumkit/schema";
+import { z } from "zod";
 import type { LocatedProblem } from "./problems.ts";
 
 /** What the environment says. */
@@ -26,7 +17,6 @@ interface EnvironmentTarget {
   path: readonly string[];
   schema: OptionNode["schema"];
   variables: readonly string[];
-  secret: boolean;
 }
 
 /** Every option that a variable can set, in the order of the model; none can name a position or a key. */
@@ -34,7 +24,7 @@ export const environmentTargets: readonly EnvironmentTarget[] = listOptions(node
   ({ path, schema, details }) =>
     details.env === undefined || path.some((part) => part === "[]" || part === "*")
       ? []
-      : [{ path, schema, variables: details.env, secret: details.secret === true }],
+      : [{ path, schema, variables: details.env }],
 );
 
 /** Reads the variables that are set. An empty variable counts as absent, as in compose files with `VAR=${VAR}`. */
@@ -43,16 +33,45 @@ export function readEnvironment(environment: Readonly<Record<string, string | un
   const problems: LocatedProblem[] = [];
   const variableOf = new Map<string, string>();
   for (const target of environmentTargets) {
-    const variable = target.variables.find((name) => (environment[name] ?? "") !== "");
-    const text = variable === undefined ? undefined : environment[variable];
-    if (variable === undefined || text === undefined) continue;
+    const variable = target.variables.find((name) => meant(target, name, environment[name]) !== "");
+    if (variable === undefined) continue;
+    const text = meant(target, variable, environment[variable]);
     const path = wirePath(target.path);
+    const read = valueOf(target, text);
+    if (read === undefined) {
+      const want =
+        "a list of id@host:port, or of host:port where the name begins with the id, for example node-2:8080,node-3@10.0.0.3:8080";
+      const message = `must be ${want}, got ${show(text)}`;
+      const where = `environment variable ${variable}`;
+      problems.push({ severity: "error", path, message, got: text, want, rule: "type", where });
+      continue;
+    }
     variableOf.set(path, variable);
-    const read = readScalar(target, text);
-    if ("value" in read) setAt(value, target.path.map(snakeCase), read.value);
-    else problems.push({ ...read.problem, path, where: `environment variable ${variable}` });
+    setAt(value, target.path.map(snakeCase), read);
   }
   return { value, problems, variableOf };
+}
+
+/** What other programs call the levels of a log. */
+const levels = new Map([
+  ["trace", "debug"],
+  ["warning", "warn"],
+  ["critical", "error"],
+  ["fatal", "error"],
+  ["off", "error"],
+]);
+
+/**
+ * What a variable says to the node. RUST_LOG and OpenTelemetry's are there for other programs too, and have forms of their
+ * own: what the option doesn't take isn't meant for the node.
+ */
+function meant({ schema }: EnvironmentTarget, variable: string, text = ""): string {
+  const level = (name: string) => levels.get(name.trim().toLowerCase()) ?? name.trim().toLowerCase();
+  const taken = (part: string) => z.safeParse(schema, part).success;
+  if (variable === "LOG_LEVEL") return level(text);
+  // `info,hyper=warn/pattern`: the last level that names no module is that of all.
+  if (variable === "RUST_LOG") return text.replace(/\/.*/s, "").split(",").map(level).findLast(taken) ?? "";
+  return variable.startsWith("OTEL_") && !taken(text) ? "" : text;
 }
 
 function setAt(root: Record<string, unknown>, path: readonly string[], value: unknown): void {
@@ -65,40 +84,30 @@ function setAt(root: Record<string, unknown>, path: readonly string[], value: un
   if (last !== undefined) map[last] = value;
 }
 
-type Read = { value: unknown } | { problem: Omit<Problem, "path"> };
-
-/** The value that a variable gives to its option. Ranges and forms are left for the schema to check. */
-function readScalar(target: EnvironmentTarget, text: string): Read {
+/** The value that a variable gives to its option. What is of another type stays text, for the schema to refuse. */
+function valueOf(target: EnvironmentTarget, text: string): unknown {
   const type = typeOf(target.schema);
-  if (type === "integer" || type === "number") {
-    return /^-?\d+(?:\.\d+)?$/.test(text)
-      ? { value: Number(text) }
-      : refuse(target, text, `an ${type}`.replace("an n", "a n"));
-  }
-  if (type === "boolean") {
-    if (/^(?:true|1|yes|on)$/i.test(text)) return { value: true };
-    return /^(?:false|0|no|off)$/i.test(text) ? { value: false } : refuse(target, text, "true or false");
-  }
-  if (type === "list of section") return readPeers(target, text);
-  if (type.startsWith("list of")) return { value: splitList(text) };
-  if (type.startsWith("one of")) return { value: text.toLowerCase() };
-  return { value: text };
+  if ((type === "integer" || type === "number") && /^-?\d+(?:\.\d+)?$/.test(text)) return Number(text);
+  if (type === "boolean" && /^(?:true|1|yes|on)$/i.test(text)) return true;
+  if (type === "boolean" && /^(?:false|0|no|off)$/i.test(text)) return false;
+  if (type === "list of section") return peersOf(text);
+  if (type.startsWith("list of")) return splitList(text);
+  return type.startsWith("one of") ? text.toLowerCase() : text;
 }
 
-/** `coordinator-node2:8080,coordinator-node3:8080`; the host's first label is the id unless `id@host` says so. */
-function readPeers(target: EnvironmentTarget, text: string): Read {
-  const peers = splitList(text).map((item) => /^(?:([^@\s]+)@)?([^@:\s]+|\[[^\]\s]+\])(?::(\d{1,5}))?$/.exec(item));
-  if (peers.some((match) => match === null)) {
-    return refuse(target, text, "a list like node-2:8080,node-3:8080 or id@host:port");
-  }
-  return {
-    value: peers.flatMap((match) => {
-      const host = match?.[2]?.replace(/^\[|\]$/g, "");
-      if (host === undefined) return [];
-      const port = match?.[3];
-      return [{ id: match?.[1] ?? host.split(".")[0], host, ...(port === undefined ? {} : { port: Number(port) }) }];
-    }),
-  };
+/**
+ * `coordinator-node2:8080,coordinator-node3:8080`; undefined for what is no such list. The host's first label is the id
+ * unless `id@host` says so, which a label with an underscore has to, since no id has one.
+ */
+function peersOf(text: string): unknown {
+  const peers = splitList(text).map((item) => {
+    const [, given, address, port] = /^(?:([^@\s]+)@)?([^@:\s]+|\[[^\]\s]+\])(?::(\d{1,5}))?$/.exec(item) ?? [];
+    const host = address?.replace(/^\[|\]$/g, "");
+    const id = given ?? host?.split(".")[0];
+    if (id === undefined || (given === undefined && /[_:]/.test(id))) return undefined;
+    return { id, host, ...(port === undefined ? {} : { port: Number(port) }) };
+  });
+  return peers.includes(undefined) ? undefined : peers;
 }
 
 function splitList(text: string): string[] {
@@ -106,9 +115,4 @@ function splitList(text: string): string[] {
     .split(",")
     .map((item) => item.trim())
     .filter((item) => item !== "");
-}
-
-function refuse(target: EnvironmentTarget, text: string, want: string): Read {
-  const got = target.secret ? hidden : text;
-  return { problem: { severity: "error", message: `must be ${want}, got ${show(got)}`, got, want, rule: "type" } };
 }
