@@ -99,6 +99,18 @@ test("says what the node and its store are doing", async (t) => {
   assert.ok((valueOf(text, "nodejs_eventloop_lag_p99_seconds") ?? 0) > 0);
 });
 
+test("labels-not-in-metrics: each label of the node is a series, also where Prometheus would not take its name", async (t) => {
+  const labels = { disk: "nvme", "topology.kubernetes.io/zone": "a", "2-a": "", "2.a": "b", job: "mine" };
+  const node = await startTestNode(t, { node: { id: "node-1", labels } });
+  const lines = (await scrape(node.metricsPort)).split("\n");
+  assert.deepEqual(
+    lines.filter((line) => line.startsWith("coordinator_node_label_info")),
+    Object.entries(labels).map(
+      ([label, value]) => `coordinator_node_label_info{node_id="node-1",label="${label}",value="${value}"} 1`,
+    ),
+  );
+});
+
 test("the metrics have a port of their own and nothing else on it", async (t) => {
   const node = await startTestNode(t);
   assert.equal((await call(node.url, "/metrics")).status, 404);

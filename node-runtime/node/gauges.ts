@@ -33,6 +33,11 @@ export function registerNodeGauges(node: NodeParts): void {
     gauge.set(config.lastReload?.ok === false ? 1 : 0);
   });
   metrics.gauge(nodeMetrics.buildInfo).set({ version, system, engine: engineOfNode(config.current) }, 1);
+  // Names such as topology.kubernetes.io/zone are none that Prometheus takes for a label, but any text is a value.
+  const labelled = metrics.gauge(nodeMetrics.nodeLabel);
+  for (const [label, value] of Object.entries(config.current.node.labels)) {
+    labelled.set({ node_id: nodeId, label, value }, 1);
+  }
   metrics.gauge(nodeMetrics.breakerOpen, (gauge) => {
     // Nodes go, and their series with them.
     gauge.reset();

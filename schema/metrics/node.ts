@@ -207,4 +207,10 @@ export const nodeMetrics = {
     help: "Always 1; the labels say what runs.",
     labels: ["version", "system", "engine"],
   }),
+  nodeLabel: define({
+    name: "node_label_info",
+    type: "gauge",
+    help: "Always 1; a series for each of node.labels, with its name and value; absent without any.",
+    labels: ["node_id", "label", "value"],
+  }),
 } as const;
