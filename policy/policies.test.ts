@@ -1,4 +1,11 @@
-import { clusterSpecModel, layer, nodeConfigModel, nodeConfigSchema, snakeCase } from "@quorumkit/schema";
+import {
+  clusterSpecModel,
+  layer,
+  nodeConfigModel,
+  nodeConfigSchema,
+  readNodeConfig,
+  snakeCase,
+} from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { stringify } from "yaml";
@@ -48,14 +55,23 @@ describe("each rule of a node config", () => {
     Object.keys(counterexample).every((key) => known.has(key)),
   );
 
-  for (const { id, counterexample } of ofNodes) {
+  for (const { id, severity, counterexample } of ofNodes) {
     const broken = layer(smallestNode, counterexample);
+    // Nothing is warned of that a planned option would do.
+    if (severity === "warning" && readNodeConfig(broken).warnings.some(({ rule }) => rule === "planned")) continue;
 
     test(`${id} is judged in a resource of the kit`, () => {
       assert.notDeepEqual(findingsOf(id, [nodeProcess(broken)]), []);
       assert.deepEqual(findingsOf(id, [nodeProcess(smallestNode)]), []);
     });
   }
+
+  test("a planned option that is set breaks no policy", () => {
+    assert.deepEqual(
+      findingsOf("options-in-range", [nodeProcess(layer(smallestNode, { gc: { max_pause: "1s" } }))]),
+      [],
+    );
+  });
 
   test("are nearly all of them", () => {
     assert.ok(

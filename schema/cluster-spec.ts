@@ -8,7 +8,8 @@ import { observability } from "./concerns/observability.ts";
 import { placement } from "./concerns/placement.ts";
 import { regions } from "./concerns/regions.ts";
 import { target } from "./concerns/target.ts";
-import { option, section } from "./kit/option.ts";
+import { sparingIdle, withIdleWarnings } from "./kit/limits.ts";
+import { option, section, type TargetKind, targetKinds } from "./kit/option.ts";
 import { soundPart, unlessDoubtful } from "./kit/sound-part.ts";
 import { dnsLabel } from "./kit/text.ts";
 import { type Model, readWire, validateOver, type Validation } from "./kit/validate.ts";
@@ -28,30 +29,36 @@ export const clusterSpecSchema = section(
     name: option(dnsLabel(), {
       description: "Name of the cluster; names of nodes and resources start with it.",
       apply: "migrate",
+      decides: [...targetKinds, "global"],
       example: "orders",
     }),
     system: option(z.enum(systemNames), {
       description: "Which of the four systems runs on it: its workload, ports, API paths, metric prefix and defaults.",
       apply: "migrate",
+      decides: targetKinds,
       example: "coordinator",
     }),
     preset: option(z.enum(environmentNames).optional(), {
       description: "Defaults for an environment, laid over those of the system.",
       apply: "hot",
+      decides: targetKinds,
     }),
     size: option(z.enum(sizeNames).optional(), {
       description: "Defaults for a cluster size, laid over those of the preset.",
       apply: "hot",
+      decides: targetKinds,
     }),
     members: option(z.int().min(1).max(7).default(1), {
       description: "Nodes that vote and hold state: 1, 3, 5 or 7.",
       unit: "nodes",
       apply: "rolling",
+      decides: targetKinds,
     }),
     gateways: option(z.int().min(0).max(100).default(0), {
       description: "Stateless nodes that serve the API and use the members' store.",
       unit: "nodes",
       apply: "hot",
+      decides: targetKinds,
     }),
     target: target.prefault({}),
     placement: placement.prefault({}),
@@ -73,7 +80,7 @@ export type ClusterSpecInput = z.input<typeof clusterSpecSchema>;
 /** Shape and rules of a cluster spec. */
 export const clusterSpecModel: Model<ClusterSpec> = {
   schema: clusterSpecSchema,
-  rules: clusterRules,
+  rules: sparingIdle(clusterSpecSchema, clusterRules),
   smallest: { name: "example", system: "coordinator" },
   readBy: "pulumi",
 };
@@ -86,8 +93,11 @@ export function readClusterSpec(input: unknown): Validation<ClusterSpec> {
   return readWire(clusterSpecModel, input, readClusterArgs);
 }
 
-/** The same for what a program gives, in the names of the component args. */
-export function readClusterArgs(args: unknown): Validation<ClusterSpec> {
+/**
+ * The same for what a program gives, in the names of the component args.
+ * @param made the target of the component that got them, which need not say `target.kind`
+ */
+export function readClusterArgs(args: unknown, made?: TargetKind): Validation<ClusterSpec> {
   const given = fromArgs(clusterSpecSchema, args);
   const presets = fromArgs(clusterSpecSchema, presetsOf(given)) as Record<string, unknown>;
   // By its shape alone: options may fit only together with these defaults, as api.tls_port does.
@@ -97,7 +107,21 @@ export function readClusterArgs(args: unknown): Validation<ClusterSpec> {
     open === undefined
       ? {}
       : { resources: requestsWithin(open.value.resources), modelServers: requestsWithin(open.value.modelServers) };
-  return validateOver(clusterSpecModel, layer(closing ?? {}, presets, fitting), given, closing ? [] : closedByDefault);
+  const validation = validateOver(
+    clusterSpecModel,
+    layer(closing ?? {}, presets, fitting),
+    given,
+    closing ? [] : closedByDefault,
+  );
+  return withIdleWarnings(clusterSpecSchema, validation, made ?? validation.value?.target.kind);
+}
+
+/** Whether an autoscaler decides how many gateways there are. Who names no target is taken at their word. */
+export function scalesGateways({
+  autoscaling,
+  target,
+}: Pick<ClusterSpec, "autoscaling"> & Partial<Pick<ClusterSpec, "target">>): boolean {
+  return autoscaling.enabled && (target === undefined || target.kind === "kubernetes");
 }
 
 /** Args by their shape alone, and what holds for each option that they leave out; undefined where the shape is wrong. */
@@ -118,9 +142,10 @@ export function withPresets(input: unknown): unknown {
 /** The presets that a file names, laid over one another. */
 function presetsOf(input: unknown): Record<string, unknown> {
   if (!isMap(input)) return {};
-  const system = systemNames.find((name) => name === input.system);
-  const preset = environmentNames.find((name) => name === input.preset);
-  const size = sizeNames.find((name) => name === input.size);
+  const named: { [Name in keyof ClusterSpec]?: unknown } = input;
+  const system = systemNames.find((name) => name === named.system);
+  const preset = environmentNames.find((name) => name === named.preset);
+  const size = sizeNames.find((name) => name === named.size);
   return layer(
     system === undefined ? {} : { system, ...systemPresets[system] },
     preset === undefined ? {} : environmentPresets[preset],

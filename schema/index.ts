@@ -7,6 +7,7 @@ export {
   defaultsOf,
   readClusterArgs,
   readClusterSpec,
+  scalesGateways,
   withPresets,
 } from "./cluster-spec.ts";
 export { chosenValues, engineOfNode, p2pRuns, usesP2p } from "./chosen.ts";
@@ -40,6 +41,7 @@ export { decodeText, dialectOf, type Location, type SyntaxProblem } from "./kit/
 export { valueAt } from "./kit/problems.ts";
 export { documentText, writeYaml } from "./kit/write-yaml.ts";
 export { fromPulumiTime } from "./kit/yaml-scalars.ts";
+export { withoutPlannedDefaults } from "./kit/limits.ts";
 export { isMap, layer, mapAt } from "./kit/maps.ts";
 export { camelCase, fromWire, snakeCase, toWire, wirePath } from "./kit/naming.ts";
 export { defaultTlsPort, tlsPortOf } from "./concerns/api.ts";
@@ -61,6 +63,7 @@ export {
   witnessesOf,
 } from "./regions.ts";
 export { type Apply, applyOrder, type OptionDetails } from "./kit/option.ts";
+export { listPaths } from "./kit/paths.ts";
 export { describeProblem, hidden, nearest, type Problem, show } from "./kit/problems.ts";
 export { shellQuote } from "./kit/shell.ts";
 export { parseSize } from "./kit/size.ts";

@@ -65,14 +65,13 @@ describe("rules", () => {
 
   for (const rule of clusterRules) {
     test(`${rule.id} is broken alone by its counterexample`, () => {
-      const { errors, warnings } = readClusterSpec(layer(smallestSpec, rule.counterexample));
-      assert.deepEqual(
-        [...errors, ...(rule.severity === "warning" ? warnings : [])].map(({ rule: id, severity }) => ({
-          id,
-          severity,
-        })),
-        [{ id: rule.id, severity: rule.severity }],
-      );
+      const { value, errors, warnings } = readClusterSpec(layer(smallestSpec, rule.counterexample));
+      const found = [...errors, ...(rule.severity === "warning" ? warnings : [])]
+        .filter(({ rule: id }) => id !== "other-target")
+        .map(({ rule: id, severity }) => ({ id, severity }));
+      // A warning about what a planned option does waits until it does that.
+      const waits = found[0]?.id === "planned" && value !== undefined && rule.check(value).length > 0;
+      assert.deepEqual(found, [{ id: waits ? "planned" : rule.id, severity: rule.severity }]);
     });
   }
 

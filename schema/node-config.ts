@@ -11,6 +11,7 @@ import { declareChosen, withoutHotOptions } from "./kit/changes.ts";
 import { type Model, readWire, validateOver, type Validation } from "./kit/validate.ts";
 import { isMap, layer } from "./kit/maps.ts";
 import { soundPart } from "./kit/sound-part.ts";
+import { sparingIdle, withIdleWarnings } from "./kit/limits.ts";
 import { isSystemName, systemNames, systemPresets } from "./presets/systems.ts";
 import { requestsWithin } from "./requests.ts";
 import { nodeRules } from "./rules/all.ts";
@@ -40,7 +41,7 @@ declareChosen(nodeConfigSchema, chosenValues);
 /** Shape and rules of a node config. */
 export const nodeConfigModel: Model<NodeConfig> = {
   schema: nodeConfigSchema,
-  rules: nodeRules,
+  rules: sparingIdle(nodeConfigSchema, nodeRules),
   smallest: { system: "coordinator", node: { id: "node-1" } },
   readBy: "node",
 };
@@ -53,7 +54,7 @@ export function readNodeConfig(input: unknown): Validation<NodeConfig> {
     const presets = fromArgs(nodeConfigSchema, preset) as Record<string, unknown>;
     const sound = soundPart(nodeConfigModel, isMap(config) ? layer(presets, config) : config);
     const fitting = sound === undefined ? {} : { resources: requestsWithin(sound.value.resources) };
-    return validateOver(nodeConfigModel, layer(presets, fitting), config);
+    return withIdleWarnings(nodeConfigSchema, validateOver(nodeConfigModel, layer(presets, fitting), config));
   });
 }
 

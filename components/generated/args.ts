@@ -3,17 +3,17 @@ import type { Input } from "@pulumi/pulumi";
 
 /** One quorum cluster and everything around it. */
 export interface ClusterArgs {
-  /** Name of the cluster; names of nodes and resources start with it. A change is applied: migrate. Since 0.1.0. */
+  /** Name of the cluster; names of nodes and resources start with it. A change is applied: migrate. No Output on: single-node, local-cluster, compose, kubernetes, global. Since 0.1.0. */
   name: string;
-  /** Which of the four systems runs on it: its workload, ports, API paths, metric prefix and defaults. A change is applied: migrate. Since 0.1.0. */
+  /** Which of the four systems runs on it: its workload, ports, API paths, metric prefix and defaults. A change is applied: migrate. No Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
   system: "ollamamax" | "coordinator" | "grape" | "maif";
-  /** Defaults for an environment, laid over those of the system. A change is applied: hot. Since 0.1.0. */
+  /** Defaults for an environment, laid over those of the system. A change is applied: hot. No Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
   preset?: "development" | "staging" | "production" | "high-availability";
-  /** Defaults for a cluster size, laid over those of the preset. A change is applied: hot. Since 0.1.0. */
+  /** Defaults for a cluster size, laid over those of the preset. A change is applied: hot. No Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
   size?: "small" | "medium" | "large";
-  /** Nodes that vote and hold state: 1, 3, 5 or 7. Default: 1. Range: 1 to 7. Unit: nodes. A change is applied: rolling. Since 0.1.0. */
+  /** Nodes that vote and hold state: 1, 3, 5 or 7. Default: 1. Range: 1 to 7. Unit: nodes. A change is applied: rolling. No Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
   members?: number;
-  /** Stateless nodes that serve the API and use the members' store. Default: 0. Range: 0 to 100. Unit: nodes. A change is applied: hot. Since 0.1.0. */
+  /** Stateless nodes that serve the API and use the members' store. Default: 0. Range: 0 to 100. Unit: nodes. A change is applied: hot. No Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
   gateways?: number;
   target?: TargetArgs;
   placement?: Input<PlacementArgs>;
@@ -43,7 +43,7 @@ export interface ClusterArgs {
 
 /** Where the cluster runs. */
 export interface TargetArgs {
-  /** What `pulumi up` makes: a single node, a cluster of processes or of containers on one machine, or one on Kubernetes. Multi-region follows. Default: "single-node". A change is applied: migrate. Since 0.1.0. */
+  /** What `pulumi up` makes: a single node, a cluster of processes or of containers on one machine, or one on Kubernetes. Default: "single-node". A change is applied: migrate. No Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
   kind?: "single-node" | "local-cluster" | "compose" | "kubernetes";
   singleNode?: TargetSingleNodeArgs;
   localCluster?: TargetLocalClusterArgs;
@@ -53,13 +53,13 @@ export interface TargetArgs {
 
 /** One node on one machine. */
 export interface TargetSingleNodeArgs {
-  /** A process of this machine, a container, or a systemd unit on a host over ssh. Default: "process". A change is applied: migrate. Since 0.1.0. */
+  /** A process of this machine, a container, or a systemd unit on a host over ssh. Default: "process". A change is applied: migrate. No Output on: single-node. Since 0.1.0. */
   runOn?: "process" | "container" | "systemd";
   /** How long `pulumi up` waits until the node is ready. Default: "60s". Range: 5s to 15m. A change is applied: hot. Since 0.1.0. */
   startTimeout?: string;
   /** How long a node may take to stop before it is killed. Default: "30s". Range: 1s to 10m. A change is applied: hot. Since 0.1.0. */
   stopTimeout?: string;
-  /** Keeps the data directory on destroy. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Keeps the data directory on destroy. Default: true. A change is applied: hot. No Output on: single-node. Since 0.1.0. */
   keepData?: boolean;
   container?: TargetSingleNodeContainerArgs;
   systemd?: TargetSingleNodeSystemdArgs;
@@ -129,7 +129,7 @@ export interface TargetComposeArgs {
   startTimeout?: string;
   /** How long a node may take to stop before it is killed. Default: "30s". Range: 1s to 10m. A change is applied: hot. Since 0.1.0. */
   stopTimeout?: string;
-  /** Keeps the volumes of the nodes on destroy. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Keeps the volumes of the nodes on destroy. Default: true. A change is applied: hot. No Output on: compose. Since 0.1.0. */
   keepData?: boolean;
   /** Files that a node may have open (ulimit nofile). Default: 16384. Range: 1024 to 1048576. Unit: files. A change is applied: rolling. Since 0.1.0. */
   openFiles?: number;
@@ -141,11 +141,11 @@ export interface TargetKubernetesArgs {
   kubeconfig?: string;
   /** Context of the kubeconfig; its current one where none is given. A change is applied: migrate. Since 0.1.0. */
   context?: string;
-  /** Namespace; the name of the cluster where none is given. A change is applied: migrate. Since 0.1.0. */
+  /** Namespace; the name of the cluster where none is given. A change is applied: migrate. No Output on: global. Since 0.1.0. */
   namespace?: string;
   /** Makes the namespace, with restricted pod security. Off: it has to be there. Default: true. A change is applied: hot. Since 0.1.0. */
   createNamespace?: boolean;
-  /** Existing service account of the nodes; one is made where none is given. A change is applied: rolling. Since 0.1.0. */
+  /** Existing service account of the nodes; one is made where none is given. A change is applied: rolling. No Output on: global. Since 0.1.0. */
   serviceAccount?: string;
   /** Existing Secret with the key join-token; one is made where none is given. A change is applied: rolling. Since 0.1.0. */
   joinTokenSecret?: string;
@@ -280,7 +280,7 @@ export interface PlacementArgs {
   zones?: Input<Input<string>[]>;
   /** Racks, given to the nodes in turn. Default: []. A change is applied: rolling. Since 0.1.0. */
   racks?: Input<Input<string>[]>;
-  /** Labels of every node. Default: {}. A change is applied: rolling. Since 0.1.0. */
+  /** Labels of every node; each is a series of its metric node_label_info. Default: {}. A change is applied: rolling. Since 0.1.0. */
   labels?: Input<Record<string, Input<string>>>;
 }
 
@@ -371,7 +371,7 @@ export interface P2pDiscoveryDhtArgs {
 
 /** Certificates of a managed etcd's peers and clients and of calls from node to node. Members are each other's clients: a certificate has to be good for both sides (serverAuth and clientAuth), and for the address that the node's connections come from. Name an authority of this cluster alone: every certificate that it signed opens etcd. libp2p itself is always encrypted (noise). */
 export interface P2pTlsArgs {
-  /** Turns TLS on. Default: false. A change is applied: rolling. Since 0.1.0. */
+  /** Turns TLS on. Default: false. A change is applied: rolling. No Output on: kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Certificate in PEM, with its intermediates. A change is applied: rolling. Since 0.1.0. */
   certFile?: Input<string>;
@@ -387,9 +387,9 @@ export interface P2pTlsArgs {
 
 /** The engine that members agree through, and its timing. */
 export interface ConsensusArgs {
-  /** What holds the state: SQLite in the node, or etcd. Embedded for a lone node, etcd for more, where none is given. A change is applied: migrate. Since 0.1.0. */
+  /** What holds the state: SQLite in the node, or etcd. Embedded for a lone node, etcd for more, where none is given. A change is applied: migrate. No Output on: compose, kubernetes. Since 0.1.0. */
   engine?: Input<"embedded" | "etcd">;
-  /** Whether the node starts and supervises etcd itself, or uses the one at endpoints. Default: "managed". A change is applied: migrate. Since 0.1.0. */
+  /** Whether the node starts and supervises etcd itself, or uses the one at endpoints. Default: "managed". A change is applied: migrate. No Output on: compose, kubernetes. Since 0.1.0. */
   mode?: Input<"managed" | "external">;
   /** Client URLs of an external etcd. Default: []. A change is applied: rolling. Since 0.1.0. */
   endpoints?: Input<Input<string>[]>;
@@ -432,9 +432,9 @@ export interface ConsensusTlsArgs {
   keyFile?: Input<string>;
   /** Authorities that sign the certificates of the other side; the system's own where none is given. A change is applied: rolling. Since 0.1.0. */
   caFile?: Input<string>;
-  /** Refuses whoever shows no certificate that an authority of ca_file signed. Default: true. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Refuses whoever shows no certificate that an authority of ca_file signed. For now the certificate is always checked. Default: true. A change is applied: hot. Since 0.1.0. */
   verifyPeer?: Input<boolean>;
-  /** Oldest protocol version that is spoken. Default: "TLSv1.2". A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Oldest protocol version that is spoken. For now it is TLSv1.2. Default: "TLSv1.2". A change is applied: hot. Since 0.1.0. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
@@ -551,51 +551,51 @@ export interface StorageArgs {
   dataDir?: Input<string>;
   /** Directory of etcd's write-ahead log, for a disk of its own; in the data directory where none is given. A change is applied: migrate. Since 0.1.0. */
   walDir?: Input<string>;
-  /** Directory of half-made files. Each node empties a directory of its own in it when it starts. Default: "/tmp/quorumkit". A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Directory of half-made files. Each node empties a directory of its own in it when it starts. Default: "/tmp/quorumkit". A change is applied: hot. Since 0.1.0. */
   tempDir?: Input<string>;
-  /** Space that a node's data may take; writes are refused before the disk is full. Default: "50GB". Range: 100MB to 1000TB. A change is applied: hot. Since 0.1.0. */
+  /** Space that a node's data is meant to take. So far it limits only the size of a blob that is uploaded for a model. Default: "50GB". Range: 100MB to 1000TB. A change is applied: hot. Since 0.1.0. */
   maxSize?: Input<string>;
-  /** How often what retention_period lets go is removed. Default: "1h". Range: 1m to 7d. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: How often what retention_period lets go is removed. Default: "1h". Range: 1m to 7d. A change is applied: hot. Since 0.1.0. */
   cleanupInterval?: Input<string>;
-  /** How long old revisions and temporary files are kept; finished tasks have tasks.retention. Live data never expires. Default: "7d". Range: 1h to 3650d. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: How long old revisions and temporary files are kept; finished tasks have tasks.retention. Live data never expires. Default: "7d". Range: 1h to 3650d. A change is applied: hot. Since 0.1.0. */
   retentionPeriod?: Input<string>;
   database?: Input<StorageDatabaseArgs>;
 }
 
 /** The SQLite database of the embedded engine. */
 export interface StorageDatabaseArgs {
-  /** Database file; <system>.db in the data directory where none is given. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Database file; <system>.db in the data directory where none is given. For now the database is store.sqlite in storage.data_dir. A change is applied: hot. Since 0.1.0. */
   path?: Input<string>;
-  /** Memory that the database may take. Default: "512MB". Range: 16MB to 64GB. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Memory that the database may take. Default: "512MB". Range: 16MB to 64GB. A change is applied: hot. Since 0.1.0. */
   memoryLimit?: Input<string>;
-  /** Pages of 4 KiB that the database keeps in memory. Default: 10000. Range: 100 to 10000000. Unit: pages. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Pages of 4 KiB that the database keeps in memory. Default: 10000. Range: 100 to 10000000. Unit: pages. A change is applied: hot. Since 0.1.0. */
   cacheSize?: Input<number>;
   /** Journal of the database. Group commit needs the write-ahead log. Default: "WAL". A change is applied: restart. Since 0.1.0. */
   journalMode?: Input<"WAL">;
-  /** When the database waits for the disk. NORMAL is rejected: it can lose acknowledged writes. Default: "FULL". A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: When the database waits for the disk. NORMAL is rejected: it can lose acknowledged writes. For now it is FULL. Default: "FULL". A change is applied: hot. Since 0.1.0. */
   synchronous?: Input<"FULL" | "EXTRA" | "NORMAL">;
 }
 
-/** Copies of workload data. */
+/** Planned, no effect yet: Copies of workload data. */
 export interface ReplicationArgs {
-  /** Whether a write waits for min_replicas copies before it is acknowledged. Default: "sync". A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Whether a write waits for min_replicas copies before it is acknowledged. Default: "sync". A change is applied: hot. Since 0.1.0. */
   mode?: Input<"sync" | "async">;
-  /** Copies that a write waits for in mode sync; 2, or 1 on a single member, where none is given. Range: 1 to 7. Unit: copies. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Copies that a write waits for in mode sync; 2, or 1 on a single member, where none is given. Range: 1 to 7. Unit: copies. A change is applied: hot. Since 0.1.0. */
   minReplicas?: Input<number>;
-  /** How long a write waits for its copies before it fails. Default: "30s". Range: 100ms to 10m. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: How long a write waits for its copies before it fails. Default: "30s". Range: 100ms to 10m. A change is applied: hot. Since 0.1.0. */
   timeout?: Input<string>;
-  /** What happens to the older of two writes made in different regions: replaced, or kept and the newer refused. Default: "last_write_wins". A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: What happens to the older of two writes made in different regions: replaced, or kept and the newer refused. Default: "last_write_wins". A change is applied: hot. Since 0.1.0. */
   conflictResolution?: Input<"last_write_wins" | "reject">;
   crossRegion?: Input<ReplicationCrossRegionArgs>;
 }
 
 /** Copies in other regions. */
 export interface ReplicationCrossRegionArgs {
-  /** Copies data to the other regions. Default: false. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Copies data to the other regions. Default: false. A change is applied: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Regions that hold copies. Default: []. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Regions that hold copies. Default: []. A change is applied: hot. Since 0.1.0. */
   regions?: Input<Input<string>[]>;
-  /** How often changes are sent; what a lost region may take with it. Default: "30s". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: How often changes are sent; what a lost region may take with it. Default: "30s". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
   syncInterval?: Input<string>;
 }
 
@@ -744,36 +744,36 @@ export interface SecurityTlsArgs {
 
 /** Buffers, sockets and connection limits. */
 export interface NetworkArgs {
-  /** Bytes held for sending on one connection before its writer is slowed down. Default: "1MB". Range: 4KB to 64MB. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Bytes held for sending on one connection before its writer is slowed down. Default: "1MB". Range: 4KB to 64MB. A change is applied: hot. Since 0.1.0. */
   sendBufferSize?: Input<string>;
-  /** Bytes read ahead on one connection before its sender is slowed down. Default: "1MB". Range: 4KB to 64MB. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Bytes read ahead on one connection before its sender is slowed down. Default: "1MB". Range: 4KB to 64MB. A change is applied: hot. Since 0.1.0. */
   recvBufferSize?: Input<string>;
   /** Sends small packets at once (TCP_NODELAY). Default: true. A change is applied: rolling. Since 0.1.0. */
   tcpNodelay?: Input<boolean>;
   /** Probes idle connections, so that a vanished peer is noticed. Default: true. A change is applied: rolling. Since 0.1.0. */
   tcpKeepalive?: Input<boolean>;
   connectionPool?: Input<NetworkConnectionPoolArgs>;
-  /** Time limit for opening a connection. Default: "5s". Range: 100ms to 5m. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Time limit for opening a connection. Default: "5s". Range: 100ms to 5m. A change is applied: hot. Since 0.1.0. */
   connectionTimeout?: Input<string>;
-  /** Further attempts at opening a connection. Default: 3. Range: 0 to 20. Unit: attempts. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Further attempts at opening a connection. Default: 3. Range: 0 to 20. Unit: attempts. A change is applied: hot. Since 0.1.0. */
   connectionRetryLimit?: Input<number>;
   /** Connections that the API keeps at once; claims that wait may hold half of them. Beyond them probes and admin routes are still answered, and other requests get 503. Default: 4000. Range: 10 to 1000000. Unit: connections. A change is applied: rolling. Since 0.1.0. */
   maxConcurrentConnections?: Input<number>;
 }
 
-/** Connections kept open to each node and backend. */
+/** Planned, no effect yet: Connections kept open to each node and backend. */
 export interface NetworkConnectionPoolArgs {
-  /** Open connections to one node or backend at most. Default: 1000. Range: 1 to 100000. Unit: connections. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Open connections to one node or backend at most. Default: 1000. Range: 1 to 100000. Unit: connections. A change is applied: hot. Since 0.1.0. */
   maxConnections?: Input<number>;
-  /** How long an unused connection is kept. Default: "5m". Range: 1s to 24h. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: How long an unused connection is kept. Default: "5m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
   idleTimeout?: Input<string>;
-  /** Age at which a connection is replaced, so that new addresses are noticed. Default: "1h". Range: 1s to 7d. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Age at which a connection is replaced, so that new addresses are noticed. Default: "1h". Range: 1s to 7d. A change is applied: hot. Since 0.1.0. */
   maxLifetime?: Input<string>;
 }
 
 /** Metrics, logs, traces and alerts. */
 export interface MonitoringArgs {
-  /** Serves metrics, and has the targets collect them. Default: true. A change is applied: rolling. Since 0.1.0. */
+  /** Serves metrics, and has the targets collect them. Default: true. A change is applied: rolling. No Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Address that the metrics bind to; that of the API where none is given. A change is applied: rolling. Since 0.1.0. */
   metricsHost?: Input<string>;
@@ -789,7 +789,7 @@ export interface MonitoringArgs {
   logMaxSize?: Input<string>;
   /** Log files put aside that are kept. Default: 10. Range: 0 to 1000. Unit: files. A change is applied: rolling. Since 0.1.0. */
   logBackupCount?: Input<number>;
-  /** Logs elections, leader changes and membership changes in detail. Default: false. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Logs elections, leader changes and membership changes in detail. Default: false. A change is applied: hot. Since 0.1.0. */
   logRaftEvents?: Input<boolean>;
   /** Requests that take this long or longer are in a node's list of slow ones, at /admin/slow-queries. Default: "500ms". Range: 1ms to 1h. A change is applied: hot. Since 0.1.0. */
   slowRequestTime?: Input<string>;
@@ -798,23 +798,23 @@ export interface MonitoringArgs {
   scrapeInterval?: Input<string>;
   /** How long Prometheus keeps them. Default: "30d". Range: 1h to 3650d. A change is applied: hot. Since 0.1.0. */
   metricsRetention?: Input<string>;
-  /** Loads the alert rules and runs Alertmanager on targets that have a Prometheus. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Loads the alert rules and runs Alertmanager on targets that have a Prometheus. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   alertingEnabled?: Input<boolean>;
 }
 
-/** Traces of requests over OTLP. */
+/** Planned, no effect yet: Traces of requests over OTLP. */
 export interface MonitoringTracingArgs {
-  /** Sends traces. Default: false. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Sends traces. Default: false. A change is applied: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Share of requests that are traced. Default: 0.1. Range: 0.0 to 1.0. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Share of requests that are traced. Default: 0.1. Range: 0.0 to 1.0. A change is applied: hot. Since 0.1.0. */
   sampleRate?: Input<number>;
-  /** OTLP/HTTP collector. Default: "http://127.0.0.1:4318". A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: OTLP/HTTP collector. Default: "http://127.0.0.1:4318". A change is applied: hot. Since 0.1.0. */
   endpoint?: Input<string>;
 }
 
 /** Regular copies of all data away from the node. */
 export interface BackupArgs {
-  /** Makes backups. Default: false. A change is applied: hot. Since 0.1.0. */
+  /** Makes backups. Default: false. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** When, in UTC. Default: "0 2 * * *". A change is applied: hot. Since 0.1.0. */
   schedule?: Input<string>;
@@ -858,13 +858,13 @@ export interface BackupDrillArgs {
 
 /** Where backups go. */
 export interface BackupStorageArgs {
-  /** A directory, best on another machine's disk, or an S3 bucket. Default: "filesystem". A change is applied: hot. Since 0.1.0. */
+  /** A directory, best on another machine's disk, or an S3 bucket. Default: "filesystem". A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   type?: Input<"filesystem" | "s3">;
-  /** Directory for type filesystem; <data_dir>-backups where none is given. A change is applied: hot. Since 0.1.0. */
+  /** Directory for type filesystem; <data_dir>-backups where none is given. A change is applied: hot. No Output on: compose. Since 0.1.0. */
   path?: Input<string>;
   /** Bucket for type s3. A change is applied: hot. Since 0.1.0. */
   bucket?: Input<string>;
-  /** Put before the names of all objects; the name of the cluster where none is given. A change is applied: hot. Since 0.1.0. */
+  /** Put before the names of all objects; the name of the cluster where none is given. A change is applied: hot. No Output on: global. Since 0.1.0. */
   prefix?: Input<string>;
   /** Region of the bucket. A change is applied: hot. Since 0.1.0. */
   region?: Input<string>;
@@ -919,11 +919,11 @@ export interface ResourcesRequestsArgs {
   cpu?: Input<string | number>;
   /** Memory. Default: "2Gi". Range: 128Mi to 64Ti. A change is applied: rolling. Since 0.1.0. */
   memory?: Input<string>;
-  /** Size of the volume for the data directory, on targets that make volumes. They grow while nodes run, and never shrink. Default: "50Gi". Range: 1Gi to 1000Ti. A change is applied: hot. Since 0.1.0. */
+  /** Size of the volume for the data directory, on targets that make volumes. They grow while nodes run, and never shrink. Only on target kubernetes. Default: "50Gi". Range: 1Gi to 1000Ti. A change is applied: hot. Since 0.1.0. */
   storage?: Input<string>;
 }
 
-/** What a node can't go beyond. storage.max_size limits its data. */
+/** What a node can't go beyond. */
 export interface ResourcesLimitsArgs {
   /** Cores; on Kubernetes members are held to it with target.kubernetes.limit_cpu alone. Default: "4". Unit: cores. A change is applied: rolling. Since 0.1.0. */
   cpu?: Input<string | number>;
@@ -931,39 +931,39 @@ export interface ResourcesLimitsArgs {
   memory?: Input<string>;
 }
 
-/** Placement on cores. */
+/** Planned, no effect yet: Placement on cores. */
 export interface ResourcesCpuArgs {
-  /** Cores of the machine that are left to other processes. Default: 0. Range: 0 to 256. Unit: cores. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Cores of the machine that are left to other processes. Default: 0. Range: 0 to 256. Unit: cores. A change is applied: hot. Since 0.1.0. */
   reserved?: Input<number>;
-  /** NUMA node or cores that the node runs on; all of them where none is given. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: NUMA node or cores that the node runs on; all of them where none is given. A change is applied: hot. Since 0.1.0. */
   affinity?: Input<string>;
 }
 
-/** How memory is taken. */
+/** Planned, no effect yet: How memory is taken. */
 export interface ResourcesMemoryArgs {
-  /** Page size; hugepages have to be set aside on the machine first. Default: "default". A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Page size; hugepages have to be set aside on the machine first. Default: "default". A change is applied: hot. Since 0.1.0. */
   allocation?: Input<"default" | "hugepages">;
-  /** Which NUMA node's memory is used. Default: "default". A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Which NUMA node's memory is used. Default: "default". A change is applied: hot. Since 0.1.0. */
   numaPolicy?: Input<"default" | "preferred" | "bind" | "interleave">;
 }
 
-/** How the disk is used. */
+/** Planned, no effect yet: How the disk is used. */
 export interface ResourcesStorageArgs {
-  /** Kind of disk under the data directory; decides how much is written at a time. Default: "ssd". A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Kind of disk under the data directory; decides how much is written at a time. Default: "ssd". A change is applied: hot. Since 0.1.0. */
   type?: Input<"nvme" | "ssd" | "hdd">;
-  /** Reads and writes bulk data (models, artifacts) past the page cache. Default: false. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Reads and writes bulk data (models, artifacts) past the page cache. Default: false. A change is applied: hot. Since 0.1.0. */
   directIo?: Input<boolean>;
-  /** Read-ahead of bulk data; the system's own where none is given. Range: 4KB to 64MB. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Read-ahead of bulk data; the system's own where none is given. Range: 4KB to 64MB. A change is applied: hot. Since 0.1.0. */
   readAhead?: Input<string>;
 }
 
-/** Memory management of the node and its engines. */
+/** Planned, no effect yet: Memory management of the node and its engines. */
 export interface GcArgs {
-  /** Heap growth at which engines written in Go (etcd, Weaviate, Ollama) collect garbage (GOGC). Default: 75. Range: 10 to 1000. Unit: percent. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Heap growth at which engines written in Go (etcd, Weaviate, Ollama) collect garbage (GOGC). Default: 75. Range: 10 to 1000. Unit: percent. A change is applied: hot. Since 0.1.0. */
   targetPercentage?: Input<number>;
-  /** Pauses of the node longer than this are logged and counted. Default: "10ms". Range: 1ms to 10s. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Pauses of the node longer than this are logged and counted. Default: "10ms". Range: 1ms to 10s. A change is applied: hot. Since 0.1.0. */
   maxPause?: Input<string>;
-  /** Threads that collect the node's garbage beside its work. Default: 4. Range: 1 to 256. Unit: threads. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Threads that collect the node's garbage beside its work. Default: 4. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
   concurrentWorkers?: Input<number>;
 }
 
@@ -1162,19 +1162,19 @@ export interface InferencePullsArgs {
   insecure?: Input<boolean>;
 }
 
-/** The workload of system grape: collections, documents and search. */
+/** Planned, no effect yet: The workload of system grape: collections, documents and search. */
 export interface VectorsArgs {
-  /** Dimension of vectors in a collection that names none. Default: 1536. Range: 1 to 65535. Unit: dimensions. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Dimension of vectors in a collection that names none. Default: 1536. Range: 1 to 65535. Unit: dimensions. A change is applied: hot. Since 0.1.0. */
   dimension?: Input<number>;
-  /** Measure of nearness in a collection that names none. Default: "cosine". A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Measure of nearness in a collection that names none. Default: "cosine". A change is applied: hot. Since 0.1.0. */
   distance?: Input<"cosine" | "dot" | "l2">;
-  /** Documents that the cluster takes; a further one gets 507. Default: 10000000. Range: 1 to 1000000000. Unit: documents. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Documents that the cluster takes; a further one gets 507. Default: 10000000. Range: 1 to 1000000000. Unit: documents. A change is applied: hot. Since 0.1.0. */
   maxDocuments?: Input<number>;
-  /** Compresses documents at rest. A change applies to what is written from then on. Default: true. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Compresses documents at rest. A change applies to what is written from then on. Default: true. A change is applied: hot. Since 0.1.0. */
   compression?: Input<boolean>;
-  /** Copies of every shard, each on another member. Without it 3, or as many as there are members. Range: 1 to 7. Unit: copies. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Copies of every shard, each on another member. Without it 3, or as many as there are members. Range: 1 to 7. Unit: copies. A change is applied: hot. Since 0.1.0. */
   replicationFactor?: Input<number>;
-  /** Copies that are asked for a document. `one` may answer with an older version. Default: "quorum". A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Copies that are asked for a document. `one` may answer with an older version. Default: "quorum". A change is applied: hot. Since 0.1.0. */
   readConsistency?: Input<"one" | "quorum" | "all">;
   cache?: Input<VectorsCacheArgs>;
   writes?: Input<VectorsWritesArgs>;
@@ -1185,90 +1185,90 @@ export interface VectorsArgs {
 
 /** Memory for what is read often. The parts together fit into the whole. */
 export interface VectorsCacheArgs {
-  /** Memory for all caches of one node. Default: "2048Mi". Range: 1Mi to 1Ti. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Memory for all caches of one node. Default: "2048Mi". Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   size?: Input<string>;
-  /** Part for vectors. Without it, half of the whole. Range: 1Mi to 1Ti. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Part for vectors. Without it, half of the whole. Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   vectors?: Input<string>;
-  /** Part for documents and their metadata. Without it, a quarter of the whole. Range: 1Mi to 1Ti. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Part for documents and their metadata. Without it, a quarter of the whole. Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   metadata?: Input<string>;
-  /** Part for results of queries. Without it, a quarter of the whole. Range: 1Mi to 1Ti. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Part for results of queries. Without it, a quarter of the whole. Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   queries?: Input<string>;
-  /** Keeps results of queries. A write to a collection drops the kept results of it. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Keeps results of queries. A write to a collection drops the kept results of it. Default: true. A change is applied: hot. Since 0.1.0. */
   queryResults?: Input<boolean>;
-  /** How long a kept result is used. Default: "10m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: How long a kept result is used. Default: "10m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
   queryTtl?: Input<string>;
 }
 
 /** How documents are taken in. */
 export interface VectorsWritesArgs {
-  /** Documents that one request may carry. Default: 2000. Range: 1 to 100000. Unit: documents. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Documents that one request may carry. Default: 2000. Range: 1 to 100000. Unit: documents. A change is applied: hot. Since 0.1.0. */
   maxBatchSize?: Input<number>;
-  /** Documents, of all requests in flight, that are written to the engine together. Default: 5000. Range: 1 to 100000. Unit: documents. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Documents, of all requests in flight, that are written to the engine together. Default: 5000. Range: 1 to 100000. Unit: documents. A change is applied: hot. Since 0.1.0. */
   batchSize?: Input<number>;
-  /** Memory for documents that wait to be written; further writes wait. Default: "512Mi". Range: 1Mi to 64Gi. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Memory for documents that wait to be written; further writes wait. Default: "512Mi". Range: 1Mi to 64Gi. A change is applied: hot. Since 0.1.0. */
   bufferSize?: Input<string>;
-  /** Write batches worked on at the same time. Default: 16. Range: 1 to 1024. Unit: batches. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Write batches worked on at the same time. Default: 16. Range: 1 to 1024. Unit: batches. A change is applied: hot. Since 0.1.0. */
   maxConcurrent?: Input<number>;
 }
 
 /** Shards are numbered from 0 and spread evenly over the members; they are not assigned by hand. */
 export interface VectorsShardsArgs {
-  /** Shards of a collection. A document's shard follows from its id, so a change moves data. Default: 16. Range: 1 to 1024. Unit: shards. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Shards of a collection. A document's shard follows from its id, so a change moves data. Default: 16. Range: 1 to 1024. Unit: shards. A change is applied: hot. Since 0.1.0. */
   count?: Input<number>;
-  /** Size from which a shard counts as full: it is reported and an alert fires. Default: "1024Mi". Range: 16Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Size from which a shard counts as full: it is reported and an alert fires. Default: "1024Mi". Range: 16Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   sizeLimit?: Input<string>;
-  /** Compresses a shard's files when they are moved to another node or backed up. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Compresses a shard's files when they are moved to another node or backed up. Default: true. A change is applied: hot. Since 0.1.0. */
   compression?: Input<boolean>;
 }
 
 /** How vectors are found. */
 export interface VectorsIndexArgs {
-  /** How vectors are found: `hnsw` walks a graph and is fast, `flat` compares with every vector and is exact. Default: "hnsw". A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: How vectors are found: `hnsw` walks a graph and is fast, `flat` compares with every vector and is exact. Default: "hnsw". A change is applied: hot. Since 0.1.0. */
   type?: Input<"hnsw" | "flat">;
-  /** Shrinks vectors in memory: `binary` to one bit a dimension (made for 1000 dimensions and more), `product` to pq_segments bytes. Results are ranked again by the whole vectors. Default: "none". A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Shrinks vectors in memory: `binary` to one bit a dimension (made for 1000 dimensions and more), `product` to pq_segments bytes. Results are ranked again by the whole vectors. Default: "none". A change is applied: hot. Since 0.1.0. */
   quantization?: Input<"none" | "binary" | "product">;
-  /** Parts that product quantization cuts a vector into; they divide the dimension. Default: 8. Range: 1 to 4096. Unit: segments. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Parts that product quantization cuts a vector into; they divide the dimension. Default: 8. Range: 1 to 4096. Unit: segments. A change is applied: hot. Since 0.1.0. */
   pqSegments?: Input<number>;
-  /** Deleted and replaced vectors after which the index is rebuilt in the background. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Deleted and replaced vectors after which the index is rebuilt in the background. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. A change is applied: hot. Since 0.1.0. */
   rebuildThreshold?: Input<number>;
-  /** Threads that build the index; 1 builds it serially. Without it, one for each core, at most 8. Range: 1 to 256. Unit: threads. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Threads that build the index; 1 builds it serially. Without it, one for each core, at most 8. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
   constructionThreads?: Input<number>;
   hnsw?: Input<VectorsIndexHnswArgs>;
 }
 
 /** The graph that a search walks. More links and a wider search find more and cost more. */
 export interface VectorsIndexHnswArgs {
-  /** Links of a vector on every level of the graph. A change rebuilds the index. Default: 32. Range: 4 to 128. Unit: links. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Links of a vector on every level of the graph. A change rebuilds the index. Default: 32. Range: 4 to 128. Unit: links. A change is applied: hot. Since 0.1.0. */
   m?: Input<number>;
-  /** Candidates looked at when a vector is added. A change rebuilds the index. Default: 400. Range: 8 to 4096. Unit: candidates. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Candidates looked at when a vector is added. A change rebuilds the index. Default: 400. Range: 8 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
   efConstruction?: Input<number>;
-  /** Candidates looked at in a search. Default: 128. Range: 1 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Candidates looked at in a search. Default: 128. Range: 1 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
   efSearch?: Input<number>;
 }
 
 /** How queries are worked on. */
 export interface VectorsSearchArgs {
-  /** Threads that search. Without it, one for each core, at most 8. Range: 1 to 256. Unit: threads. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Threads that search. Without it, one for each core, at most 8. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
   threads?: Input<number>;
-  /** Time limit of a query. Default: "10s". Range: 10ms to 10m. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Time limit of a query. Default: "10s". Range: 10ms to 10m. A change is applied: hot. Since 0.1.0. */
   timeout?: Input<string>;
-  /** Results that one query may ask for. Default: 1000. Range: 1 to 10000. Unit: documents. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Results that one query may ask for. Default: 1000. Range: 1 to 10000. Unit: documents. A change is applied: hot. Since 0.1.0. */
   maxResults?: Input<number>;
 }
 
-/** The workload of system maif: content-addressed artifacts. */
+/** Planned, no effect yet: The workload of system maif: content-addressed artifacts. */
 export interface ArtifactsArgs {
-  /** What a node does for artifacts: takes writes and keeps originals, keeps copies, or keeps what was read lately. Without it a member is primary for the blocks placed on it and secondary for the others, and a gateway is a cache. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: What a node does for artifacts: takes writes and keeps originals, keeps copies, or keeps what was read lately. Without it a member is primary for the blocks placed on it and secondary for the others, and a gateway is a cache. A change is applied: hot. Since 0.1.0. */
   role?: Input<"primary" | "secondary" | "cache">;
-  /** Copies of every block, each on another node. Without it 3, or as many as there are members. Range: 1 to 20. Unit: copies. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Copies of every block, each on another node. Without it 3, or as many as there are members. Range: 1 to 20. Unit: copies. A change is applied: hot. Since 0.1.0. */
   replicationFactor?: Input<number>;
-  /** Copies that must have a write before it is acknowledged; `quorum` is a majority of them. Default: "quorum". A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Copies that must have a write before it is acknowledged; `quorum` is a majority of them. Default: "quorum". A change is applied: hot. Since 0.1.0. */
   consistencyLevel?: Input<"one" | "quorum" | "all">;
-  /** Size of the blocks that new artifacts are cut into. Default: "4Mi". Range: 64Ki to 64Mi. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Size of the blocks that new artifacts are cut into. Default: "4Mi". Range: 64Ki to 64Mi. A change is applied: hot. Since 0.1.0. */
   blockSize?: Input<string>;
-  /** Largest artifact. Default: "10Gi". Range: 1Mi to 5Ti. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Largest artifact. Default: "10Gi". Range: 1Mi to 5Ti. A change is applied: hot. Since 0.1.0. */
   maxArtifactSize?: Input<string>;
-  /** Room for cached blocks on one node; those read longest ago go first. Default: "10Gi". Range: 1Mi to 100Ti. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Room for cached blocks on one node; those read longest ago go first. Default: "10Gi". Range: 1Mi to 100Ti. A change is applied: hot. Since 0.1.0. */
   cacheSize?: Input<string>;
   storage?: Input<ArtifactsStorageArgs>;
   placement?: Input<ArtifactsPlacementArgs>;
@@ -1278,71 +1278,71 @@ export interface ArtifactsArgs {
 
 /** Where the blocks of artifacts are kept. */
 export interface ArtifactsStorageArgs {
-  /** Where blocks are kept: `filesystem` is the node's own disk, `s3` a bucket that all nodes share. Default: "filesystem". A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Where blocks are kept: `filesystem` is the node's own disk, `s3` a bucket that all nodes share. Default: "filesystem". A change is applied: hot. Since 0.1.0. */
   backend?: Input<"filesystem" | "s3">;
-  /** Directory of the blocks. Without it, `artifacts` in the node's data directory. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Directory of the blocks. Without it, `artifacts` in the node's data directory. A change is applied: hot. Since 0.1.0. */
   directory?: Input<string>;
   s3?: Input<ArtifactsStorageS3Args>;
 }
 
 /** Any S3-compatible bucket. */
 export interface ArtifactsStorageS3Args {
-  /** Name of the bucket. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Name of the bucket. A change is applied: hot. Since 0.1.0. */
   bucket?: Input<string>;
-  /** Region of the bucket. Default: "us-east-1". A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Region of the bucket. Default: "us-east-1". A change is applied: hot. Since 0.1.0. */
   region?: Input<string>;
-  /** Address of a service that is not AWS. Without it, that of AWS in the region. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Address of a service that is not AWS. Without it, that of AWS in the region. A change is applied: hot. Since 0.1.0. */
   endpoint?: Input<string>;
-  /** Start of the names of all objects. Default: "". A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Start of the names of all objects. Default: "". A change is applied: hot. Since 0.1.0. */
   prefix?: Input<string>;
-  /** Puts the bucket into the path instead of the host name, as most services other than AWS want it. Default: false. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Puts the bucket into the path instead of the host name, as most services other than AWS want it. Default: false. A change is applied: hot. Since 0.1.0. */
   pathStyle?: Input<boolean>;
-  /** Access key. Without it the credentials of the environment, machine or pod are used. A change is applied: rolling. Secret. Since 0.1.0. */
+  /** Planned, no effect yet: Access key. Without it the credentials of the environment, machine or pod are used. A change is applied: hot. Secret. Since 0.1.0. */
   accessKeyId?: Input<string>;
-  /** Secret of the access key. A change is applied: rolling. Secret. Since 0.1.0. */
+  /** Planned, no effect yet: Secret of the access key. A change is applied: hot. Secret. Since 0.1.0. */
   secretAccessKey?: Input<string>;
 }
 
 /** Which sites may hold which class of artifacts. */
 export interface ArtifactsPlacementArgs {
-  /** Where artifacts of class sensitive may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Where artifacts of class sensitive may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
   sensitiveData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** Where artifacts of class public may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Where artifacts of class public may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
   publicData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** Where cached copies may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Where cached copies may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
   cachedData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** Where artifacts of class compliance may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Where artifacts of class compliance may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
   complianceData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** The regions, by their names in regions.list, that `specific_region` stands for. Default: []. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: The regions, by their names in regions.list, that `specific_region` stands for. Default: []. A change is applied: hot. Since 0.1.0. */
   specificRegions?: Input<Input<string>[]>;
 }
 
 /** When a node's copies count as lost, so that others are made. */
 export interface ArtifactsFailureDetectionArgs {
-  /** How often nodes show that they are there. Default: "10s". Range: 100ms to 10m. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: How often nodes show that they are there. Default: "10s". Range: 100ms to 10m. A change is applied: hot. Since 0.1.0. */
   interval?: Input<string>;
-  /** Intervals without a sign after which a node counts as lost. Default: 3. Range: 1 to 100. Unit: intervals. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Intervals without a sign after which a node counts as lost. Default: 3. Range: 1 to 100. Unit: intervals. A change is applied: hot. Since 0.1.0. */
   threshold?: Input<number>;
 }
 
 /** Looks for blocks that are damaged or have too few copies, and mends them from good copies. */
 export interface ArtifactsRepairArgs {
-  /** Turns repair on. Blocks are checked against their digest on every read in any case. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Turns repair on. Blocks are checked against their digest on every read in any case. Default: true. A change is applied: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** How often all blocks are checked. Default: "24h". Range: 1m to 30d. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: How often all blocks are checked. Default: "24h". Range: 1m to 30d. A change is applied: hot. Since 0.1.0. */
   interval?: Input<string>;
 }
 
 /** The Ollamas that a target makes beside the nodes of system ollamamax. */
 export interface ModelServersArgs {
-  /** Who makes them. beside: the target, one for each member. external: nobody, those of inference.backends are there already. auto: beside on compose and kubernetes, external on processes of a machine. Default: "auto". A change is applied: migrate. Since 0.1.0. */
+  /** Who makes them. beside: the target, one for each member. external: nobody, those of inference.backends are there already. auto: beside on compose and kubernetes, external on processes of a machine. Default: "auto". A change is applied: migrate. No Output on: compose. Since 0.1.0. */
   placement?: Input<"auto" | "beside" | "external">;
   /** Image of the model server, where it is a container. Default: "ollama/ollama:0.9.6". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
   requests?: Input<ModelServersRequestsArgs>;
   limits?: Input<ModelServersLimitsArgs>;
   gpus?: Input<ModelServersGpusArgs>;
-  /** Keeps the volumes with models on destroy. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Keeps the volumes with models on destroy. Default: true. A change is applied: hot. No Output on: compose. Since 0.1.0. */
   keepModels?: Input<boolean>;
 }
 
@@ -1352,7 +1352,7 @@ export interface ModelServersRequestsArgs {
   cpu?: Input<string | number>;
   /** Memory. Default: "2Gi". Range: 64Mi to 64Ti. A change is applied: rolling. Since 0.1.0. */
   memory?: Input<string>;
-  /** Size of the volume for its models, on targets that make volumes. They grow in place, and never shrink. Default: "50Gi". Range: 100Mi to 1000Ti. A change is applied: hot. Since 0.1.0. */
+  /** Size of the volume for its models, on targets that make volumes. They grow in place, and never shrink. Only on target kubernetes. Default: "50Gi". Range: 100Mi to 1000Ti. A change is applied: hot. Since 0.1.0. */
   storage?: Input<string>;
 }
 
@@ -1368,78 +1368,78 @@ export interface ModelServersLimitsArgs {
 export interface ModelServersGpusArgs {
   /** GPUs for each model server; 0 runs models on the processor. Default: 0. Range: 0 to 64. Unit: GPUs. A change is applied: rolling. Since 0.1.0. */
   count?: Input<number>;
-  /** Name under which Kubernetes gives them out. Default: "nvidia.com/gpu". A change is applied: rolling. Since 0.1.0. */
+  /** Name under which Kubernetes gives them out. Only on target kubernetes. Default: "nvidia.com/gpu". A change is applied: rolling. Since 0.1.0. */
   resource?: Input<string>;
-  /** Driver of the device request on a Docker host. Default: "nvidia". A change is applied: rolling. Since 0.1.0. */
+  /** Driver of the device request on a Docker host. Only on target compose. Default: "nvidia". A change is applied: rolling. Since 0.1.0. */
   driver?: Input<string>;
   /** Certain devices of a Docker host, by number or UUID, in place of count. Default: []. A change is applied: rolling. Since 0.1.0. */
   deviceIds?: Input<Input<string>[]>;
-  /** Runtime class of the pods, where GPUs need one. A change is applied: rolling. Since 0.1.0. */
+  /** Runtime class of the pods, where GPUs need one. Only on target kubernetes. A change is applied: rolling. Since 0.1.0. */
   runtimeClass?: Input<string>;
 }
 
-/** Adds and takes away gateways by load. Members change only by the spec, one at a time. */
+/** Adds and takes away gateways by load. Members change only by the spec, one at a time. Only on target kubernetes. */
 export interface AutoscalingArgs {
-  /** Scales gateways by load. Default: false. A change is applied: hot. Since 0.1.0. */
+  /** Scales gateways by load. Only on target kubernetes. Default: false. A change is applied: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Gateways at least. Default: 3. Range: 0 to 100. Unit: nodes. A change is applied: hot. Since 0.1.0. */
+  /** Gateways at least. Only on target kubernetes. Default: 3. Range: 0 to 100. Unit: nodes. A change is applied: hot. Since 0.1.0. */
   minGateways?: Input<number>;
-  /** Gateways at most. Default: 10. Range: 1 to 100. Unit: nodes. A change is applied: hot. Since 0.1.0. */
+  /** Gateways at most. Only on target kubernetes. Default: 10. Range: 1 to 100. Unit: nodes. A change is applied: hot. Since 0.1.0. */
   maxGateways?: Input<number>;
-  /** CPU use, of what is requested, that the number of gateways is fitted to. Default: 70. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
+  /** CPU use, of what is requested, that the number of gateways is fitted to. Only on target kubernetes. Default: 70. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
   targetCpuUtilization?: Input<number>;
-  /** Memory use, of what is requested, that the number of gateways is fitted to. Default: 80. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
+  /** Memory use, of what is requested, that the number of gateways is fitted to. Only on target kubernetes. Default: 80. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
   targetMemoryUtilization?: Input<number>;
   scaleUp?: Input<AutoscalingScaleUpArgs>;
   scaleDown?: Input<AutoscalingScaleDownArgs>;
-  /** Steps beside the targets, for targets that know them. A Kubernetes HPA takes the targets and the steps above alone. Default: []. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Steps beside the targets, for targets that know them. A Kubernetes HPA takes the targets and the steps above alone. Default: []. A change is applied: hot. Since 0.1.0. */
   policies?: Input<Input<AutoscalingPoliciesItemArgs>[]>;
   vertical?: Input<AutoscalingVerticalArgs>;
 }
 
 /** How fast gateways are added or taken away. */
 export interface AutoscalingScaleUpArgs {
-  /** How long the need must last before a step. Default: "5m". Range: 0s to 1h. A change is applied: hot. Since 0.1.0. */
+  /** How long the need must last before a step. Only on target kubernetes. Default: "5m". Range: 0s to 1h. A change is applied: hot. Since 0.1.0. */
   stabilization?: Input<string>;
-  /** Gateways in one step. Default: 2. Range: 1 to 50. Unit: nodes. A change is applied: hot. Since 0.1.0. */
+  /** Gateways in one step. Only on target kubernetes. Default: 2. Range: 1 to 50. Unit: nodes. A change is applied: hot. Since 0.1.0. */
   pods?: Input<number>;
-  /** Time between two steps. Default: "60s". Range: 1s to 30m. A change is applied: hot. Since 0.1.0. */
+  /** Time between two steps. Only on target kubernetes. Default: "60s". Range: 1s to 30m. A change is applied: hot. Since 0.1.0. */
   period?: Input<string>;
 }
 
 /** How fast gateways are added or taken away. */
 export interface AutoscalingScaleDownArgs {
-  /** How long the need must last before a step. Default: "5m". Range: 0s to 1h. A change is applied: hot. Since 0.1.0. */
+  /** How long the need must last before a step. Only on target kubernetes. Default: "5m". Range: 0s to 1h. A change is applied: hot. Since 0.1.0. */
   stabilization?: Input<string>;
-  /** Gateways in one step. Default: 1. Range: 1 to 50. Unit: nodes. A change is applied: hot. Since 0.1.0. */
+  /** Gateways in one step. Only on target kubernetes. Default: 1. Range: 1 to 50. Unit: nodes. A change is applied: hot. Since 0.1.0. */
   pods?: Input<number>;
-  /** Time between two steps. Default: "60s". Range: 1s to 30m. A change is applied: hot. Since 0.1.0. */
+  /** Time between two steps. Only on target kubernetes. Default: "60s". Range: 1s to 30m. A change is applied: hot. Since 0.1.0. */
   period?: Input<string>;
 }
 
 /** A step that is taken when a threshold is passed. */
 export interface AutoscalingPoliciesItemArgs {
-  /** Name of the policy. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Name of the policy. A change is applied: hot. Since 0.1.0. */
   name: Input<string>;
-  /** What is measured, as the mean of all gateways. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: What is measured, as the mean of all gateways. A change is applied: hot. Since 0.1.0. */
   metric: Input<"cpu_utilization" | "memory_utilization">;
-  /** Value above which (scale_up) or below which (scale_down) the step is taken. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Value above which (scale_up) or below which (scale_down) the step is taken. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
   threshold: Input<number>;
-  /** Direction of the step. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Direction of the step. A change is applied: hot. Since 0.1.0. */
   action: Input<"scale_up" | "scale_down">;
-  /** Gateways added or taken away; the direction is that of the action. Default: 1. Range: 1 to 50. Unit: nodes. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Gateways added or taken away; the direction is that of the action. Default: 1. Range: 1 to 50. Unit: nodes. A change is applied: hot. Since 0.1.0. */
   adjustment?: Input<number>;
-  /** How long the threshold must be passed. Default: "0s". Range: 0s to 24h. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: How long the threshold must be passed. Default: "0s". Range: 0s to 24h. A change is applied: hot. Since 0.1.0. */
   duration?: Input<string>;
 }
 
 /** Fits CPU, memory and storage of the nodes to their use. */
 export interface AutoscalingVerticalArgs {
-  /** Nothing; only recommends; or applies, one node at a time, the leader last. Default: "off". A change is applied: hot. Since 0.1.0. */
+  /** Nothing; only recommends; or applies, one node at a time, the leader last. Only on target kubernetes. Default: "off". A change is applied: hot. Since 0.1.0. */
   mode?: Input<"off" | "recommend" | "auto">;
-  /** Time between two adjustments. Default: "5m". Range: 1m to 24h. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Time between two adjustments. Default: "5m". Range: 1m to 24h. A change is applied: hot. Since 0.1.0. */
   interval?: Input<string>;
-  /** Share that is added to what a node was seen to need. Default: 0.2. Range: 0.0 to 1.0. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Share that is added to what a node was seen to need. Default: 0.2. Range: 0.0 to 1.0. A change is applied: hot. Since 0.1.0. */
   safetyMargin?: Input<number>;
   cpu?: Input<AutoscalingVerticalCpuArgs>;
   memory?: Input<AutoscalingVerticalMemoryArgs>;
@@ -1448,51 +1448,51 @@ export interface AutoscalingVerticalArgs {
 
 /** Bounds of its request. */
 export interface AutoscalingVerticalCpuArgs {
-  /** At least. Default: "1". Unit: cores. A change is applied: hot. Since 0.1.0. */
+  /** At least. Only on target kubernetes. Default: "1". Unit: cores. A change is applied: hot. Since 0.1.0. */
   min?: Input<string | number>;
-  /** At most. Default: "16". Unit: cores. A change is applied: hot. Since 0.1.0. */
+  /** At most. Only on target kubernetes. Default: "16". Unit: cores. A change is applied: hot. Since 0.1.0. */
   max?: Input<string | number>;
-  /** Use that the request is fitted to. Default: 70. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Use that the request is fitted to. Default: 70. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
   targetUtilization?: Input<number>;
-  /** Factor of one step up. Default: 1.5. Range: 1.01 to 10.0. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Factor of one step up. Default: 1.5. Range: 1.01 to 10.0. A change is applied: hot. Since 0.1.0. */
   scalingFactor?: Input<number>;
 }
 
 /** Bounds of its request. */
 export interface AutoscalingVerticalMemoryArgs {
-  /** At least. Default: "4Gi". Range: 64Mi to 16Ti. A change is applied: hot. Since 0.1.0. */
+  /** At least. Only on target kubernetes. Default: "4Gi". Range: 64Mi to 16Ti. A change is applied: hot. Since 0.1.0. */
   min?: Input<string>;
-  /** At most. Default: "64Gi". Range: 64Mi to 16Ti. A change is applied: hot. Since 0.1.0. */
+  /** At most. Only on target kubernetes. Default: "64Gi". Range: 64Mi to 16Ti. A change is applied: hot. Since 0.1.0. */
   max?: Input<string>;
-  /** Use that the request is fitted to. Default: 80. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Use that the request is fitted to. Default: 80. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
   targetUtilization?: Input<number>;
-  /** Factor of one step up. Default: 1.3. Range: 1.01 to 10.0. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Factor of one step up. Default: 1.3. Range: 1.01 to 10.0. A change is applied: hot. Since 0.1.0. */
   scalingFactor?: Input<number>;
 }
 
-/** Bounds of its volume. A volume grows, it never shrinks. */
+/** Planned, no effect yet: Bounds of its volume. A volume grows, it never shrinks. */
 export interface AutoscalingVerticalStorageArgs {
-  /** At least. Default: "100Gi". Range: 1Gi to 1024Ti. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: At least. Default: "100Gi". Range: 1Gi to 1024Ti. A change is applied: hot. Since 0.1.0. */
   min?: Input<string>;
-  /** At most. Default: "10Ti". Range: 1Gi to 1024Ti. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: At most. Default: "10Ti". Range: 1Gi to 1024Ti. A change is applied: hot. Since 0.1.0. */
   max?: Input<string>;
-  /** Use from which the volume grows. Default: 85. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Use from which the volume grows. Default: 85. Range: 1 to 100. Unit: percent. A change is applied: hot. Since 0.1.0. */
   growthThreshold?: Input<number>;
-  /** Factor of one step up. Default: 2. Range: 1.01 to 10.0. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Factor of one step up. Default: 2. Range: 1.01 to 10.0. A change is applied: hot. Since 0.1.0. */
   scalingFactor?: Input<number>;
 }
 
 /** The places that a multi-region cluster is deployed to. */
 export interface RegionsArgs {
-  /** One quorum over three regions (stretched), or a cluster in each (standby), of which one takes writes. Without it the list is checked, and nothing is made of it. A change is applied: migrate. Since 0.1.0. */
+  /** One quorum over three regions (stretched), or a cluster in each (standby), of which one takes writes. Without it the list is checked, and nothing is made of it. A change is applied: migrate. No Output on: kubernetes, global. Since 0.1.0. */
   mode?: Input<"stretched" | "standby">;
-  /** The region that this stack makes. A stack without it is the global one, which joins the regions. A change is applied: migrate. Since 0.1.0. */
+  /** The region that this stack makes. A stack without it is the global one, which joins the regions. A change is applied: migrate. No Output on: kubernetes. Since 0.1.0. */
   here?: Input<string>;
   /** The same in the stack of each region: tokens and the authority of certificates that regions share are derived from it. Draw it: openssl rand -hex 32. A change is applied: rolling. Secret. Since 0.1.0. */
   secret?: Input<string>;
-  /** Law that the data is under: every region that gets data or backups has to name it. A change is applied: hot. Since 0.1.0. */
+  /** Law that the data is under: every region that gets data or backups has to name it. Only checked. A change is applied: hot. Since 0.1.0. */
   jurisdiction?: Input<string>;
-  /** The regions. Empty: one, where the target is. Default: []. A change is applied: rolling. Since 0.1.0. */
+  /** The regions. Empty: one, where the target is. Default: []. A change is applied: rolling. No Output on: global. Since 0.1.0. */
   list?: Input<Input<RegionsListItemArgs>[]>;
   disasterRecovery?: Input<RegionsDisasterRecoveryArgs>;
   connectivity?: Input<RegionsConnectivityArgs>;
@@ -1515,13 +1515,13 @@ export interface RegionsListItemArgs {
   domain?: Input<string>;
   /** Its availability zones. They take the place of placement.zones. Default: []. A change is applied: rolling. Since 0.1.0. */
   zones?: Input<Input<string>[]>;
-  /** Addresses that other regions see it at. No two regions may overlap. Default: []. A change is applied: hot. Since 0.1.0. */
+  /** Addresses that other regions see it at. No two regions may overlap. Only on target kubernetes. Default: []. A change is applied: hot. Since 0.1.0. */
   networks?: Input<Input<string>[]>;
   /** Measured time to other regions and back, by their names; one of a pair is enough. Time limits of members follow from the longest. Default: {}. A change is applied: rolling. Since 0.1.0. */
   roundTrips?: Input<Record<string, Input<string>>>;
   /** Whether other regions reach it over the internet or over a private network. Default: "private". A change is applied: rolling. Since 0.1.0. */
   exposure?: Input<"public" | "private">;
-  /** Laws that data in the region is under, for data residency. Empty: not said. Default: []. A change is applied: hot. Since 0.1.0. */
+  /** Laws that data in the region is under, for data residency. Empty: not said. Only checked. Default: []. A change is applied: hot. Since 0.1.0. */
   jurisdictions?: Input<Input<string>[]>;
   backups?: Input<RegionsListBackupsItemArgs>;
   location?: Input<RegionsListLocationItemArgs>;
@@ -1537,23 +1537,23 @@ export interface RegionsListBackupsItemArgs {
   copyTo?: Input<string>;
 }
 
-/** Where the region is, for geographic balancing. */
+/** Planned, no effect yet: Where the region is, for geographic balancing. */
 export interface RegionsListLocationItemArgs {
-  /** Degrees north. Range: -90.0 to 90.0. Unit: degrees. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Degrees north. Range: -90.0 to 90.0. Unit: degrees. A change is applied: hot. Since 0.1.0. */
   latitude: Input<number>;
-  /** Degrees east. Range: -180.0 to 180.0. Unit: degrees. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Degrees east. Range: -180.0 to 180.0. Unit: degrees. A change is applied: hot. Since 0.1.0. */
   longitude: Input<number>;
 }
 
-/** What the region can bear. Balancing and placement go by it. */
+/** Planned, no effect yet: What the region can bear. Balancing and placement go by it. */
 export interface RegionsListCapacityItemArgs {
-  /** Requests a second that it is sent at most. Range: 1 to . Unit: requests per second. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Requests a second that it is sent at most. Range: 1 to . Unit: requests per second. A change is applied: hot. Since 0.1.0. */
   requests?: Input<number>;
-  /** Cores of all its machines. Range: 1 to . Unit: cores. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Cores of all its machines. Range: 1 to . Unit: cores. A change is applied: hot. Since 0.1.0. */
   cpu?: Input<number>;
-  /** Memory of all its machines. Range: 1Gi to . A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Memory of all its machines. Range: 1Gi to . A change is applied: hot. Since 0.1.0. */
   memory?: Input<string>;
-  /** Storage of all its machines. Range: 1Gi to . A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Storage of all its machines. Range: 1Gi to . A change is applied: hot. Since 0.1.0. */
   storage?: Input<string>;
 }
 
@@ -1561,11 +1561,11 @@ export interface RegionsListCapacityItemArgs {
 export interface RegionsListMachinesItemArgs {
   /** The provider's name of the region. Without it, the region's own name. A change is applied: migrate. Since 0.1.0. */
   region?: Input<string>;
-  /** Type of the machines (instance_type, machine_type, vm_size). A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Type of the machines (instance_type, machine_type, vm_size). A change is applied: hot. Since 0.1.0. */
   machineType?: Input<string>;
-  /** Type of their volumes. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Type of their volumes. A change is applied: hot. Since 0.1.0. */
   storageType?: Input<string>;
-  /** Existing network (VPC, VNet) that they join. A change is applied: migrate. Since 0.1.0. */
+  /** Planned, no effect yet: Existing network (VPC, VNet) that they join. A change is applied: hot. Since 0.1.0. */
   network?: Input<string>;
 }
 
@@ -1585,15 +1585,15 @@ export interface RegionsDisasterRecoveryArgs {
   drillSchedule?: Input<string>;
   /** Compares the data of both regions in a switch, while neither takes writes. Default: true. A change is applied: hot. Since 0.1.0. */
   validateData?: Input<boolean>;
-  /** Writes that a failover left behind are set aside, to be sent again. That is done also where this is off. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Writes that a failover left behind are set aside, to be sent again. For now they are always set aside. Default: true. A change is applied: hot. Since 0.1.0. */
   rollback?: Input<boolean>;
 }
 
-/** How regions talk to each other. It is always TLS with AES-256 or better. */
+/** Planned, no effect yet: How regions talk to each other. It is always TLS with AES-256 or better. */
 export interface RegionsConnectivityArgs {
-  /** Both sides show a certificate. Default: true. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: Both sides show a certificate. Default: true. A change is applied: hot. Since 0.1.0. */
   mutualTls?: Input<boolean>;
-  /** The regions are joined by VPN tunnels that exist already, and are reached at private addresses. Default: false. A change is applied: rolling. Since 0.1.0. */
+  /** Planned, no effect yet: The regions are joined by VPN tunnels that exist already, and are reached at private addresses. Default: false. A change is applied: hot. Since 0.1.0. */
   vpnTunnels?: Input<boolean>;
 }
 
@@ -1615,13 +1615,13 @@ export interface RegionsDnsArgs {
 
 /** What stands in front of the nodes on targets that have more than one. */
 export interface LoadBalancerArgs {
-  /** Puts a load balancer in front, where the target has more than one node. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Puts a load balancer in front, where the target has more than one node. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Type of the Kubernetes Service that clients use. Default: "LoadBalancer". A change is applied: hot. Since 0.1.0. */
   serviceType?: Input<"ClusterIP" | "NodePort" | "LoadBalancer">;
   /** Image of the load balancer; it has to be on the host or in a registry that the host can reach. Default: "quorumkit/load-balancer:0.1.0". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** How requests are spread. `adaptive` is done by the gateways, nginx then spreads over them by connections. Default: "least_connections". A change is applied: hot. Since 0.1.0. */
+  /** How requests are spread. `adaptive` is `least_connections`, with reads going to the gateways where there are some. Default: "least_connections". A change is applied: hot. Since 0.1.0. */
   strategy?: Input<"least_connections" | "round_robin" | "ip_hash" | "consistent_hash" | "adaptive">;
   /** What `consistent_hash` goes by: the path, the client's address, or its credential. Default: "path". A change is applied: hot. Since 0.1.0. */
   hashKey?: Input<"path" | "client" | "credential">;
@@ -1674,13 +1674,13 @@ export interface LoadBalancerHealthCheckArgs {
   logRequests?: Input<boolean>;
 }
 
-/** Used by strategy `adaptive`: one strategy, and another while that one does badly. */
+/** Planned, no effect yet: Used by strategy `adaptive`: one strategy, and another while that one does badly. */
 export interface LoadBalancerAdaptiveArgs {
-  /** Strategy in normal times. Default: "latency_aware". A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Strategy in normal times. Default: "latency_aware". A change is applied: hot. Since 0.1.0. */
   primary?: Input<"latency_aware" | "least_connections" | "round_robin">;
-  /** Strategy while the latency is above switch_threshold. Default: "least_connections". A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Strategy while the latency is above switch_threshold. Default: "least_connections". A change is applied: hot. Since 0.1.0. */
   fallback?: Input<"least_connections" | "round_robin">;
-  /** Latency (p95 of a node) from which the fallback is used. Default: "100ms". Range: 1ms to 1m. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Latency (p95 of a node) from which the fallback is used. Default: "100ms". Range: 1ms to 1m. A change is applied: hot. Since 0.1.0. */
   switchThreshold?: Input<string>;
 }
 
@@ -1787,19 +1787,19 @@ export interface LoadBalancerAccessArgs {
   metricsNetworks?: Input<Input<string>[]>;
 }
 
-/** Which region a client gets, by DNS in front of the regions' balancers. */
+/** Planned, no effect yet: Which region a client gets, by DNS in front of the regions' balancers. */
 export interface LoadBalancerGeographicArgs {
-  /** Turns it on; regions need a location. Default: false. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Turns it on; regions need a location. Default: false. A change is applied: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Takes measured latency into account beside distance. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Takes measured latency into account beside distance. Default: true. A change is applied: hot. Since 0.1.0. */
   latencyOptimization?: Input<boolean>;
-  /** Which region is taken. Default: "closest_region". A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Which region is taken. Default: "closest_region". A change is applied: hot. Since 0.1.0. */
   primary?: Input<"closest_region" | "least_loaded_region">;
-  /** Which is taken while that one is down or full. Default: "least_loaded_region". A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Which is taken while that one is down or full. Default: "least_loaded_region". A change is applied: hot. Since 0.1.0. */
   fallback?: Input<"closest_region" | "least_loaded_region">;
-  /** Prefers a region that holds the data asked for. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Prefers a region that holds the data asked for. Default: true. A change is applied: hot. Since 0.1.0. */
   dataLocality?: Input<boolean>;
-  /** Never takes a region outside the client's jurisdictions (regions.list[].jurisdictions). Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Never takes a region outside the client's jurisdictions (regions.list[].jurisdictions). Default: true. A change is applied: hot. Since 0.1.0. */
   complianceAware?: Input<boolean>;
 }
 
@@ -1815,7 +1815,7 @@ export interface ObservabilityArgs {
 
 /** Collects the metrics; monitoring.scrape_interval and metrics_retention say how. */
 export interface ObservabilityPrometheusArgs {
-  /** Runs a Prometheus beside the nodes, on targets that have more than one. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Runs a Prometheus beside the nodes, on targets that have more than one. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Image of Prometheus; it has to be on the host or in a registry that the host can reach. Default: "prom/prometheus:v2.53.5". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
@@ -1875,7 +1875,7 @@ export interface ObservabilityAlertsObjectivesArgs {
 
 /** Groups alerts and sends them on. */
 export interface ObservabilityAlertmanagerArgs {
-  /** Runs an Alertmanager, where there is a Prometheus and alerting is on. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Runs an Alertmanager, where there is a Prometheus and alerting is on. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Image of Alertmanager; it has to be on the host or in a registry that the host can reach. Default: "prom/alertmanager:v0.28.1". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
@@ -1917,7 +1917,7 @@ export interface ObservabilityAlertmanagerReceiversItemArgs {
 
 /** Dashboards, with the Prometheus above as their source. */
 export interface ObservabilityGrafanaArgs {
-  /** Runs a Grafana, where there is a Prometheus. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Runs a Grafana, where there is a Prometheus. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Image of Grafana; it has to be on the host or in a registry that the host can reach. Default: "grafana/grafana:12.0.2". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
@@ -1933,7 +1933,7 @@ export interface ObservabilityGrafanaArgs {
 
 /** Metrics of the machine. */
 export interface ObservabilityNodeExporterArgs {
-  /** Runs it. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Runs it. Default: true. A change is applied: hot. No Output on: compose. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Image of the exporter; it has to be on the host or in a registry that the host can reach. Default: "prom/node-exporter:v1.9.1". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
@@ -1941,7 +1941,7 @@ export interface ObservabilityNodeExporterArgs {
 
 /** Metrics of the load balancer's nginx. */
 export interface ObservabilityNginxExporterArgs {
-  /** Runs it. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Runs it. Default: true. A change is applied: hot. No Output on: compose. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Image of the exporter; it has to be on the host or in a registry that the host can reach. Default: "nginx/nginx-prometheus-exporter:1.4.2". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;

@@ -46,14 +46,6 @@ test("a hash that takes too much to check keeps the node from starting", () => {
   );
 });
 
-test("what is only left undone is said", () => {
-  const storage = { database: { memory_limit: "256MB", cache_size: 2_000 } };
-  assert.deepEqual(problemsOf({ storage }), {
-    errors: [],
-    warnings: ["storage.database.memory_limit", "storage.database.cache_size"],
-  });
-});
-
 test("backups without a password to encrypt them with, and schedules that never come, are said, and the node starts", () => {
   const said = (...warnings: string[]) => ({ errors: [], warnings });
   assert.deepEqual(problemsOf({ backup: { enabled: true } }), said("backup.storage.password_file"));

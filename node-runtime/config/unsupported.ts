@@ -1,11 +1,11 @@
-/** What a config may ask for and this release of the node doesn't do. What protects is refused; the rest is said at start. */
-import { defaultOf, nodeConfigSchema, schemaAt, wirePath, type NodeConfig, type Problem } from "@quorumkit/schema";
+/** What the schema lets through and a node can't do. What protects is refused; the rest is said at start. */
+import type { NodeConfig, Problem } from "@quorumkit/schema";
 import { scheduleProblem } from "../common/schedule.ts";
 import { hashProblem } from "./password-hash.ts";
 
 /** Errors keep the node from starting; warnings are logged. */
 export function unsupportedProblems(config: NodeConfig): { errors: Problem[]; warnings: Problem[] } {
-  return { errors: [...refused(config)], warnings: [...ignored(config)] };
+  return { errors: [...refused(config)], warnings: [...backupProblems(config)] };
 }
 
 function* refused(config: NodeConfig): Generator<Problem> {
@@ -40,25 +40,6 @@ function* backupProblems({ backup }: NodeConfig): Generator<Problem> {
       ...problem("warning", path, message, "five fields that name times, for example 0 2 * * *", schedule),
       rule: "schedule",
     };
-  }
-}
-
-function* ignored(config: NodeConfig): Generator<Problem> {
-  yield* backupProblems(config);
-  const notDone = "is not done by this release";
-  if (config.monitoring.tracing.enabled)
-    yield problem("warning", "monitoring.tracing.enabled", `tracing ${notDone}`, "false");
-  if (config.storage.database.path !== undefined) {
-    const message = "the database is store.sqlite in storage.data_dir; another place is not done by this release";
-    yield problem("warning", "storage.database.path", message, "no path");
-  }
-  for (const name of ["memoryLimit", "cacheSize"] as const) {
-    const path = ["storage", "database", name];
-    const field = schemaAt(nodeConfigSchema, path);
-    const usual = field === undefined ? undefined : defaultOf(field);
-    if (config.storage.database[name] === usual) continue;
-    const message = `tuning the database's memory ${notDone}`;
-    yield problem("warning", wirePath(path), message, String(usual), config.storage.database[name]);
   }
 }
 

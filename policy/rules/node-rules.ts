@@ -22,16 +22,14 @@ export function judgedRules(): Rule[] {
 /** The policies. */
 export function rulePolicies(): Policy[] {
   const ids = new Set<string>(nodeConfigModel.rules.map(({ id }) => id));
+  const isOfField = ({ rule, severity }: Problem) => severity === "error" && !ids.has(rule);
   return [
     {
       name: fieldPolicy,
       description: "Every option of a node config is known, has its type and is in its range (the schema).",
       severity: "error",
-      each: (resource) => findingsOf(resource, (problem) => !ids.has(problem.rule)),
-      all: (resources) => [
-        ...kubernetesConfigsOf(resources).bad,
-        ...findingsOfAll(resources, (problem) => !ids.has(problem.rule)),
-      ],
+      each: (resource) => findingsOf(resource, isOfField),
+      all: (resources) => [...kubernetesConfigsOf(resources).bad, ...findingsOfAll(resources, isOfField)],
     },
     ...judgedRules().map(({ id, severity, description }) => ({
       name: id,

@@ -73,6 +73,7 @@ const storage = section(
     directory: option(absolutePath().optional(), {
       description: "Directory of the blocks. Without it, `artifacts` in the node's data directory.",
       apply: "migrate",
+      writes: "directory",
       example: "/var/lib/maif/artifacts",
     }),
     s3: s3.prefault({}),
@@ -134,7 +135,7 @@ const repair = section(
 
 /** `artifacts` in files. */
 export const artifacts = section(
-  { title: "Artifacts", description: "The workload of system maif: content-addressed artifacts." },
+  { title: "Artifacts", description: "The workload of system maif: content-addressed artifacts.", planned: true },
   {
     role: option(z.enum(["primary", "secondary", "cache"]).optional(), {
       description:

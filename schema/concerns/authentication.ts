@@ -32,6 +32,7 @@ const jwtProvider = section(
     publicKeyFile: option(absolutePath().optional(), {
       description: "Public key of RS256 signatures, in PEM.",
       apply: "hot",
+      reads: "file",
       example: "/etc/quorumkit/jwt.pub",
     }),
     jwksUrl: option(httpUrl({ query: true }).optional(), {

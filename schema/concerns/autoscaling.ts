@@ -70,10 +70,18 @@ const policy = section(
 const scalingFactor = (byDefault: number) =>
   option(z.number().min(1.01).max(10).default(byDefault), {
     description: "Factor of one step up.",
+    planned: true,
     apply: hot,
   });
 const utilization = (byDefault: number, description: string) =>
   option(percent().default(byDefault), { description, unit: "percent", apply: hot });
+const fittedTo = (byDefault: number) =>
+  option(percent().default(byDefault), {
+    description: "Use that the request is fitted to.",
+    unit: "percent",
+    apply: hot,
+    planned: true,
+  });
 
 const vertical = section(
   {
@@ -88,10 +96,12 @@ const vertical = section(
     interval: option(duration({ min: "1m", max: "24h" }).default("5m"), {
       description: "Time between two adjustments.",
       apply: hot,
+      planned: true,
     }),
     safetyMargin: option(z.number().min(0).max(1).default(0.2), {
       description: "Share that is added to what a node was seen to need.",
       apply: hot,
+      planned: true,
     }),
     cpu: section(
       { title: "CPU of a node", description: "Bounds of its request." },
@@ -106,7 +116,7 @@ const vertical = section(
           unit: "cores",
           apply: hot,
         }),
-        targetUtilization: utilization(70, "Use that the request is fitted to."),
+        targetUtilization: fittedTo(70),
         scalingFactor: scalingFactor(1.5),
       },
     ).prefault({}),
@@ -121,12 +131,16 @@ const vertical = section(
           description: "At most.",
           apply: hot,
         }),
-        targetUtilization: utilization(80, "Use that the request is fitted to."),
+        targetUtilization: fittedTo(80),
         scalingFactor: scalingFactor(1.3),
       },
     ).prefault({}),
     storage: section(
-      { title: "Storage of a node", description: "Bounds of its volume. A volume grows, it never shrinks." },
+      {
+        title: "Storage of a node",
+        description: "Bounds of its volume. A volume grows, it never shrinks.",
+        planned: true,
+      },
       {
         min: option(size({ min: "1Gi", max: "1024Ti" }).default("100Gi"), {
           description: "At least.",
@@ -148,6 +162,8 @@ export const autoscaling = section(
   {
     title: "Autoscaling",
     description: "Adds and takes away gateways by load. Members change only by the spec, one at a time.",
+    decides: ["kubernetes"],
+    onlyOn: "kubernetes",
   },
   {
     enabled: option(z.boolean().default(false), {
@@ -175,6 +191,7 @@ export const autoscaling = section(
       description:
         "Steps beside the targets, for targets that know them. A Kubernetes HPA takes the targets and the steps above alone.",
       apply: hot,
+      planned: true,
     }),
     vertical: vertical.prefault({}),
   },

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { ageRecipient } from "../kit/age-recipient.ts";
 import { duration } from "../kit/duration.ts";
-import { option, section } from "../kit/option.ts";
+import { option, section, serviceTargets } from "../kit/option.ts";
 import { absolutePath, bucketName, cron } from "../kit/text.ts";
 
 const storage = section(
@@ -12,10 +12,12 @@ const storage = section(
     type: option(z.enum(["filesystem", "s3"]).default("filesystem"), {
       description: "A directory, best on another machine's disk, or an S3 bucket.",
       apply: "hot",
+      decides: serviceTargets,
     }),
     path: option(absolutePath().optional(), {
       description: "Directory for type filesystem; <data_dir>-backups where none is given.",
       apply: "hot",
+      decides: ["compose"],
       example: "/mnt/backups/quorumkit",
     }),
     bucket: option(bucketName().optional(), {
@@ -26,6 +28,7 @@ const storage = section(
     prefix: option(z.string().max(512).optional(), {
       description: "Put before the names of all objects; the name of the cluster where none is given.",
       apply: "hot",
+      decides: ["global"],
       example: "production",
     }),
     region: option(z.string().min(1).max(63).optional(), {
@@ -64,6 +67,7 @@ const storage = section(
       description:
         "File with the password of encrypted backups; the components make one, kept as a stack secret, where none is given.",
       apply: "hot",
+      reads: "file",
       example: "/etc/quorumkit/backup-password",
     }),
     recoveryRecipients: option(z.array(ageRecipient()).max(16).optional(), {
@@ -149,6 +153,7 @@ export const backup = section(
     enabled: option(z.boolean().default(false), {
       description: "Makes backups.",
       apply: "hot",
+      decides: serviceTargets,
     }),
     schedule: option(cron().default("0 2 * * *"), {
       description: "When, in UTC.",
@@ -188,6 +193,7 @@ export const recovery = section(
       description:
         "Directory of checkpoints and of a recovery's work; recovery in the data directory where none is given.",
       apply: "rolling",
+      writes: "directory",
       example: "/var/lib/quorumkit/recovery",
     }),
     autoRestart: option(z.boolean().default(true), {

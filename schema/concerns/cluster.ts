@@ -67,6 +67,7 @@ export const cluster = section(
     joinTokenFile: option(absolutePath().optional(), {
       description: "File that holds the join token alone.",
       apply: "restart",
+      reads: "file",
       env: ["QUORUMKIT_JOIN_TOKEN_FILE"],
       example: "/etc/quorumkit/join-token",
     }),

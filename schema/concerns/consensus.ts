@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { etcdUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { option, section } from "../kit/option.ts";
+import { option, section, serviceTargets } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
 import { absolutePath, port } from "../kit/text.ts";
 import { tls } from "./tls.ts";
@@ -18,11 +18,13 @@ export const consensus = section(
       description:
         "What holds the state: SQLite in the node, or etcd. Embedded for a lone node, etcd for more, where none is given.",
       apply: "migrate",
+      decides: serviceTargets,
       example: "etcd",
     }),
     mode: option(z.enum(["managed", "external"]).default("managed"), {
       description: "Whether the node starts and supervises etcd itself, or uses the one at endpoints.",
       apply: "migrate",
+      decides: serviceTargets,
     }),
     endpoints: option(z.array(etcdUrl()).default([]), {
       description: "Client URLs of an external etcd.",
@@ -49,6 +51,7 @@ export const consensus = section(
       title: "TLS to external endpoints",
       description: "Certificates for an external etcd. A managed one uses those of p2p.tls.",
       verifyPeer: true,
+      filesAlone: true,
     }).prefault({}),
     algorithm: option(z.literal("raft").default("raft"), {
       description: "The consensus protocol; etcd has no other.",

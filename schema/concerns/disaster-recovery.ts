@@ -43,9 +43,9 @@ export const disasterRecovery = section(
       apply: "hot",
     }),
     rollback: option(z.boolean().default(true), {
-      description:
-        "Writes that a failover left behind are set aside, to be sent again. That is done also where this is off.",
+      description: "Writes that a failover left behind are set aside, to be sent again.",
       apply: "hot",
+      planned: "they are always set aside",
     }),
   },
 );

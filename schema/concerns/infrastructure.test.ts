@@ -10,7 +10,8 @@ import { consensus, engineOf } from "./consensus.ts";
 import { monitoring } from "./monitoring.ts";
 import { network } from "./networking.ts";
 import { listenPort, p2p } from "./p2p.ts";
-import { minReplicasOf, replication } from "./replication.ts";
+import { minReplicasOf } from "../rules/storage.ts";
+import { replication } from "./replication.ts";
 import { gc, resources } from "./resources.ts";
 import { storage } from "./storage.ts";
 

@@ -225,6 +225,7 @@ export const kubernetes = section(
     namespace: option(dnsLabel().optional(), {
       description: "Namespace; the name of the cluster where none is given.",
       apply: "migrate",
+      decides: ["global"],
       example: "orders",
     }),
     createNamespace: option(z.boolean().default(true), {
@@ -234,6 +235,7 @@ export const kubernetes = section(
     serviceAccount: option(objectName().optional(), {
       description: "Existing service account of the nodes; one is made where none is given.",
       apply: "rolling",
+      decides: ["global"],
       example: "orders-nodes",
     }),
     joinTokenSecret: option(objectName().optional(), {

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { option, section } from "../kit/option.ts";
+import { option, section, serviceTargets } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
 import { absolutePath, cidr, port } from "../kit/text.ts";
 import { tls } from "./tls.ts";
@@ -69,6 +69,7 @@ const adaptive = section(
   {
     title: "Adaptive strategy",
     description: "Used by strategy `adaptive`: one strategy, and another while that one does badly.",
+    planned: true,
   },
   {
     primary: option(z.enum(["latency_aware", "least_connections", "round_robin"]).default("latency_aware"), {
@@ -193,6 +194,7 @@ const access = section(
       description:
         "File made by htpasswd; with it admin paths ask for a password (basic auth) before the node asks for its credential.",
       apply: hot,
+      reads: "file",
       example: "/etc/nginx/.htpasswd",
     }),
     metricsNetworks: option(z.array(cidr()).max(256).default([]), {
@@ -207,6 +209,7 @@ const geographic = section(
   {
     title: "Geographic balancing",
     description: "Which region a client gets, by DNS in front of the regions' balancers.",
+    planned: true,
   },
   {
     enabled: option(z.boolean().default(false), {
@@ -243,6 +246,7 @@ export const loadBalancer = section(
     enabled: option(z.boolean().default(true), {
       description: "Puts a load balancer in front, where the target has more than one node.",
       apply: hot,
+      decides: serviceTargets,
     }),
     serviceType: option(z.enum(["ClusterIP", "NodePort", "LoadBalancer"]).default("LoadBalancer"), {
       description: "Type of the Kubernetes Service that clients use.",
@@ -258,7 +262,7 @@ export const loadBalancer = section(
         .default("least_connections"),
       {
         description:
-          "How requests are spread. `adaptive` is done by the gateways, nginx then spreads over them by connections.",
+          "How requests are spread. `adaptive` is `least_connections`, with reads going to the gateways where there are some.",
         apply: hot,
       },
     ),

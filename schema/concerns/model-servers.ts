@@ -25,7 +25,7 @@ const gpus = section(
           "the name of a resource of Kubernetes: a domain, a slash and a name",
         )
         .default("nvidia.com/gpu"),
-      { description: "Name under which Kubernetes gives them out.", apply: "rolling", ...kit },
+      { description: "Name under which Kubernetes gives them out.", apply: "rolling", onlyOn: "kubernetes", ...kit },
     ),
     driver: option(
       z
@@ -35,6 +35,7 @@ const gpus = section(
       {
         description: "Driver of the device request on a Docker host.",
         apply: "rolling",
+        onlyOn: "compose",
         ...kit,
       },
     ),
@@ -47,6 +48,7 @@ const gpus = section(
     runtimeClass: option(objectName().optional(), {
       description: "Runtime class of the pods, where GPUs need one.",
       apply: "rolling",
+      onlyOn: "kubernetes",
       ...kit,
       example: "nvidia",
     }),
@@ -66,6 +68,7 @@ const requests = section(
       description:
         "Size of the volume for its models, on targets that make volumes. They grow in place, and never shrink.",
       apply: "hot",
+      onlyOn: "kubernetes",
       ...kit,
     }),
   },
@@ -94,6 +97,7 @@ export const modelServers = section(
       description:
         "Who makes them. beside: the target, one for each member. external: nobody, those of inference.backends are there already. auto: beside on compose and kubernetes, external on processes of a machine.",
       apply: "migrate",
+      decides: ["compose"],
     }),
     image: option(imageName().default("ollama/ollama:0.9.6"), {
       description: "Image of the model server, where it is a container.",
@@ -106,6 +110,7 @@ export const modelServers = section(
     keepModels: option(z.boolean().default(true), {
       description: "Keeps the volumes with models on destroy.",
       apply: "hot",
+      decides: ["compose"],
       ...kit,
     }),
   },

@@ -2,12 +2,12 @@
 import { z } from "zod";
 import { host, httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { option, section } from "../kit/option.ts";
+import { option, section, serviceTargets } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
 import { absolutePath, port } from "../kit/text.ts";
 
 const tracing = section(
-  { title: "Tracing", description: "Traces of requests over OTLP." },
+  { title: "Tracing", description: "Traces of requests over OTLP.", planned: true },
   {
     // Off unless asked for: without a collector at the endpoint every export fails.
     enabled: option(z.boolean().default(false), {
@@ -33,6 +33,7 @@ export const monitoring = section(
     enabled: option(z.boolean().default(true), {
       description: "Serves metrics, and has the targets collect them.",
       apply: "rolling",
+      decides: serviceTargets,
     }),
     metricsHost: option(host().optional(), {
       description: "Address that the metrics bind to; that of the API where none is given.",
@@ -55,6 +56,7 @@ export const monitoring = section(
     logFile: option(absolutePath().optional(), {
       description: "File that logs are written to beside standard output.",
       apply: "rolling",
+      writes: "file",
       example: "/var/log/quorumkit/node-1.log",
     }),
     logMaxSize: option(size({ min: "64Ki", max: "10Gi" }).default("10Mi"), {
@@ -69,6 +71,7 @@ export const monitoring = section(
     logRaftEvents: option(z.boolean().default(false), {
       description: "Logs elections, leader changes and membership changes in detail.",
       apply: "hot",
+      planned: true,
     }),
     slowRequestTime: option(duration({ min: "1ms", max: "1h" }).default("500ms"), {
       description: "Requests that take this long or longer are in a node's list of slow ones, at /admin/slow-queries.",
@@ -86,6 +89,7 @@ export const monitoring = section(
     alertingEnabled: option(z.boolean().default(true), {
       description: "Loads the alert rules and runs Alertmanager on targets that have a Prometheus.",
       apply: "hot",
+      decides: serviceTargets,
     }),
   },
 );

@@ -58,6 +58,7 @@ export const multiRegion = section(
     caFile: option(absolutePath().optional(), {
       description: "Authority of the certificates of regions and witnesses, beside those that Node.js trusts.",
       apply: "rolling",
+      reads: "file",
       example: "/etc/quorumkit/tls/ca.crt",
     }),
     disasterRecovery: disasterRecovery.prefault({}),

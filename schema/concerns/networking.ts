@@ -8,6 +8,7 @@ const connectionPool = section(
   {
     title: "Connection pool",
     description: "Connections kept open to each node and backend.",
+    planned: true,
   },
   {
     maxConnections: option(z.int().min(1).max(100_000).default(1_000), {
@@ -36,10 +37,12 @@ export const network = section(
     sendBufferSize: option(size({ min: "4KB", max: "64MB" }).default("1MB"), {
       description: "Bytes held for sending on one connection before its writer is slowed down.",
       apply: "rolling",
+      planned: true,
     }),
     recvBufferSize: option(size({ min: "4KB", max: "64MB" }).default("1MB"), {
       description: "Bytes read ahead on one connection before its sender is slowed down.",
       apply: "rolling",
+      planned: true,
     }),
     tcpNodelay: option(z.boolean().default(true), {
       description: "Sends small packets at once (TCP_NODELAY).",
@@ -53,11 +56,13 @@ export const network = section(
     connectionTimeout: option(duration({ min: "100ms", max: "5m" }).default("5s"), {
       description: "Time limit for opening a connection.",
       apply: "rolling",
+      planned: true,
     }),
     connectionRetryLimit: option(z.int().min(0).max(20).default(3), {
       description: "Further attempts at opening a connection.",
       unit: "attempts",
       apply: "rolling",
+      planned: true,
     }),
     // Room for as many watches and waiting claims as are allowed by default, and a thousand more.
     maxConcurrentConnections: option(z.int().min(10).max(1_000_000).default(4_000), {

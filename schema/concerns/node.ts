@@ -64,17 +64,17 @@ export const node = section(
       example: "us-west-2",
     }),
     zone: option(placeName().optional(), {
-      description: "Availability zone the node runs in; copies are spread over zones.",
+      description: "Availability zone the node runs in; its status says so.",
       apply: "rolling",
       example: "us-west-2a",
     }),
     rack: option(placeName().optional(), {
-      description: "Rack the node stands in; copies are spread over racks within a zone.",
+      description: "Rack the node stands in; its status says so.",
       apply: "rolling",
       example: "rack-1",
     }),
     labels: option(nodeLabels().default({}), {
-      description: "Labels of the node, for placement and for its metrics.",
+      description: "Labels of the node; each is a series of its metric node_label_info.",
       apply: "rolling",
       example: { disk: "nvme" },
     }),

@@ -2,13 +2,13 @@
 import { z } from "zod";
 import { host, httpUrl, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { option, section } from "../kit/option.ts";
+import { option, section, serviceTargets, type TargetKind } from "../kit/option.ts";
 import { dnsLabel, port } from "../kit/text.ts";
 
 const hot = "hot" as const;
 
-const enabled = (byDefault: boolean, description: string) =>
-  option(z.boolean().default(byDefault), { description, apply: hot });
+const enabled = (byDefault: boolean, description: string, decides: readonly TargetKind[] = serviceTargets) =>
+  option(z.boolean().default(byDefault), { description, apply: hot, decides });
 const image = (byDefault: string, what: string) =>
   option(imageName().default(byDefault), {
     description: `Image of ${what}; it has to be on the host or in a registry that the host can reach.`,
@@ -209,7 +209,7 @@ const exporter = (title: string, description: string, defaultImage: string) =>
   section(
     { title, description },
     {
-      enabled: enabled(true, "Runs it."),
+      enabled: enabled(true, "Runs it.", ["compose"]),
       image: image(defaultImage, "the exporter"),
     },
   );

@@ -84,6 +84,7 @@ export const p2p = section(
     identityFile: option(absolutePath().optional(), {
       description: "Private key that the peer id comes from; p2p.key in the data directory where none is given.",
       apply: "restart",
+      writes: "file-if-missing",
       example: "/var/lib/quorumkit/p2p.key",
     }),
     discovery: discovery.prefault({}),
@@ -92,6 +93,7 @@ export const p2p = section(
       description:
         "Certificates of a managed etcd's peers and clients and of calls from node to node. Members are each other's clients: a certificate has to be good for both sides (serverAuth and clientAuth), and for the address that the node's connections come from. Name an authority of this cluster alone: every certificate that it signed opens etcd. libp2p itself is always encrypted (noise).",
       verifyPeer: true,
+      enabledDecides: ["kubernetes"],
     }).prefault({}),
   },
 );

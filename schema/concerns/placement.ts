@@ -26,7 +26,7 @@ export const placement = section(
       example: ["rack-1", "rack-2", "rack-3"],
     }),
     labels: option(nodeLabels().default({}), {
-      description: "Labels of every node.",
+      description: "Labels of every node; each is a series of its metric node_label_info.",
       apply: "rolling",
       example: { disk: "nvme" },
     }),

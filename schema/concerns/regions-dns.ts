@@ -18,6 +18,7 @@ export const regionsDns = section(
   {
     title: "Shared name of the regions",
     description: "Latency records of Route 53 with a health check for each region, which the global stack makes.",
+    decides: ["global"],
   },
   {
     host: option(domainName(), {

@@ -21,7 +21,7 @@ const resourceName = () =>
 const jurisdiction = () => z.string().regex(/^[A-Z]{2}$/, "a code of two capitals, for example EU or US");
 
 const location = section(
-  { title: "Location", description: "Where the region is, for geographic balancing." },
+  { title: "Location", description: "Where the region is, for geographic balancing.", planned: true },
   {
     latitude: option(z.number().min(-90).max(90), {
       description: "Degrees north.",
@@ -39,7 +39,7 @@ const location = section(
 );
 
 const capacity = section(
-  { title: "Capacity", description: "What the region can bear. Balancing and placement go by it." },
+  { title: "Capacity", description: "What the region can bear. Balancing and placement go by it.", planned: true },
   {
     requests: option(z.int().min(1).optional(), {
       description: "Requests a second that it is sent at most.",
@@ -77,16 +77,19 @@ const machines = section(
     machineType: option(resourceName().optional(), {
       description: "Type of the machines (instance_type, machine_type, vm_size).",
       apply: "rolling",
+      planned: true,
       example: "c5.4xlarge",
     }),
     storageType: option(resourceName().optional(), {
       description: "Type of their volumes.",
       apply: "migrate",
+      planned: true,
       example: "gp3",
     }),
     network: option(resourceName().optional(), {
       description: "Existing network (VPC, VNet) that they join.",
       apply: "migrate",
+      planned: true,
       example: "vpc-12345",
     }),
   },
@@ -151,6 +154,7 @@ const region = section(
     networks: option(z.array(cidr()).max(16).default([]), {
       description: "Addresses that other regions see it at. No two regions may overlap.",
       apply: "hot",
+      onlyOn: "kubernetes",
       example: ["10.1.0.0/16"],
     }),
     roundTrips: option(z.record(dnsLabel(), duration({ min: "1ms", max: "2s" })).default({}), {
@@ -166,6 +170,7 @@ const region = section(
     jurisdictions: option(z.array(jurisdiction()).max(64).default([]), {
       description: "Laws that data in the region is under, for data residency. Empty: not said.",
       apply: "hot",
+      onlyChecked: true,
       example: ["EU"],
     }),
     backups: backups.prefault({}),
@@ -179,6 +184,7 @@ const connectivity = section(
   {
     title: "Connections between regions",
     description: "How regions talk to each other. It is always TLS with AES-256 or better.",
+    planned: true,
   },
   {
     mutualTls: option(z.boolean().default(true), {
@@ -200,11 +206,13 @@ export const regions = section(
       description:
         "One quorum over three regions (stretched), or a cluster in each (standby), of which one takes writes. Without it the list is checked, and nothing is made of it.",
       apply: "migrate",
+      decides: ["kubernetes", "global"],
       example: "standby",
     }),
     here: option(dnsLabel().optional(), {
       description: "The region that this stack makes. A stack without it is the global one, which joins the regions.",
       apply: "migrate",
+      decides: ["kubernetes"],
       example: "us-west-2",
     }),
     secret: option(token(32).optional(), {
@@ -216,11 +224,13 @@ export const regions = section(
     jurisdiction: option(jurisdiction().optional(), {
       description: "Law that the data is under: every region that gets data or backups has to name it.",
       apply: "hot",
+      onlyChecked: true,
       example: "EU",
     }),
     list: option(z.array(region).max(32).default([]), {
       description: "The regions. Empty: one, where the target is.",
       apply: "rolling",
+      decides: ["global"],
     }),
     disasterRecovery: disasterRecovery.prefault({}),
     connectivity: connectivity.prefault({}),

@@ -28,7 +28,7 @@ const crossRegion = section(
 
 /** `replication` in files. */
 export const replication = section(
-  { title: "Replication", description: "Copies of workload data." },
+  { title: "Replication", description: "Copies of workload data.", planned: true },
   {
     mode: option(z.enum(["sync", "async"]).default("sync"), {
       description: "Whether a write waits for min_replicas copies before it is acknowledged.",
@@ -52,8 +52,3 @@ export const replication = section(
     crossRegion: crossRegion.prefault({}),
   },
 );
-
-/** The copies that a synchronous write waits for. */
-export function minReplicasOf(value: z.output<typeof replication>, members: number): number {
-  return value.minReplicas ?? Math.min(2, members);
-}

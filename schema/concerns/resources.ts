@@ -20,6 +20,7 @@ const requests = section(
       description:
         "Size of the volume for the data directory, on targets that make volumes. They grow while nodes run, and never shrink.",
       apply: "hot",
+      onlyOn: "kubernetes",
     }),
   },
 );
@@ -27,7 +28,7 @@ const requests = section(
 const limits = section(
   {
     title: "Limits",
-    description: "What a node can't go beyond. storage.max_size limits its data.",
+    description: "What a node can't go beyond.",
   },
   {
     cpu: option(cpuQuantity().default("4"), {
@@ -43,7 +44,7 @@ const limits = section(
 );
 
 const cpu = section(
-  { title: "CPU", description: "Placement on cores." },
+  { title: "CPU", description: "Placement on cores.", planned: true },
   {
     // 1 would halve a machine of two cores.
     reserved: option(z.int().min(0).max(256).default(0), {
@@ -69,7 +70,7 @@ const cpu = section(
 );
 
 const memory = section(
-  { title: "Memory", description: "How memory is taken." },
+  { title: "Memory", description: "How memory is taken.", planned: true },
   {
     // hugepages and preferred fail on machines that were not set up for them.
     allocation: option(z.enum(["default", "hugepages"]).default("default"), {
@@ -84,7 +85,7 @@ const memory = section(
 );
 
 const disk = section(
-  { title: "Disk", description: "How the disk is used." },
+  { title: "Disk", description: "How the disk is used.", planned: true },
   {
     type: option(z.enum(["nvme", "ssd", "hdd"]).default("ssd"), {
       description: "Kind of disk under the data directory; decides how much is written at a time.",
@@ -119,6 +120,7 @@ export const gc = section(
   {
     title: "Garbage collection",
     description: "Memory management of the node and its engines.",
+    planned: true,
   },
   {
     targetPercentage: option(z.int().min(10).max(1_000).default(75), {

@@ -217,6 +217,7 @@ const audit = section(
     file: option(absolutePath().optional(), {
       description: "File to write to. Without it the lines go into the node's log, marked as audit.",
       apply: "rolling",
+      writes: "file",
       example: "/var/log/quorumkit/audit.log",
     }),
     reads: option(z.boolean().default(false), {
@@ -291,6 +292,7 @@ export const security = section(
     adminTokenFile: option(absolutePath().optional(), {
       description: "File that holds the admin token alone.",
       apply: "hot",
+      reads: "file",
       env: ["QUORUMKIT_ADMIN_TOKEN_FILE"],
       example: "/etc/quorumkit/admin-token",
     }),
@@ -307,6 +309,7 @@ export const security = section(
     apiKeysFile: option(absolutePath().optional(), {
       description: "YAML file with further API keys, a list of the same form. It is read again on a reload.",
       apply: "hot",
+      reads: "file",
       example: "/etc/grape-vector-db/api_keys.yaml",
     }),
     users: option(z.array(user).max(1_000).default([]), {

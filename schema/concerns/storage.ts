@@ -11,17 +11,21 @@ const database = section(
     path: option(absolutePath().optional(), {
       description: "Database file; <system>.db in the data directory where none is given.",
       apply: "migrate",
+      writes: "file",
+      planned: "the database is store.sqlite in storage.data_dir",
       env: ["DB_PATH"],
       example: "/var/lib/quorumkit/coordinator.db",
     }),
     memoryLimit: option(size({ min: "16MB", max: "64GB" }).default("512MB"), {
       description: "Memory that the database may take.",
       apply: "rolling",
+      planned: true,
     }),
     cacheSize: option(z.int().min(100).max(10_000_000).default(10_000), {
       description: "Pages of 4 KiB that the database keeps in memory.",
       unit: "pages",
       apply: "rolling",
+      planned: true,
     }),
     journalMode: option(z.literal("WAL").default("WAL"), {
       description: "Journal of the database. Group commit needs the write-ahead log.",
@@ -31,6 +35,7 @@ const database = section(
     synchronous: option(z.enum(["FULL", "EXTRA", "NORMAL"]).default("FULL"), {
       description: "When the database waits for the disk. NORMAL is rejected: it can lose acknowledged writes.",
       apply: "rolling",
+      planned: "it is FULL",
     }),
   },
 );
@@ -48,25 +53,30 @@ export const storage = section(
       description:
         "Directory of etcd's write-ahead log, for a disk of its own; in the data directory where none is given.",
       apply: "migrate",
+      writes: "directory",
       example: "/var/lib/quorumkit-wal",
     }),
     tempDir: option(absolutePath().default("/tmp/quorumkit"), {
       description: "Directory of half-made files. Each node empties a directory of its own in it when it starts.",
       apply: "rolling",
+      planned: true,
     }),
     // Fits the volume's default size.
     maxSize: option(size({ min: "100MB", max: "1000TB" }).default("50GB"), {
-      description: "Space that a node's data may take; writes are refused before the disk is full.",
+      description:
+        "Space that a node's data is meant to take. So far it limits only the size of a blob that is uploaded for a model.",
       apply: "hot",
     }),
     cleanupInterval: option(duration({ min: "1m", max: "7d" }).default("1h"), {
       description: "How often what retention_period lets go is removed.",
       apply: "hot",
+      planned: true,
     }),
     retentionPeriod: option(duration({ min: "1h", max: "3650d" }).default("7d"), {
       description:
         "How long old revisions and temporary files are kept; finished tasks have tasks.retention. Live data never expires.",
       apply: "hot",
+      planned: true,
     }),
     database: database.prefault({}),
   },

@@ -1,7 +1,7 @@
 /** Options that every target has: how long `pulumi up` waits, and what a destroy leaves. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
-import { option } from "../kit/option.ts";
+import { option, type TargetKind } from "../kit/option.ts";
 
 /** How long a start may take. `what` ends the sentence "How long `pulumi up` waits until …". */
 export const startTimeout = (byDefault: string, what: string) =>
@@ -18,5 +18,5 @@ export const stopTimeout = () =>
   });
 
 /** Whether data outlives the cluster. `what` ends the sentence "Keeps … on destroy". */
-export const keepData = (what: string) =>
-  option(z.boolean().default(true), { description: `Keeps ${what} on destroy.`, apply: "hot" });
+export const keepData = (what: string, decides: readonly TargetKind[] = []) =>
+  option(z.boolean().default(true), { description: `Keeps ${what} on destroy.`, apply: "hot", decides });

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
-import { option, section } from "../kit/option.ts";
+import { option, section, targetKinds } from "../kit/option.ts";
 import { absolutePath, cidr, port } from "../kit/text.ts";
 import { kubernetes } from "./kubernetes.ts";
 import { keepData, startTimeout, stopTimeout } from "./target-waiting.ts";
@@ -99,10 +99,11 @@ const singleNode = section(
     runOn: option(z.enum(["process", "container", "systemd"]).default("process"), {
       description: "A process of this machine, a container, or a systemd unit on a host over ssh.",
       apply: "migrate",
+      decides: ["single-node"],
     }),
     startTimeout: startTimeout("60s", "the node"),
     stopTimeout: stopTimeout(),
-    keepData: keepData("the data directory"),
+    keepData: keepData("the data directory", ["single-node"]),
     container: container.prefault({}),
     systemd: systemd.prefault({}),
   },
@@ -158,7 +159,7 @@ const compose = section(
     }),
     startTimeout: startTimeout("90s", "a node, and then the whole cluster,"),
     stopTimeout: stopTimeout(),
-    keepData: keepData("the volumes of the nodes"),
+    keepData: keepData("the volumes of the nodes", ["compose"]),
     // More than an engine itself may have open is refused, and engines in containers have as few as 20,000.
     openFiles: option(z.int().min(1_024).max(1_048_576).default(16_384), {
       description: "Files that a node may have open (ulimit nofile).",
@@ -170,12 +171,13 @@ const compose = section(
 
 /** `target` in files. */
 export const target = section(
-  { title: "Target", description: "Where the cluster runs." },
+  { title: "Target", description: "Where the cluster runs.", decides: ["kubernetes"] },
   {
-    kind: option(z.enum(["single-node", "local-cluster", "compose", "kubernetes"]).default("single-node"), {
+    kind: option(z.enum(targetKinds).default("single-node"), {
       description:
-        "What `pulumi up` makes: a single node, a cluster of processes or of containers on one machine, or one on Kubernetes. Multi-region follows.",
+        "What `pulumi up` makes: a single node, a cluster of processes or of containers on one machine, or one on Kubernetes.",
       apply: "migrate",
+      decides: targetKinds,
     }),
     singleNode: singleNode.prefault({}),
     localCluster: localCluster.prefault({}),

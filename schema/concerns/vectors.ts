@@ -166,7 +166,7 @@ const search = section(
 
 /** `vectors` in files. */
 export const vectors = section(
-  { title: "Vectors", description: "The workload of system grape: collections, documents and search." },
+  { title: "Vectors", description: "The workload of system grape: collections, documents and search.", planned: true },
   {
     dimension: option(z.int().min(1).max(65_535).default(1_536), {
       description: "Dimension of vectors in a collection that names none.",

@@ -3,14 +3,28 @@
  * package schema.
  */
 import { z } from "zod";
-import { listSections, rangeOf, unwrap, defaultOf, isOptional, findDetails, shapeOf } from "../kit/walk.ts";
+import { describeOption } from "../kit/limits.ts";
+import { targetKinds } from "../kit/option.ts";
+import {
+  listOptions,
+  listSections,
+  rangeOf,
+  unwrap,
+  defaultOf,
+  isOptional,
+  findDetails,
+  shapeOf,
+} from "../kit/walk.ts";
 import { firstRelease } from "./json-schema.ts";
-
-/** Fields that decide which resources exist: their values must be known before anything runs, so they aren't `Input`s. */
-const plainRoots = new Set(["name", "system", "preset", "size", "members", "gateways", "target"]);
 
 /** The text of `components/generated/args.ts`. */
 export function componentArgs(cluster: z.ZodObject): string {
+  // What decides on every target which resources exist must be known before anything runs: no `Input`, nor its section.
+  const plainRoots = new Set(
+    listOptions(cluster)
+      .filter(({ details }) => targetKinds.every((kind) => details.decides?.includes(kind)))
+      .map(({ path }) => path[0]),
+  );
   const sections = listSections(cluster);
   const interfaces = sections.map(({ path, schema, details }) => {
     const plain = path[0] !== undefined && plainRoots.has(path[0]);
@@ -19,7 +33,7 @@ export function componentArgs(cluster: z.ZodObject): string {
       const type = typeText(field, [...path, name], isPlain);
       return `${documentation(field)}  ${name}${isRequired(field) ? "" : "?"}: ${type};\n`;
     });
-    return `/** ${details.description} */\nexport interface ${interfaceName(path)} {\n${fields.join("")}}\n`;
+    return `/** ${describeOption(details)} */\nexport interface ${interfaceName(path)} {\n${fields.join("")}}\n`;
   });
   return [
     "// Generated from schema/ by `npm run generate`. Edit the schema, not this file.\n",
@@ -85,7 +99,8 @@ function documentation(field: z.core.$ZodType): string {
     details.unit === undefined ? "" : `Unit: ${details.unit}.`,
     `A change is applied: ${details.apply}.`,
     details.secret === true ? "Secret." : "",
+    details.decides?.length ? `No Output on: ${details.decides.join(", ")}.` : "",
     `Since ${details.since ?? firstRelease}.`,
   ].filter((fact) => fact !== "");
-  return `  /** ${details.description.replaceAll("*/", "*\\/")} ${facts.join(" ")} */\n`;
+  return `  /** ${describeOption(details).replaceAll("*/", "*\\/")} ${facts.join(" ")} */\n`;
 }

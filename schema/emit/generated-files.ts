@@ -1,8 +1,7 @@
 /** Everything that is generated from the model, as texts by path from the repository's root. */
 import { clusterSpecSchema } from "../cluster-spec.ts";
 import { snakeCase, wirePath } from "../kit/naming.ts";
-import { sectionDetails } from "../kit/option.ts";
-import { listOptions, unwrap } from "../kit/walk.ts";
+import { listOptions, sectionDetails, unwrap } from "../kit/walk.ts";
 import { nodeConfigSchema } from "../node-config.ts";
 import { environmentPresets } from "../presets/environments.ts";
 import { sizePresets } from "../presets/sizes.ts";

@@ -1,9 +1,10 @@
 /** JSON Schema of the model, in the names of files, for editors and for anything that isn't TypeScript. */
 import { z } from "zod";
 import { durationBounds, durationPattern } from "../kit/duration.ts";
+import { describeOption } from "../kit/limits.ts";
 import { snakeCase } from "../kit/naming.ts";
-import { optionDetails, sectionDetails } from "../kit/option.ts";
 import { sizeBounds, sizePattern } from "../kit/size.ts";
+import { optionDetails, sectionDetails } from "../kit/walk.ts";
 
 /** A JSON Schema, or a part of one. */
 type JsonSchema = Record<string, unknown>;
@@ -17,6 +18,7 @@ export const keywords = {
   apply: "x-apply",
   unit: "x-unit",
   secret: "x-secret",
+  planned: "x-planned",
   since: "x-since",
 } as const;
 
@@ -47,12 +49,13 @@ function annotations(schema: z.core.$ZodType): JsonSchema {
     if (sizes.max !== undefined) result[keywords.maximumSize] = sizes.max;
   }
   const section = sectionDetails.get(schema);
-  if (section !== undefined) result.description = section.description;
+  if (section !== undefined) result.description = describeOption(section);
   const details = optionDetails.get(schema);
   if (details !== undefined) {
-    result.description = details.description;
+    result.description = describeOption(details);
     result[keywords.apply] = details.apply;
     result[keywords.since] = details.since ?? firstRelease;
+    if (details.planned !== undefined) result[keywords.planned] = true;
     if (details.unit !== undefined) result[keywords.unit] = details.unit;
     if (details.secret === true) {
       result[keywords.secret] = true;

@@ -1,9 +1,18 @@
 /** The reference pages under docs/reference: one for each section of the model, and those of rules, presets and variables. */
 import { z } from "zod";
+import { describeOption } from "../kit/limits.ts";
 import { snakeCase, wirePath } from "../kit/naming.ts";
-import { defaultOf, isOptional, listOptions, rangeOf, typeOf, unwrap, type OptionNode } from "../kit/walk.ts";
+import {
+  defaultOf,
+  isOptional,
+  listOptions,
+  rangeOf,
+  sectionDetails,
+  typeOf,
+  unwrap,
+  type OptionNode,
+} from "../kit/walk.ts";
 import type { Rule } from "../rules/rule.ts";
-import { sectionDetails } from "../kit/option.ts";
 import { firstRelease } from "./json-schema.ts";
 
 const notice = "<!-- Generated from schema/ by `npm run generate`. Edit the schema, not this page. -->\n\n";
@@ -12,7 +21,7 @@ const notice = "<!-- Generated from schema/ by `npm run generate`. Edit the sche
 export function sectionPage(schema: z.core.$ZodType, path: readonly string[]): string {
   const inner = unwrap(schema);
   const details = inner instanceof z.ZodObject ? sectionDetails.get(inner) : undefined;
-  const heading = `# ${details?.title ?? snakeCase(path.at(-1) ?? "")}\n\n${details?.description ?? ""}\n\n`;
+  const heading = `# ${details?.title ?? snakeCase(path.at(-1) ?? "")}\n\n${details === undefined ? "" : describeOption(details, bold)}\n\n`;
   return `${notice}${heading}${optionTable(listOptions(schema, path))}`;
 }
 
@@ -25,7 +34,7 @@ function optionTable(options: readonly OptionNode[]): string {
       defaultText(option),
       rangeText(option),
       option.details.apply,
-      `${option.details.description}${option.details.unit === undefined ? "" : ` Unit: ${option.details.unit}.`}${option.details.secret === true ? " **Secret.**" : ""}${(option.details.env ?? []).length === 0 ? "" : ` Variables: ${(option.details.env ?? []).map((name) => `\`${name}\``).join(", ")}.`}`,
+      `${describeOption(option.details, bold)}${option.details.unit === undefined ? "" : ` Unit: ${option.details.unit}.`}${option.details.secret === true ? " **Secret.**" : ""}${(option.details.env ?? []).length === 0 ? "" : ` Variables: ${(option.details.env ?? []).map((name) => `\`${name}\``).join(", ")}.`}`,
       option.details.since ?? firstRelease,
     ].map(escapeCell),
   );
@@ -53,14 +62,16 @@ function rangeText(option: OptionNode): string {
 /** The page of the rules between fields. */
 export function rulesPage(rules: readonly Pick<Rule<never>, "id" | "severity" | "description">[]): string {
   const rows = rules.map((rule) => [`\`${rule.id}\``, rule.severity, rule.description].map(escapeCell));
-  return `${notice}# Rules\n\nAn error refuses the spec; a warning is printed and the plan goes on.\n\n${table(["Rule", "Severity", "Meaning"], rows)}`;
+  return `${notice}# Rules\n\nAn error refuses the spec; a warning is printed and the plan goes on. A rule about a planned option refuses only where that option is set, and warns of nothing.\n\n${table(["Rule", "Severity", "Meaning"], rows)}`;
 }
 
 /** The page of environment variables that a node reads over its config file. */
 export function environmentPage(options: readonly OptionNode[]): string {
   const rows = options.flatMap((option) =>
     (option.details.env ?? []).map((name) =>
-      [`\`${name}\``, `\`${optionName(option)}\``, typeOf(option.schema), option.details.description].map(escapeCell),
+      [`\`${name}\``, `\`${optionName(option)}\``, typeOf(option.schema), describeOption(option.details, bold)].map(
+        escapeCell,
+      ),
     ),
   );
   rows.sort((a, b) => ((a[0] ?? "") < (b[0] ?? "") ? -1 : 1));
@@ -83,12 +94,16 @@ export function presetsPage(
 /** The index of the reference pages. */
 export function indexPage(pages: readonly (readonly [file: string, title: string])[]): string {
   const list = pages.map(([file, title]) => `- [${title}](${file})`).join("\n");
-  return `${notice}# Reference\n\nWhat a change to an option does to a running node (column Apply):\n\n- **hot**: taken over by a reload, nothing restarts;\n- **rolling**: nodes restart one at a time, the leader last;\n- **restart**: all nodes stop first;\n- **migrate**: data has to be moved; \`pulumi up\` refuses it and names the procedure.\n\n${list}\n`;
+  return `${notice}# Reference\n\nWhat a change to an option does to a running node (column Apply):\n\n- **hot**: taken over by a reload, nothing restarts;\n- **rolling**: nodes restart one at a time, the leader last;\n- **restart**: all nodes stop first;\n- **migrate**: data has to be moved; \`pulumi up\` refuses it and names the procedure.\n\nAn option that is marked **Planned** is checked, and nothing acts on it yet. Where it differs from its default, previews, \`quorumkit validate\` and nodes warn of it. Previews warn too where an option is set that only another target acts on.\n\n${list}\n`;
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]) => `| ${cells.join(" | ")} |\n`;
   return line(head) + line(head.map(() => "---")) + rows.map(line).join("");
+}
+
+function bold(text: string): string {
+  return `**${text}**`;
 }
 
 function escapeCell(text: string): string {

@@ -13,6 +13,9 @@ const found = ({ errors }: Validation<unknown>) => errors.map(({ path, rule }) =
 test("no rule is hidden by a mistake that it doesn't rest on", () => {
   const mistakes = { name: "No Name", gc: { max_pause: true, no_such_option: 1 }, p2p: { allowed_peers: [7] } };
   for (const rule of clusterRules) {
+    // Nothing is warned of that a planned option would do.
+    const alone = readClusterSpec(layer(spec, rule.counterexample));
+    if (rule.severity === "warning" && alone.warnings.some((warning) => warning.rule === "planned")) continue;
     const { errors, warnings } = readClusterSpec(layer(spec, rule.counterexample, mistakes));
     const rules = [...errors, ...(rule.severity === "warning" ? warnings : [])].map((problem) => problem.rule);
     assert.deepEqual(rules.sort(), ["format", "type", "type", "unknown-key", rule.id].sort(), rule.id);

@@ -4,8 +4,14 @@
  */
 import { z } from "zod";
 import { durationBounds } from "./duration.ts";
-import { optionDetails, sectionDetails, type OptionDetails, type SectionDetails } from "./option.ts";
+import type { OptionDetails, SectionDetails } from "./option.ts";
 import { sizeBounds } from "./size.ts";
+
+/** Details of every option, by the zod schema that carries them. */
+export const optionDetails = z.registry<OptionDetails>();
+
+/** Details of every section, by its zod object schema. */
+export const sectionDetails = z.registry<SectionDetails>();
 
 /** Stands for any position of a list in a path. */
 const anyItem = "[]";
@@ -86,6 +92,25 @@ export function listSections(schema: z.core.$ZodType, path: readonly string[] = 
   const details = inner instanceof z.ZodObject ? sectionDetails.get(inner) : undefined;
   const here = details === undefined ? [] : [{ path, schema: inner as z.ZodObject, details }];
   return [...here, ...listChildren(schema).flatMap(([name, child]) => listSections(child, [...path, name]))];
+}
+
+/** A section or an option, with what a value has there. */
+export interface Setting {
+  /** TypeScript names, and real positions and keys. */
+  path: readonly (string | number)[];
+  schema: z.core.$ZodType;
+  value: unknown;
+}
+
+/** What a value has directly under a schema; nothing under an option that is one value. */
+export function settingsIn({ path, schema, value }: Setting): Setting[] {
+  if (typeof value !== "object" || value === null) return [];
+  const inner = unionBranch(unwrap(schema), value);
+  return Object.entries(value).flatMap(([key, item]: [string, unknown]) => {
+    const field = schemaAt(inner, [key]);
+    if (field === undefined || item === undefined) return [];
+    return [{ path: [...path, Array.isArray(value) ? Number(key) : key], schema: field, value: item }];
+  });
 }
 
 /** The schema at a path of real keys and positions; undefined where the model has nothing there. */

@@ -2,7 +2,7 @@
 import type { z } from "zod";
 import { engineOf, type consensus } from "../concerns/consensus.ts";
 import type { faultTolerance } from "../concerns/fault-tolerance.ts";
-import { minReplicasOf, type replication } from "../concerns/replication.ts";
+import type { replication } from "../concerns/replication.ts";
 import type { resources } from "../concerns/resources.ts";
 import type { storage } from "../concerns/storage.ts";
 import { parseSize } from "../kit/size.ts";
@@ -18,6 +18,11 @@ interface Scope {
   /** Unknown to a node config. */
   members?: number;
   gateways?: number;
+}
+
+/** The copies that a synchronous write waits for. */
+export function minReplicasOf({ minReplicas }: Scope["replication"], members: number): number {
+  return minReplicas ?? Math.min(2, members);
 }
 
 function isInside(path: string, directory: string): boolean {
@@ -61,7 +66,7 @@ export const storageRules: readonly Rule<Scope>[] = [
               },
             ],
       ),
-    counterexample: { storage: { data_dir: "/tmp/quorumkit/data" } },
+    counterexample: { storage: { temp_dir: "/srv", data_dir: "/srv/data" } },
   },
   {
     id: "wal-directory-needs-etcd",
@@ -92,7 +97,7 @@ export const storageRules: readonly Rule<Scope>[] = [
               want: `at most ${requests.storage}, or a larger volume`,
             },
           ],
-    counterexample: { storage: { max_size: "100GB" } },
+    counterexample: { resources: { requests: { storage: "20Gi" } } },
   },
   {
     id: "min-replicas-at-most-members",

@@ -1,6 +1,14 @@
 /** Where nodes find things in their pods, and how their config is split into files. Pure. */
 import { isDeepStrictEqual } from "node:util";
-import { type ClusterSpec, commonHostOf, isMap, nodeConfigSchema, toWire, withoutHotOptions } from "@quorumkit/schema";
+import {
+  type ClusterSpec,
+  commonHostOf,
+  isMap,
+  nodeConfigSchema,
+  toWire,
+  withoutHotOptions,
+  withoutPlannedDefaults,
+} from "@quorumkit/schema";
 import { adminToken } from "../../plan/credentials.ts";
 import { fileNames, isClustered, isIssued } from "../../plan/clustered.ts";
 import { backupPasswordFile, defaultBackupFolder } from "../../plan/backups.ts";
@@ -122,7 +130,9 @@ export function splitConfigs(nodes: readonly PlannedNode[]): ConfigFiles {
   return { cold, secret, credentials, hot: Object.fromEntries(nodes.map((node) => [node.id, splitConfig(node).hot])) };
 }
 
-function splitConfig({ config, content }: PlannedNode): Omit<ConfigFiles, "hot"> & { hot: WireMap } {
+function splitConfig({ config }: PlannedNode): Omit<ConfigFiles, "hot"> & { hot: WireMap } {
+  // The hot options of all nodes share one ConfigMap, which has little room.
+  const content = splitSecrets(toWire(nodeConfigSchema, withoutPlannedDefaults(nodeConfigSchema, config)) as WireMap);
   const restarting = splitSecrets(toWire(nodeConfigSchema, withoutHotOptions(nodeConfigSchema, config)) as WireMap);
   const cold = structuredClone(restarting.config);
   const own: WireMap = {};

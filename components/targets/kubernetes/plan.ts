@@ -54,7 +54,7 @@ export function planKubernetes(
   discovered: Discovered = { operator: false, certManager: false },
   overrides: Readonly<Record<string, Override>> = {},
 ): Validation<KubernetesPlan> {
-  const { value: spec, errors, warnings } = readClusterArgs(args);
+  const { value: spec, errors, warnings } = readClusterArgs(args, "kubernetes");
   if (spec === undefined) return { value: undefined, errors, warnings };
   const refused = (problems: Problem[]) => ({ value: undefined, errors: problems, warnings });
   const ofRegions = regionProblems(spec);

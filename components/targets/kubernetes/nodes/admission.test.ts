@@ -65,7 +65,6 @@ test("each option that the policy checks is found in the file of a node, at its 
       "backup.storage.checksums",
       "tasks.default_deadline",
       "inference.limits.max_output_tokens",
-      "artifacts.replication_factor",
     ],
   );
   assert.equal(valueIn(file, "monitoring.log_level"), "info");

@@ -30,11 +30,12 @@ interface OptionCheck {
   want: string;
 }
 
-/** Every hot option with one value, a range or a list of values, and no secret, in the order of the model. */
+/** Every hot option that acts, with one value, a range or a list of values, and no secret, in the order of the model. */
 export function listChecks(): OptionCheck[] {
   return (
     listOptions(nodeConfigSchema)
       .filter(({ path, details }) => details.apply === "hot" && details.secret !== true && isPlain(path))
+      .filter(({ details }) => details.planned === undefined)
       // Most clusters have none, and each check counts against what a policy may cost.
       .filter(({ path }) => path[0] !== "multiRegion")
       .flatMap((option): OptionCheck[] => {

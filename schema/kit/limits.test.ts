@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { clusterSpecSchema, readClusterArgs, readClusterSpec } from "../cluster-spec.ts";
+import { generatedFiles } from "../emit/generated-files.ts";
+import { nodeConfigSchema, readNodeConfig, restartChecksum } from "../node-config.ts";
+import { listChanges } from "./changes.ts";
+import { toWire } from "./naming.ts";
+import { describeProblem } from "./problems.ts";
+
+const spec = (more: object) => readClusterSpec({ name: "orders", system: "grape", ...more });
+const node = (more: object) => readNodeConfig({ system: "grape", node: { id: "node-1" }, ...more });
+
+test("a planned option that is set gets one warning, in a spec and in a node config", () => {
+  for (const read of [spec, node]) {
+    const { errors, warnings } = read({ storage: { database: { path: "/srv/a.db" } }, replication: { mode: "async" } });
+    assert.deepEqual(errors, []);
+    assert.deepEqual(warnings.map(describeProblem), [
+      "storage.database.path is planned, and has no effect yet: the database is store.sqlite in storage.data_dir; want it left out",
+      "replication.mode is planned, and has no effect yet; want it left out",
+    ]);
+  }
+});
+
+test("a planned section gets one for all its options, also in the items of a list, and shows no value", () => {
+  const s3 = { access_key_id: "the-key", secret_access_key: "the-secret" };
+  const list = ["east", "west"].map((name) => ({
+    name,
+    role: name === "east" ? "primary" : "secondary",
+    capacity: { cpu: 8 },
+  }));
+  const { warnings } = spec({ artifacts: { storage: { s3 } }, regions: { list } });
+  assert.deepEqual(
+    warnings.map(({ path, message, got }) => [path, message, got]),
+    [
+      ["artifacts.storage.s3.access_key_id", "artifacts.storage.s3.secret_access_key"],
+      ["regions.list[0].capacity.cpu", "regions.list[1].capacity.cpu"],
+    ].map((paths) => [paths[0], `${paths.join(", ")} are planned, and have no effect yet`, undefined]),
+  );
+});
+
+test("defaults that are written down are not warned of", () => {
+  assert.deepEqual(readClusterSpec(toWire(clusterSpecSchema, spec({ preset: "production" }).value)).warnings, []);
+  assert.deepEqual(readNodeConfig(toWire(nodeConfigSchema, node({}).value)).warnings, []);
+});
+
+test("an option of one target is warned of on the others", () => {
+  const autoscaling = { enabled: true };
+  assert.deepEqual(
+    spec({ autoscaling, target: { kind: "compose" } }).warnings.map(({ message }) => message),
+    ["autoscaling.enabled has no effect on target compose: only kubernetes acts on it"],
+  );
+  assert.deepEqual(spec({ autoscaling, target: { kind: "kubernetes" } }).warnings, []);
+  const args = { name: "orders", system: "grape", resources: { requests: { storage: "80Gi" } } };
+  assert.deepEqual(readClusterArgs(args, "kubernetes").warnings, []);
+});
+
+test("the default of an option that nothing acts on refuses nothing, and warns of nothing", () => {
+  const { errors, warnings } = spec({
+    storage: { data_dir: "/tmp/quorumkit/data", max_size: "100GB" },
+    resources: { requests: { memory: "128Mi" }, limits: { memory: "256Mi" } },
+  });
+  assert.deepEqual([...errors, ...warnings], []);
+});
+
+test("a change of a planned option restarts no node, and is no migration", () => {
+  const before = node({}).value;
+  const after = node({ vectors: { dimension: 768 }, storage: { temp_dir: "/var/tmp/a" } }).value;
+  assert.ok(before && after);
+  assert.deepEqual(
+    listChanges(nodeConfigSchema, before, after).map(({ path, apply }) => `${path} ${apply}`),
+    ["storage.temp_dir hot", "vectors.dimension hot"],
+  );
+  assert.equal(restartChecksum(after), restartChecksum(before));
+});
+
+test("the reference, the args and the editor's schema mark an option of a planned section", () => {
+  const files = generatedFiles();
+  const text = "Share of requests that are traced.";
+  assert.ok(files.get("docs/reference/monitoring.md")?.includes(`**Planned, no effect yet:** ${text}`));
+  for (const file of ["components/generated/args.ts", "schema/generated/stack.schema.json"]) {
+    assert.ok(files.get(file)?.includes(`Planned, no effect yet: ${text}`), file);
+  }
+});
