@@ -21,6 +21,12 @@ test("a spec needs no backups and no fault tolerance", () => {
   assert.equal(alertInputOf(parts).backups, undefined);
 });
 
+test("autoscaling changes the number of nodes that is expected only where something scales", () => {
+  const gatewaysOn = (kind: string) =>
+    sampleInput("coordinator", { target: { kind }, autoscaling: { enabled: true, min_gateways: 4 } }).gateways;
+  assert.deepEqual(["single-node", "local-cluster", "compose", "kubernetes"].map(gatewaysOn), [0, 0, 0, 4]);
+});
+
 test("regions change the rules only where they have a mode", () => {
   const { value: spec } = readClusterSpec({ name: "orders", system: "coordinator", members: 3 });
   assert.ok(spec);

@@ -6,6 +6,7 @@ import {
   metricsOf,
   nodeJobs,
   parseDuration,
+  scalesGateways,
   type SystemMetrics,
   type SystemName,
   systems,
@@ -89,12 +90,12 @@ export type AlertSpec = Pick<
   | "monitoring"
   | "observability"
 > &
-  Partial<Pick<ClusterSpec, "backup" | "faultTolerance" | "regions">>;
+  Partial<Pick<ClusterSpec, "backup" | "faultTolerance" | "regions" | "target">>;
 
 /** What the rules of a cluster depend on, taken out of its spec. */
 export function alertInputOf(spec: AlertSpec): AlertInput {
-  const { autoscaling, consensus, loadBalancer, monitoring, observability, regions } = spec;
-  const gateways = autoscaling.enabled ? autoscaling.minGateways : spec.gateways;
+  const { consensus, loadBalancer, monitoring, observability, regions } = spec;
+  const gateways = scalesGateways(spec) ? spec.autoscaling.minGateways : spec.gateways;
   // The spec of a region has the members that stand there; a stretched cluster has one in each of three at least.
   const members = regions?.mode === "stretched" ? Math.max(3, spec.members) : spec.members;
   return {
