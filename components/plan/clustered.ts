@@ -2,9 +2,12 @@
 import {
   type ClusterSpec,
   engineOf,
+  listPaths,
   type NodeConfig,
   nodeConfigModel,
+  nodeConfigSchema,
   type Problem,
+  scalesGateways,
   validate,
 } from "@quorumkit/schema";
 import { adminToken } from "./credentials.ts";
@@ -30,8 +33,8 @@ export function isClustered(spec: ClusterSpec): boolean {
 }
 
 /** How many gateways there may be: on Kubernetes an autoscaler may decide how many there are. */
-export function mostGateways({ autoscaling, gateways, target }: ClusterSpec): number {
-  return target.kind === "kubernetes" && autoscaling.enabled ? autoscaling.maxGateways : gateways;
+export function mostGateways(spec: ClusterSpec): number {
+  return scalesGateways(spec) ? spec.autoscaling.maxGateways : spec.gateways;
 }
 
 /** Whether the kit issues a certificate for each node; `own`: the spec names those for the traffic between nodes. */
@@ -104,18 +107,7 @@ export function configProblems(plan: Plan): Problem[] {
 
 /** Paths of the files that a node reads and doesn't make itself. `own` is the directory of files that the kit provides. */
 export function userFiles(config: NodeConfig, own: string): string[] {
-  const { api, p2p, consensus, security, backup, cluster } = config;
-  const tls = [api.tls, p2p.tls, consensus.tls].flatMap(({ enabled, certFile, keyFile, caFile }) =>
-    enabled ? [certFile, keyFile, caFile] : [],
-  );
-  const paths = [
-    ...tls,
-    cluster.joinTokenFile,
-    security.adminTokenFile,
-    security.apiKeysFile,
-    ...security.auth.providers.map((provider) => ("publicKeyFile" in provider ? provider.publicKeyFile : undefined)),
-    backup.storage.passwordFile,
-  ];
-  const named = paths.filter((path) => path !== undefined).filter((path) => !path.startsWith(`${own}/`));
+  const paths = listPaths(nodeConfigSchema, config, "reads").map(({ path }) => path);
+  const named = paths.filter((path) => !path.startsWith(`${own}/`));
   return [...new Set(named)].sort();
 }

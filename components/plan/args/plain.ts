@@ -1,51 +1,32 @@
 /** Which args have to be plain values, and the refusal of Outputs and promises there. */
-import { camelCase, type Problem } from "@quorumkit/schema";
+import {
+  camelCase,
+  clusterSpecSchema,
+  listOptions,
+  listSections,
+  type OptionDetails,
+  type Problem,
+} from "@quorumkit/schema";
 import { findOutputs, mustBePlain, problemsError } from "./problems.ts";
 import { argsPath } from "./wire.ts";
 
-const ofNodes = ["name", "system", "preset", "size", "members", "gateways", "target.kind"];
+const declared = [...listSections(clusterSpecSchema), ...listOptions(clusterSpecSchema)];
 
-const ofServices = [
-  ...ofNodes,
-  "consensus.engine",
-  "consensus.mode",
-  "backup.enabled",
-  "backup.storage.type",
-  "loadBalancer.enabled",
-  "monitoring.enabled",
-  "monitoring.alertingEnabled",
-  "observability.prometheus.enabled",
-  "observability.alertmanager.enabled",
-  "observability.grafana.enabled",
-];
+function deciding(place: NonNullable<OptionDetails["decides"]>[number]): string[] {
+  return declared.filter(({ details }) => details.decides?.includes(place)).map(({ path }) => path.join("."));
+}
 
 /**
  * Options and whole sections, in the names of TypeScript, that decide which resources there are: on each target, and in the
  * global stack of regions.
  */
 export const decidingArgs = {
-  "single-node": [...ofNodes, "target.singleNode.runOn", "target.singleNode.keepData"],
-  "local-cluster": ofNodes,
-  compose: [
-    ...ofServices,
-    "backup.storage.path",
-    "observability.nodeExporter.enabled",
-    "observability.nginxExporter.enabled",
-    "target.compose.keepData",
-    "modelServers.placement",
-    "modelServers.keepModels",
-  ],
-  kubernetes: [...ofServices, "autoscaling", "p2p.tls.enabled", "regions.mode", "regions.here", "target"],
-  global: [
-    "name",
-    "regions.mode",
-    "regions.list",
-    "regions.dns",
-    "backup.storage.prefix",
-    "target.kubernetes.namespace",
-    "target.kubernetes.serviceAccount",
-  ],
-} satisfies Record<string, readonly string[]>;
+  "single-node": deciding("single-node"),
+  "local-cluster": deciding("local-cluster"),
+  compose: deciding("compose"),
+  kubernetes: deciding("kubernetes"),
+  global: deciding("global"),
+};
 
 /** Stands for any key or position in a path. */
 export const anyArg = "*";

@@ -1,6 +1,6 @@
 /** Inputs of `quorumkit:host:NodeUnit`, and the paths that follow from them. */
 import { join } from "node:path";
-import { parseDuration, type NodeConfig } from "@quorumkit/schema";
+import { listPaths, nodeConfigSchema, parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { backupFolder } from "../../plan/backups.ts";
 import { renderUnit, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
@@ -94,16 +94,11 @@ export function unitText(inputs: NodeUnitInputs, config: NodeConfig, places: Uni
 
 /** The directories that a node writes to. Those in /tmp are its own (PrivateTmp). */
 export function writableDirectories(config: NodeConfig): string[] {
-  const { storage, monitoring } = config;
-  const logs = monitoring.logFile === undefined ? [] : [join(monitoring.logFile, "..")];
-  const all = [
-    storage.dataDir,
-    storage.walDir,
-    storage.tempDir,
-    config.recovery.dir,
-    backupFolder(config),
-    ...logs,
-  ].filter((path) => path !== undefined);
+  // A directory becomes the node's: not that of a file which may be somebody else's, and only read.
+  const named = listPaths(nodeConfigSchema, config, "writes")
+    .filter(({ kind }) => kind !== "file-if-missing")
+    .map(({ path, kind }) => (kind === "directory" ? path : join(path, "..")));
+  const all = [config.storage.dataDir, ...named, backupFolder(config)].filter((path) => path !== undefined);
   return [...new Set(all)].filter((path) => path !== "/tmp" && !path.startsWith("/tmp/"));
 }
 

@@ -1,8 +1,16 @@
 /** From the args of a ComposeCluster to a plan: all problems at once, warnings apart. Pure. */
-import { type ClusterSpec, isLoopback, type Problem, readClusterArgs, show, type Validation } from "@quorumkit/schema";
+import {
+  type ClusterSpec,
+  clusterSpecSchema,
+  isLoopback,
+  listPaths,
+  type Problem,
+  readClusterArgs,
+  show,
+  type Validation,
+} from "@quorumkit/schema";
 import type { ClusterArgs } from "../../generated/args.ts";
 import type { Override } from "../../plan/args/overrides.ts";
-import { optionAt } from "../../plan/args/wire.ts";
 import { clusterProblems, configProblems } from "../../plan/clustered.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
 import { apiEndpoint, portsMeet } from "../../plan/endpoints.ts";
@@ -45,30 +53,19 @@ export function publishedAddress(spec: ClusterSpec, node: PlannedNode, position:
   return `${scheme}://127.0.0.1:${publishedPort(spec, position)}`;
 }
 
-/** Options that name what a node writes: in a container only its volume lasts, and the rest is read-only. */
-const written = [
-  "storage.wal_dir",
-  "storage.database.path",
-  "p2p.identity_file",
-  "monitoring.log_file",
-  "security.audit.file",
-] as const;
-
-/** The same, but nodes run without them. */
-const writtenLater = ["artifacts.storage.directory", "recovery.dir"] as const;
-
 /** Checks args (names of the schema, every Output resolved) and plans everything that runs. */
 export function planCompose(args: Readonly<Record<string, unknown>>): Validation<ComposePlan> {
-  const { value: spec, errors, warnings: ofSpec } = readClusterArgs(args);
-  const warnings = [...ofSpec, ...pathProblems(args, writtenLater, "warning")];
-  if (spec === undefined) return { value: undefined, errors, warnings };
+  const { value: spec, errors, warnings: ofSpec } = readClusterArgs(args, "compose");
+  if (spec === undefined) return { value: undefined, errors, warnings: ofSpec };
+  const ofPaths = pathProblems(spec);
+  const warnings = [...ofSpec, ...ofPaths.filter(({ severity }) => severity === "warning")];
   const dockerHost = dockerHostProblems("target.compose.docker_host", spec.target.compose.dockerHost);
   const problems = [
     ...errors,
     ...clusterProblems(spec),
     ...modelServerProblems(spec),
     ...dockerHost,
-    ...pathProblems(args, written, "error"),
+    ...ofPaths.filter(({ severity }) => severity === "error"),
     ...pageProblems(spec),
   ];
   if (problems.length > 0) return { value: undefined, errors: problems, warnings };
@@ -99,16 +96,14 @@ function pageUserProblems({ observability }: ClusterSpec): Problem[] {
   return [{ severity: "error", path, message, got, want, rule: "pages-need-a-plain-user" }];
 }
 
-function pathProblems(
-  args: Readonly<Record<string, unknown>>,
-  paths: readonly string[],
-  severity: Problem["severity"],
-): Problem[] {
-  return paths.flatMap((path): Problem[] => {
-    const got = optionAt(args, path);
-    if (typeof got !== "string" || got.startsWith(`${dataDirectory}/`)) return [];
+/** In a container only its volume lasts, and the rest is read-only. */
+function pathProblems(spec: ClusterSpec): Problem[] {
+  return listPaths(clusterSpecSchema, spec, "writes").flatMap(({ option: path, path: got }): Problem[] => {
+    if (got.startsWith(`${dataDirectory}/`)) return [];
     const want = `a path below ${dataDirectory}, where a container has its volume, or no value`;
     const message = `${path} must be ${want}, got ${show(got)}`;
+    // Nodes run without what recovery needs.
+    const severity = path === "recovery.dir" ? "warning" : "error";
     return [{ severity, path, message, got, want, rule: "compose-writes-to-its-volume" }];
   });
 }

@@ -154,7 +154,7 @@ test("a directory that members would share once they use it is told of, and refu
   const { value, warnings } = planLocalCluster(args, "/state");
   assert.ok(value);
   assert.deepEqual(
-    warnings.map(({ path }) => path),
-    ["artifacts.storage.directory"],
+    warnings.map(({ path, rule }) => `${path} ${rule}`),
+    ["artifacts.storage.directory planned"],
   );
 });

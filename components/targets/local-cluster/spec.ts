@@ -1,6 +1,13 @@
 /** From the args of a LocalCluster to a plan: all problems at once, warnings apart. Pure. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type ClusterSpec, type Problem, readClusterArgs, type Validation } from "@quorumkit/schema";
+import {
+  type ClusterSpec,
+  clusterSpecSchema,
+  listPaths,
+  type Problem,
+  readClusterArgs,
+  type Validation,
+} from "@quorumkit/schema";
 import type { ClusterArgs } from "../../generated/args.ts";
 import type { Override } from "../../plan/args/overrides.ts";
 import { optionAt } from "../../plan/args/wire.ts";
@@ -39,18 +46,6 @@ export interface LocalClusterPlan {
   plan: Plan;
 }
 
-/** Options that name one file or directory, which several nodes of one machine can't share. */
-const oneOfItsKind = [
-  "storage.wal_dir",
-  "storage.database.path",
-  "p2p.identity_file",
-  "monitoring.log_file",
-  "security.audit.file",
-] as const;
-
-/** The same, but nodes run without it. */
-const sharedLater = ["artifacts.storage.directory"] as const;
-
 /**
  * Checks args (names of the schema, every Output resolved) and plans the nodes. Each has a directory named after its id
  * in `directory`, for its config and files, and for its data where the args name no place for that.
@@ -59,11 +54,9 @@ export function planLocalCluster(
   args: Readonly<Record<string, unknown>>,
   directory: string,
 ): Validation<LocalClusterPlan> {
-  const { value: spec, errors, warnings: ofSpec } = readClusterArgs(args);
-  if (spec === undefined) return { value: undefined, errors, warnings: ofSpec };
-  const warnings = [...ofSpec, ...sharedPaths(spec, args, sharedLater, "warning")];
-  const shared = sharedPaths(spec, args, oneOfItsKind, "error");
-  const problems = [...errors, ...clusterProblems(spec), ...modelServerProblems(spec), ...shared];
+  const { value: spec, errors, warnings } = readClusterArgs(args);
+  if (spec === undefined) return { value: undefined, errors, warnings };
+  const problems = [...errors, ...clusterProblems(spec), ...modelServerProblems(spec), ...sharedPaths(spec)];
   if (problems.length > 0) return { value: undefined, errors: problems, warnings };
   const plan = planCluster(spec, placeOf(spec, args, directory));
   const further = [...configProblems(plan), ...listCollisions(plan, spec.target.localCluster.portStep)];
@@ -97,19 +90,18 @@ function placeOf(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, dir
   };
 }
 
-function sharedPaths(
-  { members }: ClusterSpec,
-  args: Readonly<Record<string, unknown>>,
-  paths: readonly string[],
-  severity: Problem["severity"],
-): Problem[] {
-  if (members < 2) return [];
-  return paths.flatMap((path): Problem[] => {
-    const got = optionAt(args, path);
-    if (got === undefined) return [];
-    const message = `${path} is one place, and ${members} nodes of this machine would share it`;
-    return [{ severity, path, message, got, want: "no value, or members: 1", rule: "local-cluster-shares-no-file" }];
-  });
+/** Several nodes of one machine can't share what they write. In recovery.dir each gets a directory of its own. */
+function sharedPaths(spec: ClusterSpec): Problem[] {
+  if (spec.members < 2) return [];
+  const shared = listPaths(clusterSpecSchema, spec, "writes").filter(({ option }) => option !== "recovery.dir");
+  return shared.map(({ option, path }) => ({
+    severity: "error",
+    path: option,
+    message: `${option} is one place, and ${spec.members} nodes of this machine would share it`,
+    got: path,
+    want: "no value, or members: 1",
+    rule: "local-cluster-shares-no-file",
+  }));
 }
 
 /**

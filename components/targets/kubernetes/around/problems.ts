@@ -1,5 +1,5 @@
 /** What a spec asks of the things around the nodes and can't have. Pure. */
-import { show, type ClusterSpec, type Problem } from "@quorumkit/schema";
+import { clusterSpecSchema, listPaths, show, type ClusterSpec, type Problem } from "@quorumkit/schema";
 import { presenceOf } from "../../../services/watcher.ts";
 import type { Layout } from "../object.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
@@ -49,17 +49,9 @@ function nameProblems({ spec, monitoring }: Layout): Problem[] {
 }
 
 function balancerFiles(spec: ClusterSpec): Problem[] {
-  const { enabled, tls, access } = spec.loadBalancer;
-  if (!enabled) return [];
-  const certificates = [
-    { option: "load_balancer.tls.cert_file", path: tls.certFile },
-    { option: "load_balancer.tls.key_file", path: tls.keyFile },
-    { option: "load_balancer.tls.ca_file", path: tls.caFile },
-  ];
-  return mountProblems(spec, "the load balancer", [
-    ...(tls.enabled ? certificates : []),
-    { option: "load_balancer.access.admin_password_file", path: access.adminPasswordFile },
-  ]);
+  const { loadBalancer } = spec;
+  if (!loadBalancer.enabled) return [];
+  return mountProblems(spec, "the load balancer", listPaths(clusterSpecSchema, { loadBalancer }, "reads"));
 }
 
 function authorityFile(spec: ClusterSpec): Problem[] {

@@ -1,5 +1,5 @@
 /** What a spec asks for that Kubernetes, or a node on it, would refuse. Found before anything is made. Pure. */
-import { clusterSpecSchema, show, toWire, type ClusterSpec, type Problem } from "@quorumkit/schema";
+import { clusterSpecSchema, listPaths, show, toWire, type ClusterSpec, type Problem } from "@quorumkit/schema";
 import { clusterProblems, mostGateways, quorumOf, userFiles } from "../../../plan/clustered.ts";
 import { modelServerProblems } from "../../../plan/model-servers.ts";
 import { planCluster } from "../../../plan/plan.ts";
@@ -150,28 +150,11 @@ function optionWith(value: unknown, wanted: string, path: readonly string[] = []
 }
 
 /** Options that name what a node writes: its volume alone lasts, and the rest is read-only. */
-function writtenProblems({ storage, p2p, monitoring, security, artifacts, recovery }: ClusterSpec): Problem[] {
-  const written: [string, string | undefined][] = [
-    ["storage.wal_dir", storage.walDir],
-    ["storage.database.path", storage.database.path],
-    ["p2p.identity_file", p2p.identityFile],
-    ["monitoring.log_file", monitoring.logFile],
-    ["security.audit.file", security.audit.file],
-    ["artifacts.storage.directory", artifacts.storage.directory],
-    ["recovery.dir", recovery.dir],
-  ];
-  return written.flatMap(([path, got]) =>
-    got === undefined || isIn(got, directories.data)
-      ? []
-      : [
-          problem(
-            "kubernetes-writes-to-its-volume",
-            path,
-            got,
-            `a path below ${directories.data}, where a pod has its volume, or no value`,
-          ),
-        ],
-  );
+function writtenProblems(spec: ClusterSpec): Problem[] {
+  const want = `a path below ${directories.data}, where a pod has its volume, or no value`;
+  return listPaths(clusterSpecSchema, spec, "writes")
+    .filter(({ path }) => !isIn(path, directories.data))
+    .map(({ option, path }) => problem("kubernetes-writes-to-its-volume", option, path, want));
 }
 
 /** Any member may lead and make backups: several need a place that each of their pods reaches. */

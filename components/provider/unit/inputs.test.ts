@@ -1,0 +1,17 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readNodeConfig } from "@quorumkit/schema";
+import { writableDirectories } from "./inputs.ts";
+
+test("a unit may write where its logs go, the audit log too, and gets no directory of a key or a planned option", () => {
+  const { value: config } = readNodeConfig({
+    system: "coordinator",
+    node: { id: "node-1" },
+    storage: { data_dir: "/srv/data", temp_dir: "/var/tmp" },
+    p2p: { identity_file: "/etc/keys/p2p.key" },
+    security: { audit: { file: "/var/log/audit-of-orders/audit.log" } },
+    monitoring: { log_file: "/var/log/orders/node.log" },
+  });
+  assert.ok(config);
+  assert.deepEqual(writableDirectories(config), ["/srv/data", "/var/log/audit-of-orders", "/var/log/orders"]);
+});
