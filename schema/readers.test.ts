@@ -1,0 +1,56 @@
+/** What options say of themselves is true of the code. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { z } from "zod";
+import { clusterSpecSchema } from "./cluster-spec.ts";
+import { wirePath } from "./kit/naming.ts";
+import { listOptions, unwrap } from "./kit/walk.ts";
+import { nodeConfigSchema } from "./node-config.ts";
+import { clusterRules } from "./rules/all.ts";
+import { findReaders } from "./testing/option-readers.ts";
+
+const readersOf = findReaders();
+const options = [
+  ...listOptions(clusterSpecSchema).map((option) => ({ ...option, ...readersOf("ClusterSpec", option.path) })),
+  ...listOptions(nodeConfigSchema).map((option) => ({ ...option, ...readersOf("NodeConfig", option.path) })),
+];
+type Option = (typeof options)[number];
+
+function namesOf(found: readonly Option[]): string[] {
+  return [...new Set(found.map(({ path, files }) => [wirePath(path), ...files].join(" ")))];
+}
+
+/** An option that can have one value alone says what is so. */
+function isFixed({ schema }: Option): boolean {
+  const inner = unwrap(schema);
+  return inner instanceof z.ZodLiteral && inner.values.size === 1;
+}
+
+test("every option that is not planned is read somewhere", () => {
+  const acting = options.filter(({ details }) => details.planned === undefined && details.onlyChecked === undefined);
+  assert.deepEqual(namesOf(acting.filter((option) => option.files.length === 0 && !isFixed(option))), []);
+});
+
+test("no planned option is read", () => {
+  // Readers of a group that several places have, such as TLS, can't be told apart.
+  const acting = new Set(options.flatMap(({ details, declaration }) => (details.planned ? [] : [declaration])));
+  assert.deepEqual(
+    namesOf(options.filter(({ declaration, files }) => !acting.has(declaration) && files.length > 0)),
+    [],
+  );
+});
+
+test("an option that is only checked is read by a rule, and by nothing else", () => {
+  const isChecked = ({ path }: Option) =>
+    clusterRules.some(({ reads }) => reads.some((read) => `${path.join(".")}.`.startsWith(`${read}.`)));
+  const checked = options.filter(({ details }) => details.onlyChecked);
+  assert.deepEqual(namesOf(checked.filter((option) => !isChecked(option) || option.files.length > 0)), []);
+});
+
+test("an option that one target alone reads says so, or stands under target", () => {
+  const unsaid = options.filter(({ path, details, files }) => {
+    const [target, ...others] = new Set(files.map((file) => /^components\/targets\/([^/]+)/.exec(file)?.[1]));
+    return path[0] !== "target" && target !== undefined && others.length === 0 && details.onlyOn !== target;
+  });
+  assert.deepEqual(namesOf(unsaid), []);
+});
