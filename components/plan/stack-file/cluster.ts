@@ -1,6 +1,5 @@
 /** From the config of a stack to its cluster: the one way for `pulumi up` and for the commands that do without Pulumi. Pure. */
-import { fromPulumiTime, isMap, type Problem } from "@quorumkit/schema";
-import { safeParse } from "zod";
+import { fromPulumiTime, isMap, isTime, type Problem } from "@quorumkit/schema";
 import {
   clusterKey,
   fromJson,
@@ -58,9 +57,7 @@ function withTimes(cluster: unknown): unknown {
   return withLeaves(cluster, (leaf, path) => {
     const time = typeof leaf === "string" ? fromPulumiTime(leaf) : undefined;
     const option = time === undefined ? undefined : optionAt(path);
-    if (option === undefined) return leaf;
-    // One that takes any text takes this too, but is no time.
-    return safeParse(option, time).success && !safeParse(option, "2027-13-32T00:00:00Z").success ? time : leaf;
+    return option !== undefined && isTime(option) ? time : leaf;
   });
 }
 
