@@ -1,12 +1,5 @@
 /** Which args have to be plain values, and the refusal of Outputs and promises there. */
-import {
-  camelCase,
-  clusterSpecSchema,
-  listOptions,
-  listSections,
-  type OptionDetails,
-  type Problem,
-} from "@quorumkit/schema";
+import { camelCase, clusterSpecSchema, listOptions, listSections, type OptionDetails } from "@quorumkit/schema";
 import { findOutputs, mustBePlain, problemsError } from "./problems.ts";
 import { argsPath } from "./wire.ts";
 
@@ -39,11 +32,18 @@ const ofOverrides = ["op", "path", "from"].map((part) => `overrides.${anyArg}.pa
  * one. It comes before anything is read of the args: an Output answers for every key with another Output.
  */
 export function requirePlain(subject: string, args: unknown, paths: readonly string[] = []): void {
-  const places = [...paths, ...ofOverrides].map((path) => path.split("."));
-  const problems = findOutputs(args).flatMap(({ path }): Problem[] => {
-    const meets = (place: readonly string[]) =>
-      place.slice(0, path.length).every((key, index) => key === anyArg || key === camelCase(String(path[index])));
-    return places.some(meets) ? [mustBePlain(path.length === 0 ? "args" : path.join("."))] : [];
-  });
+  const problems = findOutputs(args)
+    .filter(({ path }) => meetsAny(path, [...paths, ...ofOverrides]))
+    .map(({ path }) => mustBePlain(path.length === 0 ? "args" : path.join(".")));
   if (problems.length > 0) throw problemsError(subject, problems, argsPath, argsPath);
+}
+
+/** Whether a place of args, or of a file, is one of the paths, below one, or on the way to one. */
+export function meetsAny(place: readonly (string | number)[], paths: readonly string[]): boolean {
+  return paths.some((path) =>
+    path
+      .split(".")
+      .slice(0, place.length)
+      .every((key, index) => key === anyArg || key === camelCase(String(place[index]))),
+  );
 }

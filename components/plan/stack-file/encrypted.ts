@@ -2,7 +2,8 @@
  * Which values of a stack are secrets. Pulumi tells a program which keys hold some, but not where in them: that is in the
  * file alone. So a value of such a key is a secret unless a file shows it in plain text.
  */
-import { typeOf, valueAt } from "@quorumkit/schema";
+import { mapAt, typeOf, valueAt } from "@quorumkit/schema";
+import { decidingArgs, meetsAny } from "../args/plain.ts";
 import { hide, mapOverrides } from "../args/secrets.ts";
 import {
   clusterKey,
@@ -55,17 +56,17 @@ function secrecyIn(key: string, file: StackText, { config, secretKeys }: Given) 
   };
 }
 
-/** The cluster of a stack with its secrets marked. */
+/** The cluster of a stack, which is valid, with its secrets marked. */
 export function hideInCluster(wire: unknown, file: StackText, given: Given): unknown {
   const secrecyAt = secrecyIn(clusterKey, file, given);
   const optionAt = optionsOf(wire);
-  // Pulumi encrypts texts alone, and one of a few words is no secret.
+  const { kind = "single-node" } = mapAt(wire, "target") as { kind?: keyof typeof decidingArgs };
+  const { mode, here } = mapAt(wire, "regions");
+  const deciding = decidingArgs[mode !== undefined && here === undefined ? "global" : kind];
+  // Pulumi encrypts texts alone, and a choice among a few words is no secret.
   const mayBeSecret = (path: Path) => {
     const option = optionAt(path);
-    return (
-      (option === undefined || /\bstring\b/.test(typeOf(option))) &&
-      !["name", "target", "regions"].includes(String(path[0]))
-    );
+    return (option === undefined || /\bstring\b/.test(typeOf(option))) && !meetsAny(path, deciding);
   };
   return withLeaves(wire, (leaf, path) => {
     const secrecy = secrecyAt(path);
