@@ -29,8 +29,8 @@ const standby = {
   security: { admin_token: "the-token-that-these-regions-share-0123" },
   multi_region: {
     ...{ mode: "standby", region: "east", primary: "east", witness_token: "the-token-of-witnesses-that-are-not-there" },
-    regions: ["east", "west"].map((name) => ({ name, url: "http://127.0.0.1:0" })),
-    witnesses: ["http://127.0.0.1:0"],
+    regions: ["east", "west"].map((name) => ({ name, url: "http://127.0.0.1:1" })),
+    witnesses: ["http://127.0.0.1:1"],
   },
 };
 
