@@ -50,7 +50,12 @@ test("an option that is only checked is read by a rule, and by nothing else", ()
 test("an option that one target alone reads says so, or stands under target", () => {
   const unsaid = options.filter(({ path, details, files }) => {
     const [target, ...others] = new Set(files.map((file) => /^components\/targets\/([^/]+)/.exec(file)?.[1]));
-    return path[0] !== "target" && target !== undefined && others.length === 0 && details.onlyOn !== target;
+    return (
+      path[0] !== "target" &&
+      target !== undefined &&
+      others.length === 0 &&
+      ![details.onlyOn].flat().includes(target as never)
+    );
   });
   assert.deepEqual(namesOf(unsaid), []);
 });

@@ -1613,37 +1613,37 @@ export interface RegionsDnsArgs {
   failureThreshold?: Input<number>;
 }
 
-/** What stands in front of the nodes on targets that have more than one. */
+/** What stands in front of the nodes. Only on target compose or kubernetes. */
 export interface LoadBalancerArgs {
-  /** Puts a load balancer in front, where the target has more than one node. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
+  /** Puts a load balancer in front of the nodes. Only on target compose or kubernetes. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Type of the Kubernetes Service that clients use. Default: "LoadBalancer". A change is applied: hot. Since 0.1.0. */
+  /** Type of the Kubernetes Service that clients use. Only on target compose or kubernetes. Default: "LoadBalancer". A change is applied: hot. Since 0.1.0. */
   serviceType?: Input<"ClusterIP" | "NodePort" | "LoadBalancer">;
-  /** Image of the load balancer; it has to be on the host or in a registry that the host can reach. Default: "quorumkit/load-balancer:0.1.0". A change is applied: rolling. Since 0.1.0. */
+  /** Image of the load balancer; it has to be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "quorumkit/load-balancer:0.1.0". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** How requests are spread. `adaptive` is `least_connections`, with reads going to the gateways where there are some. Default: "least_connections". A change is applied: hot. Since 0.1.0. */
+  /** How requests are spread. `adaptive` is `least_connections`, with reads going to the gateways where there are some. Only on target compose or kubernetes. Default: "least_connections". A change is applied: hot. Since 0.1.0. */
   strategy?: Input<"least_connections" | "round_robin" | "ip_hash" | "consistent_hash" | "adaptive">;
-  /** What `consistent_hash` goes by: the path, the client's address, or its credential. Default: "path". A change is applied: hot. Since 0.1.0. */
+  /** What `consistent_hash` goes by: the path, the client's address, or its credential. Only on target compose or kubernetes. Default: "path". A change is applied: hot. Since 0.1.0. */
   hashKey?: Input<"path" | "client" | "credential">;
-  /** Share of the requests that a member gets, next to the other role's. Default: 1. Range: 1 to 100. A change is applied: hot. Since 0.1.0. */
+  /** Share of the requests that a member gets, next to the other role's. Only on target compose or kubernetes. Default: 1. Range: 1 to 100. A change is applied: hot. Since 0.1.0. */
   memberWeight?: Input<number>;
-  /** Share of the requests that a gateway gets, next to the other role's. Default: 1. Range: 1 to 100. A change is applied: hot. Since 0.1.0. */
+  /** Share of the requests that a gateway gets, next to the other role's. Only on target compose or kubernetes. Default: 1. Range: 1 to 100. A change is applied: hot. Since 0.1.0. */
   gatewayWeight?: Input<number>;
-  /** Host name that clients use. Without it any is accepted. A change is applied: hot. Since 0.1.0. */
+  /** Host name that clients use. Without it any is accepted. Only on target compose or kubernetes. A change is applied: hot. Since 0.1.0. */
   serverName?: Input<string>;
-  /** Networks of proxies in front of the load balancer, whose X-Forwarded-For is believed: of a cloud's load balancer or a CDN. Without them all of their clients share one rate limit. Default: []. A change is applied: hot. Since 0.1.0. */
+  /** Networks of proxies in front of the load balancer, whose X-Forwarded-For is believed: of a cloud's load balancer or a CDN. Without them all of their clients share one rate limit. Only on target compose or kubernetes. Default: []. A change is applied: hot. Since 0.1.0. */
   trustedProxies?: Input<Input<string>[]>;
-  /** Port for HTTP. Default: 80. Range: 1 to 65535. A change is applied: rolling. Since 0.1.0. */
+  /** Port for HTTP. Only on target compose or kubernetes. Default: 80. Range: 1 to 65535. A change is applied: rolling. Since 0.1.0. */
   httpPort?: Input<number>;
-  /** Port for HTTPS. Default: 443. Range: 1 to 65535. A change is applied: rolling. Since 0.1.0. */
+  /** Port for HTTPS. Only on target compose or kubernetes. Default: 443. Range: 1 to 65535. A change is applied: rolling. Since 0.1.0. */
   httpsPort?: Input<number>;
-  /** Speaks HTTP/2 with clients, over TLS. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Speaks HTTP/2 with clients, over TLS. Only on target compose or kubernetes. Default: true. A change is applied: hot. Since 0.1.0. */
   http2?: Input<boolean>;
-  /** Largest request body (client_max_body_size). Default: "100Mi". Range: 1Ki to 1Ti. A change is applied: hot. Since 0.1.0. */
+  /** Largest request body (client_max_body_size). Only on target compose or kubernetes. Default: "100Mi". Range: 1Ki to 1Ti. A change is applied: hot. Since 0.1.0. */
   maxBodySize?: Input<string>;
-  /** Reads a request whole before a node gets it; answers are never buffered for streams. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Reads a request whole before a node gets it; answers are never buffered for streams. Only on target compose or kubernetes. Default: true. A change is applied: hot. Since 0.1.0. */
   requestBuffering?: Input<boolean>;
-  /** Adds X-Frame-Options: DENY and X-Content-Type-Options: nosniff. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Adds X-Frame-Options: DENY and X-Content-Type-Options: nosniff. Only on target compose or kubernetes. Default: true. A change is applied: hot. Since 0.1.0. */
   securityHeaders?: Input<boolean>;
   healthCheck?: Input<LoadBalancerHealthCheckArgs>;
   adaptive?: Input<LoadBalancerAdaptiveArgs>;
@@ -1651,7 +1651,7 @@ export interface LoadBalancerArgs {
   rateLimits?: Input<LoadBalancerRateLimitsArgs>;
   connections?: Input<LoadBalancerConnectionsArgs>;
   tls?: Input<LoadBalancerTlsArgs>;
-  /** Redirects HTTP to HTTPS, where TLS is on. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Redirects HTTP to HTTPS, where TLS is on. Only on target compose or kubernetes. Default: true. A change is applied: hot. Since 0.1.0. */
   redirectHttp?: Input<boolean>;
   cache?: Input<LoadBalancerCacheArgs>;
   access?: Input<LoadBalancerAccessArgs>;
@@ -1660,17 +1660,17 @@ export interface LoadBalancerArgs {
 
 /** Which nodes get requests. The balancer's own /health asks a node, it isn't always 200. */
 export interface LoadBalancerHealthCheckArgs {
-  /** How often every node is asked whether it is ready, and whether it leads. Default: "500ms". Range: 50ms to 10m. A change is applied: hot. Since 0.1.0. */
+  /** How often every node is asked whether it is ready, and whether it leads. Only on target compose or kubernetes. Default: "500ms". Range: 50ms to 10m. A change is applied: hot. Since 0.1.0. */
   interval?: Input<string>;
-  /** How long a node may take to answer. Default: "500ms". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
+  /** How long a node may take to answer. Only on target compose or kubernetes. Default: "500ms". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
   timeout?: Input<string>;
-  /** Failures in a row after which a node gets no requests (max_fails). Default: 3. Range: 1 to 100. Unit: failures. A change is applied: hot. Since 0.1.0. */
+  /** Failures in a row after which a node gets no requests (max_fails). Only on target compose or kubernetes. Default: 3. Range: 1 to 100. Unit: failures. A change is applied: hot. Since 0.1.0. */
   failureThreshold?: Input<number>;
-  /** Successes in a row after which it gets requests again. Default: 2. Range: 1 to 100. Unit: successes. A change is applied: hot. Since 0.1.0. */
+  /** Successes in a row after which it gets requests again. Only on target compose or kubernetes. Default: 2. Range: 1 to 100. Unit: successes. A change is applied: hot. Since 0.1.0. */
   recoveryThreshold?: Input<number>;
-  /** How long failures are counted, and how long a failed node is left alone (fail_timeout). Default: "30s". Range: 1s to 1h. A change is applied: hot. Since 0.1.0. */
+  /** How long failures are counted, and how long a failed node is left alone (fail_timeout). Only on target compose or kubernetes. Default: "30s". Range: 1s to 1h. A change is applied: hot. Since 0.1.0. */
   failTimeout?: Input<string>;
-  /** Writes health checks to the access log. Default: false. A change is applied: hot. Since 0.1.0. */
+  /** Writes health checks to the access log. Only on target compose or kubernetes. Default: false. A change is applied: hot. Since 0.1.0. */
   logRequests?: Input<boolean>;
 }
 
@@ -1686,23 +1686,23 @@ export interface LoadBalancerAdaptiveArgs {
 
 /** How long the balancer waits for a node. */
 export interface LoadBalancerTimeoutsArgs {
-  /** For a connection. Default: "5s". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
+  /** For a connection. Only on target compose or kubernetes. Default: "5s". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
   connect?: Input<string>;
-  /** Between two parts of a request that is sent. Default: "60s". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
+  /** Between two parts of a request that is sent. Only on target compose or kubernetes. Default: "60s". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
   send?: Input<string>;
-  /** Between two parts of an answer. Default: "60s". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
+  /** Between two parts of an answer. Only on target compose or kubernetes. Default: "60s". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
   read?: Input<string>;
-  /** The same for searches, sending and reading. Default: "30s". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
+  /** The same for searches, sending and reading. Only on target compose or kubernetes. Default: "30s". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
   search?: Input<string>;
-  /** The same for inference: a model may have to be loaded first. Default: "10m". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
+  /** The same for inference: a model may have to be loaded first. Only on target compose or kubernetes. Default: "10m". Range: 100ms to 24h. A change is applied: hot. Since 0.1.0. */
   inference?: Input<string>;
 }
 
 /** Limits for each client address, and for each credential. */
 export interface LoadBalancerRateLimitsArgs {
-  /** Turns the limits on. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Turns the limits on. Only on target compose or kubernetes. Default: true. A change is applied: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Memory for client addresses; 1 MiB holds about 16,000. Default: "10Mi". Range: 1Mi to 1Gi. A change is applied: hot. Since 0.1.0. */
+  /** Memory for client addresses; 1 MiB holds about 16,000. Only on target compose or kubernetes. Default: "10Mi". Range: 1Mi to 1Gi. A change is applied: hot. Since 0.1.0. */
   zoneSize?: Input<string>;
   api?: Input<LoadBalancerRateLimitsApiArgs>;
   search?: Input<LoadBalancerRateLimitsSearchArgs>;
@@ -1711,79 +1711,79 @@ export interface LoadBalancerRateLimitsArgs {
 
 /** How fast one client may send; what is beyond gets 429. */
 export interface LoadBalancerRateLimitsApiArgs {
-  /** Requests a second in the long run. Default: 100. Range: 1 to 1000000. Unit: requests per second. A change is applied: hot. Since 0.1.0. */
+  /** Requests a second in the long run. Only on target compose or kubernetes. Default: 100. Range: 1 to 1000000. Unit: requests per second. A change is applied: hot. Since 0.1.0. */
   requestsPerSecond?: Input<number>;
-  /** Requests beyond that which are taken at once. Default: 50. Range: 0 to 1000000. Unit: requests. A change is applied: hot. Since 0.1.0. */
+  /** Requests beyond that which are taken at once. Only on target compose or kubernetes. Default: 50. Range: 0 to 1000000. Unit: requests. A change is applied: hot. Since 0.1.0. */
   burst?: Input<number>;
 }
 
 /** How fast one client may send; what is beyond gets 429. */
 export interface LoadBalancerRateLimitsSearchArgs {
-  /** Requests a second in the long run. Default: 50. Range: 1 to 1000000. Unit: requests per second. A change is applied: hot. Since 0.1.0. */
+  /** Requests a second in the long run. Only on target compose or kubernetes. Default: 50. Range: 1 to 1000000. Unit: requests per second. A change is applied: hot. Since 0.1.0. */
   requestsPerSecond?: Input<number>;
-  /** Requests beyond that which are taken at once. Default: 20. Range: 0 to 1000000. Unit: requests. A change is applied: hot. Since 0.1.0. */
+  /** Requests beyond that which are taken at once. Only on target compose or kubernetes. Default: 20. Range: 0 to 1000000. Unit: requests. A change is applied: hot. Since 0.1.0. */
   burst?: Input<number>;
 }
 
 /** How fast one client may send; what is beyond gets 429. */
 export interface LoadBalancerRateLimitsCredentialArgs {
-  /** Requests a second in the long run. Default: 1000. Range: 1 to 1000000. Unit: requests per second. A change is applied: hot. Since 0.1.0. */
+  /** Requests a second in the long run. Only on target compose or kubernetes. Default: 1000. Range: 1 to 1000000. Unit: requests per second. A change is applied: hot. Since 0.1.0. */
   requestsPerSecond?: Input<number>;
-  /** Requests beyond that which are taken at once. Default: 2000. Range: 0 to 1000000. Unit: requests. A change is applied: hot. Since 0.1.0. */
+  /** Requests beyond that which are taken at once. Only on target compose or kubernetes. Default: 2000. Range: 0 to 1000000. Unit: requests. A change is applied: hot. Since 0.1.0. */
   burst?: Input<number>;
 }
 
 /** How many there may be. */
 export interface LoadBalancerConnectionsArgs {
-  /** Connections of one worker process (worker_connections). Default: 1024. Range: 64 to 1000000. Unit: connections. A change is applied: hot. Since 0.1.0. */
+  /** Connections of one worker process (worker_connections). Only on target compose or kubernetes. Default: 1024. Range: 64 to 1000000. Unit: connections. A change is applied: hot. Since 0.1.0. */
   perWorker?: Input<number>;
-  /** Idle connections to nodes that are kept open. Default: 64. Range: 0 to 10000. Unit: connections. A change is applied: hot. Since 0.1.0. */
+  /** Idle connections to nodes that are kept open. Only on target compose or kubernetes. Default: 64. Range: 0 to 10000. Unit: connections. A change is applied: hot. Since 0.1.0. */
   keepAlive?: Input<number>;
-  /** Connections of one client address at most; 0 is no limit. Default: 256. Range: 0 to 100000. Unit: connections. A change is applied: hot. Since 0.1.0. */
+  /** Connections of one client address at most; 0 is no limit. Only on target compose or kubernetes. Default: 256. Range: 0 to 100000. Unit: connections. A change is applied: hot. Since 0.1.0. */
   perClient?: Input<number>;
-  /** Connections to one node at most: as many for reads, for writes, and for requests that another node has failed; 0 is no limit. Default: 200. Range: 0 to 100000. Unit: connections. A change is applied: hot. Since 0.1.0. */
+  /** Connections to one node at most: as many for reads, for writes, and for requests that another node has failed; 0 is no limit. Only on target compose or kubernetes. Default: 200. Range: 0 to 100000. Unit: connections. A change is applied: hot. Since 0.1.0. */
   perNode?: Input<number>;
 }
 
 /** HTTPS for clients. On by default where others than this machine reach it. Ciphers are those of security.tls. Without a certificate the kit issues one, for load_balancer.server_name and security.tls.names. */
 export interface LoadBalancerTlsArgs {
-  /** Turns TLS on. Default: false. A change is applied: rolling. Since 0.1.0. */
+  /** Turns TLS on. Only on target compose or kubernetes. Default: false. A change is applied: rolling. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Certificate in PEM, with its intermediates. A change is applied: rolling. Since 0.1.0. */
+  /** Certificate in PEM, with its intermediates. Only on target compose or kubernetes. A change is applied: rolling. Since 0.1.0. */
   certFile?: Input<string>;
-  /** Private key of the certificate, in PEM. A change is applied: rolling. Since 0.1.0. */
+  /** Private key of the certificate, in PEM. Only on target compose or kubernetes. A change is applied: rolling. Since 0.1.0. */
   keyFile?: Input<string>;
-  /** Authorities that sign the certificates of the other side; the system's own where none is given. A change is applied: rolling. Since 0.1.0. */
+  /** Authorities that sign the certificates of the other side; the system's own where none is given. Only on target compose or kubernetes. A change is applied: rolling. Since 0.1.0. */
   caFile?: Input<string>;
-  /** Refuses whoever shows no certificate that an authority of ca_file signed. Default: false. A change is applied: rolling. Since 0.1.0. */
+  /** Refuses whoever shows no certificate that an authority of ca_file signed. Only on target compose or kubernetes. Default: false. A change is applied: rolling. Since 0.1.0. */
   verifyPeer?: Input<boolean>;
-  /** Oldest protocol version that is spoken. Default: "TLSv1.2". A change is applied: rolling. Since 0.1.0. */
+  /** Oldest protocol version that is spoken. Only on target compose or kubernetes. Default: "TLSv1.2". A change is applied: rolling. Since 0.1.0. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
 /** Keeps answers of searches; the key holds path, body and credential, so that nobody gets another's answer. */
 export interface LoadBalancerCacheArgs {
-  /** Turns the cache on. An answer may be as old as ttl, whatever was written since. Default: false. A change is applied: hot. Since 0.1.0. */
+  /** Turns the cache on. An answer may be as old as ttl, whatever was written since. Only on target compose or kubernetes. Default: false. A change is applied: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Directory of the cache. Default: "/var/cache/nginx". A change is applied: hot. Since 0.1.0. */
+  /** Directory of the cache. Only on target compose or kubernetes. Default: "/var/cache/nginx". A change is applied: hot. Since 0.1.0. */
   path?: Input<string>;
-  /** How long an answer is used. Default: "5m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
+  /** How long an answer is used. Only on target compose or kubernetes. Default: "5m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
   ttl?: Input<string>;
-  /** Room on disk. Default: "1Gi". Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
+  /** Room on disk. Only on target compose or kubernetes. Default: "1Gi". Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   maxSize?: Input<string>;
-  /** An answer that nobody asked for in this time is dropped. Default: "60m". Range: 1s to 30d. A change is applied: hot. Since 0.1.0. */
+  /** An answer that nobody asked for in this time is dropped. Only on target compose or kubernetes. Default: "60m". Range: 1s to 30d. A change is applied: hot. Since 0.1.0. */
   inactive?: Input<string>;
-  /** Memory for the keys. Default: "10Mi". Range: 1Mi to 1Gi. A change is applied: hot. Since 0.1.0. */
+  /** Memory for the keys. Only on target compose or kubernetes. Default: "10Mi". Range: 1Mi to 1Gi. A change is applied: hot. Since 0.1.0. */
   zoneSize?: Input<string>;
 }
 
 /** What only some clients may reach through the balancer. */
 export interface LoadBalancerAccessArgs {
-  /** Networks that may reach admin paths. Empty: every network; a credential is needed in any case. Default: []. A change is applied: hot. Since 0.1.0. */
+  /** Networks that may reach admin paths. Empty: every network; a credential is needed in any case. Only on target compose or kubernetes. Default: []. A change is applied: hot. Since 0.1.0. */
   adminNetworks?: Input<Input<string>[]>;
-  /** File made by htpasswd; with it admin paths ask for a password (basic auth) before the node asks for its credential. A change is applied: hot. Since 0.1.0. */
+  /** File made by htpasswd; with it admin paths ask for a password (basic auth) before the node asks for its credential. Only on target compose or kubernetes. A change is applied: hot. Since 0.1.0. */
   adminPasswordFile?: Input<string>;
-  /** Networks that may read /metrics. Empty: none, the balancer doesn't serve it. Default: []. A change is applied: hot. Since 0.1.0. */
+  /** Networks that may read /metrics. Empty: none, the balancer doesn't serve it. Only on target compose or kubernetes. Default: []. A change is applied: hot. Since 0.1.0. */
   metricsNetworks?: Input<Input<string>[]>;
 }
 
@@ -1803,7 +1803,7 @@ export interface LoadBalancerGeographicArgs {
   complianceAware?: Input<boolean>;
 }
 
-/** What watches a cluster, on targets that have more than one node. */
+/** What watches a cluster. Only on target compose or kubernetes. */
 export interface ObservabilityArgs {
   prometheus?: Input<ObservabilityPrometheusArgs>;
   alerts?: Input<ObservabilityAlertsArgs>;
@@ -1815,11 +1815,11 @@ export interface ObservabilityArgs {
 
 /** Collects the metrics; monitoring.scrape_interval and metrics_retention say how. */
 export interface ObservabilityPrometheusArgs {
-  /** Runs a Prometheus beside the nodes, on targets that have more than one. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
+  /** Runs a Prometheus beside the nodes, on targets that have more than one. Only on target compose or kubernetes. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Image of Prometheus; it has to be on the host or in a registry that the host can reach. Default: "prom/prometheus:v2.53.5". A change is applied: rolling. Since 0.1.0. */
+  /** Image of Prometheus; it has to be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/prometheus:v2.53.5". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Port of the host for its pages. Default: 9090. Range: 1 to 65535. A change is applied: rolling. Since 0.1.0. */
+  /** Port of the host for its pages. Only on target compose or kubernetes. Default: 9090. Range: 1 to 65535. A change is applied: rolling. Since 0.1.0. */
   port?: Input<number>;
 }
 
@@ -1831,118 +1831,118 @@ export interface ObservabilityAlertsArgs {
 
 /** From which value on alerts fire. */
 export interface ObservabilityAlertsThresholdsArgs {
-  /** The 95th percentile of the time of a request. Default: "5s". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
+  /** The 95th percentile of the time of a request. Only on target compose or kubernetes. Default: "5s". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
   requestLatency?: Input<string>;
-  /** The 95th percentile of the time of a search. Default: "500ms". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
+  /** The 95th percentile of the time of a search. Only on target compose or kubernetes. Default: "500ms". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
   searchLatency?: Input<string>;
-  /** The 95th percentile of the time that a task waits to be claimed. Default: "1m". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
+  /** The 95th percentile of the time that a task waits to be claimed. Only on target compose or kubernetes. Default: "1m". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
   queueWait?: Input<string>;
-  /** The 99th percentile of the time that the consensus log needs to reach the disk. Default: "10ms". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
+  /** The 99th percentile of the time that the consensus log needs to reach the disk. Only on target compose or kubernetes. Default: "10ms". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
   fsync?: Input<string>;
-  /** The 99th percentile of the time of a commit of the consensus database. Default: "25ms". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
+  /** The 99th percentile of the time of a commit of the consensus database. Only on target compose or kubernetes. Default: "25ms". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
   commit?: Input<string>;
-  /** Difference between the clocks of two nodes. Default: "500ms". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
+  /** Difference between the clocks of two nodes. Only on target compose or kubernetes. Default: "500ms". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
   clockSkew?: Input<string>;
-  /** Used share of the disk of the data. Default: 0.8. Range: 0.01 to 1.0. A change is applied: hot. Since 0.1.0. */
+  /** Used share of the disk of the data. Only on target compose or kubernetes. Default: 0.8. Range: 0.01 to 1.0. A change is applied: hot. Since 0.1.0. */
   diskUsage?: Input<number>;
-  /** Used share of the memory that a node may have. Default: 0.9. Range: 0.01 to 1.0. A change is applied: hot. Since 0.1.0. */
+  /** Used share of the memory that a node may have. Only on target compose or kubernetes. Default: 0.9. Range: 0.01 to 1.0. A change is applied: hot. Since 0.1.0. */
   memoryUsage?: Input<number>;
-  /** Used share of the processor of a machine. Default: 0.9. Range: 0.01 to 1.0. A change is applied: hot. Since 0.1.0. */
+  /** Used share of the processor of a machine. Only on target compose or kubernetes. Default: 0.9. Range: 0.01 to 1.0. A change is applied: hot. Since 0.1.0. */
   cpuUsage?: Input<number>;
-  /** Used share of the quota of the consensus database. Default: 0.8. Range: 0.01 to 1.0. A change is applied: hot. Since 0.1.0. */
+  /** Used share of the quota of the consensus database. Only on target compose or kubernetes. Default: 0.8. Range: 0.01 to 1.0. A change is applied: hot. Since 0.1.0. */
   quotaUsage?: Input<number>;
-  /** Share of healing attempts that must succeed. Default: 0.8. Range: 0.01 to 1.0. A change is applied: hot. Since 0.1.0. */
+  /** Share of healing attempts that must succeed. Only on target compose or kubernetes. Default: 0.8. Range: 0.01 to 1.0. A change is applied: hot. Since 0.1.0. */
   healingSuccess?: Input<number>;
-  /** Time before the end of a certificate; at a third of it the alert is critical. Default: "21d". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
+  /** Time before the end of a certificate; at a third of it the alert is critical. Only on target compose or kubernetes. Default: "21d". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
   certificateExpiry?: Input<string>;
-  /** Age of the latest backup; a daily one may take two hours. Default: "26h". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
+  /** Age of the latest backup; a daily one may take two hours. Only on target compose or kubernetes. Default: "26h". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
   backupAge?: Input<string>;
-  /** Age of the latest backup that was restored to check it. Default: "8d". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
+  /** Age of the latest backup that was restored to check it. Only on target compose or kubernetes. Default: "8d". Range: 1ms to 365d. A change is applied: hot. Since 0.1.0. */
   verificationAge?: Input<string>;
-  /** Changes of the leader within an hour from which it is flapping. Default: 3. Range: 1 to 1000. Unit: changes. A change is applied: hot. Since 0.1.0. */
+  /** Changes of the leader within an hour from which it is flapping. Only on target compose or kubernetes. Default: 3. Range: 1 to 1000. Unit: changes. A change is applied: hot. Since 0.1.0. */
   leaderChanges?: Input<number>;
 }
 
 /** What the service promises (SLO). Alerts tell of an error budget that is used up too fast, over several windows. */
 export interface ObservabilityAlertsObjectivesArgs {
-  /** Share of requests that must not fail (5xx), over 30 days. Default: 0.999. Range: 0.5 to 0.99999. A change is applied: hot. Since 0.1.0. */
+  /** Share of requests that must not fail (5xx), over 30 days. Only on target compose or kubernetes. Default: 0.999. Range: 0.5 to 0.99999. A change is applied: hot. Since 0.1.0. */
   availability?: Input<number>;
-  /** Time within which a request counts as fast; one of the histogram's bounds is taken. Default: "250ms". Range: 1ms to 10s. A change is applied: hot. Since 0.1.0. */
+  /** Time within which a request counts as fast; one of the histogram's bounds is taken. Only on target compose or kubernetes. Default: "250ms". Range: 1ms to 10s. A change is applied: hot. Since 0.1.0. */
   latency?: Input<string>;
-  /** Share of requests that must be fast, over 30 days. Default: 0.99. Range: 0.5 to 0.99999. A change is applied: hot. Since 0.1.0. */
+  /** Share of requests that must be fast, over 30 days. Only on target compose or kubernetes. Default: 0.99. Range: 0.5 to 0.99999. A change is applied: hot. Since 0.1.0. */
   fast?: Input<number>;
 }
 
 /** Groups alerts and sends them on. */
 export interface ObservabilityAlertmanagerArgs {
-  /** Runs an Alertmanager, where there is a Prometheus and alerting is on. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
+  /** Runs an Alertmanager, where there is a Prometheus and alerting is on. Only on target compose or kubernetes. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Image of Alertmanager; it has to be on the host or in a registry that the host can reach. Default: "prom/alertmanager:v0.28.1". A change is applied: rolling. Since 0.1.0. */
+  /** Image of Alertmanager; it has to be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/alertmanager:v0.28.1". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Port of the host for its pages. Default: 9093. Range: 1 to 65535. A change is applied: rolling. Since 0.1.0. */
+  /** Port of the host for its pages. Only on target compose or kubernetes. Default: 9093. Range: 1 to 65535. A change is applied: rolling. Since 0.1.0. */
   port?: Input<number>;
-  /** Alerts that have these labels and their severity in common are told of together. Default: ["cluster","alertname"]. A change is applied: hot. Since 0.1.0. */
+  /** Alerts that have these labels and their severity in common are told of together. Only on target compose or kubernetes. Default: ["cluster","alertname"]. A change is applied: hot. Since 0.1.0. */
   groupBy?: Input<Input<string>[]>;
-  /** How long a new group is held, so that what fires together is told together. Default: "30s". Range: 0s to 1h. A change is applied: hot. Since 0.1.0. */
+  /** How long a new group is held, so that what fires together is told together. Only on target compose or kubernetes. Default: "30s". Range: 0s to 1h. A change is applied: hot. Since 0.1.0. */
   groupWait?: Input<string>;
-  /** How long until a group that has changed is told of again. Default: "5m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
+  /** How long until a group that has changed is told of again. Only on target compose or kubernetes. Default: "5m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
   groupInterval?: Input<string>;
-  /** How long until a group that goes on is told of again. Default: "4h". Range: 1m to 30d. A change is applied: hot. Since 0.1.0. */
+  /** How long until a group that goes on is told of again. Only on target compose or kubernetes. Default: "4h". Range: 1m to 30d. A change is applied: hot. Since 0.1.0. */
   repeatInterval?: Input<string>;
-  /** A critical alert keeps warnings about the same thing back, a cluster without quorum those of its nodes. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** A critical alert keeps warnings about the same thing back, a cluster without quorum those of its nodes. Only on target compose or kubernetes. Default: true. A change is applied: hot. Since 0.1.0. */
   inhibition?: Input<boolean>;
-  /** Where alerts are sent. Without any they are only seen in Alertmanager. Default: []. A change is applied: hot. Since 0.1.0. */
+  /** Where alerts are sent. Without any they are only seen in Alertmanager. Only on target compose or kubernetes. Default: []. A change is applied: hot. Since 0.1.0. */
   receivers?: Input<Input<ObservabilityAlertmanagerReceiversItemArgs>[]>;
-  /** A dead man's switch: it is called all the time, and has to raise the alarm when it is not. A change is applied: hot. Secret. Since 0.1.0. */
+  /** A dead man's switch: it is called all the time, and has to raise the alarm when it is not. Only on target compose or kubernetes. A change is applied: hot. Secret. Since 0.1.0. */
   watchdogUrl?: Input<string>;
 }
 
 /** Where alerts are sent. Each gets those of the severities that it names. */
 export interface ObservabilityAlertmanagerReceiversItemArgs {
-  /** Name of the receiver. A change is applied: hot. Since 0.1.0. */
+  /** Name of the receiver. Only on target compose or kubernetes. A change is applied: hot. Since 0.1.0. */
   name: Input<string>;
-  /** Which alerts it gets. Default: ["critical","warning"]. A change is applied: hot. Since 0.1.0. */
+  /** Which alerts it gets. Only on target compose or kubernetes. Default: ["critical","warning"]. A change is applied: hot. Since 0.1.0. */
   severities?: Input<Input<"critical" | "warning" | "info">[]>;
-  /** How it is told: webhook and slack need url, pagerduty needs key. Default: "webhook". A change is applied: hot. Since 0.1.0. */
+  /** How it is told: webhook and slack need url, pagerduty needs key. Only on target compose or kubernetes. Default: "webhook". A change is applied: hot. Since 0.1.0. */
   type?: Input<"webhook" | "slack" | "pagerduty">;
-  /** Where alerts are posted; whoever knows it can post there. A change is applied: hot. Secret. Since 0.1.0. */
+  /** Where alerts are posted; whoever knows it can post there. Only on target compose or kubernetes. A change is applied: hot. Secret. Since 0.1.0. */
   url?: Input<string>;
-  /** Routing key of PagerDuty. A change is applied: hot. Secret. Since 0.1.0. */
+  /** Routing key of PagerDuty. Only on target compose or kubernetes. A change is applied: hot. Secret. Since 0.1.0. */
   key?: Input<string>;
-  /** Channel of Slack; the one of the url where none is given. A change is applied: hot. Since 0.1.0. */
+  /** Channel of Slack; the one of the url where none is given. Only on target compose or kubernetes. A change is applied: hot. Since 0.1.0. */
   channel?: Input<string>;
-  /** Also tells when an alert is over. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Also tells when an alert is over. Only on target compose or kubernetes. Default: true. A change is applied: hot. Since 0.1.0. */
   sendResolved?: Input<boolean>;
 }
 
 /** Dashboards, with the Prometheus above as their source. */
 export interface ObservabilityGrafanaArgs {
-  /** Runs a Grafana, where there is a Prometheus. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
+  /** Runs a Grafana, where there is a Prometheus. Only on target compose or kubernetes. Default: true. A change is applied: hot. No Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Image of Grafana; it has to be on the host or in a registry that the host can reach. Default: "grafana/grafana:12.0.2". A change is applied: rolling. Since 0.1.0. */
+  /** Image of Grafana; it has to be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "grafana/grafana:12.0.2". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Port of the host for its pages. Default: 3000. Range: 1 to 65535. A change is applied: rolling. Since 0.1.0. */
+  /** Port of the host for its pages. Only on target compose or kubernetes. Default: 3000. Range: 1 to 65535. A change is applied: rolling. Since 0.1.0. */
   port?: Input<number>;
-  /** Account of the administrator, made at the first start. Default: "admin". A change is applied: rolling. Since 0.1.0. */
+  /** Account of the administrator, made at the first start. Only on target compose or kubernetes. Default: "admin". A change is applied: rolling. Since 0.1.0. */
   adminUser?: Input<string>;
-  /** Its password. A random one, an output of the stack, where none is given. A change is applied: rolling. Secret. Since 0.1.0. */
+  /** Its password. A random one, an output of the stack, where none is given. Only on target compose or kubernetes. A change is applied: rolling. Secret. Since 0.1.0. */
   adminPassword?: Input<string>;
-  /** Host name under which people open it, for links in alerts. A change is applied: rolling. Since 0.1.0. */
+  /** Host name under which people open it, for links in alerts. Only on target compose or kubernetes. A change is applied: rolling. Since 0.1.0. */
   hostName?: Input<string>;
 }
 
 /** Metrics of the machine. */
 export interface ObservabilityNodeExporterArgs {
-  /** Runs it. Default: true. A change is applied: hot. No Output on: compose. Since 0.1.0. */
+  /** Runs it. Only on target compose or kubernetes. Default: true. A change is applied: hot. No Output on: compose. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Image of the exporter; it has to be on the host or in a registry that the host can reach. Default: "prom/node-exporter:v1.9.1". A change is applied: rolling. Since 0.1.0. */
+  /** Image of the exporter; it has to be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/node-exporter:v1.9.1". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
 }
 
 /** Metrics of the load balancer's nginx. */
 export interface ObservabilityNginxExporterArgs {
-  /** Runs it. Default: true. A change is applied: hot. No Output on: compose. Since 0.1.0. */
+  /** Runs it. Only on target compose or kubernetes. Default: true. A change is applied: hot. No Output on: compose. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Image of the exporter; it has to be on the host or in a registry that the host can reach. Default: "nginx/nginx-prometheus-exporter:1.4.2". A change is applied: rolling. Since 0.1.0. */
+  /** Image of the exporter; it has to be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "nginx/nginx-prometheus-exporter:1.4.2". A change is applied: rolling. Since 0.1.0. */
   image?: Input<string>;
 }

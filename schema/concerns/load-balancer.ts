@@ -241,10 +241,10 @@ const geographic = section(
 
 /** `load_balancer` in files. Writes and admin calls go to whichever node leads, never to a fixed one. */
 export const loadBalancer = section(
-  { title: "Load balancer", description: "What stands in front of the nodes on targets that have more than one." },
+  { title: "Load balancer", description: "What stands in front of the nodes.", onlyOn: serviceTargets },
   {
     enabled: option(z.boolean().default(true), {
-      description: "Puts a load balancer in front, where the target has more than one node.",
+      description: "Puts a load balancer in front of the nodes.",
       apply: hot,
       decides: serviceTargets,
     }),

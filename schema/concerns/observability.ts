@@ -218,7 +218,8 @@ const exporter = (title: string, description: string, defaultImage: string) =>
 export const observability = section(
   {
     title: "Observability",
-    description: "What watches a cluster, on targets that have more than one node.",
+    description: "What watches a cluster.",
+    onlyOn: serviceTargets,
   },
   {
     prometheus: prometheus.prefault({}),

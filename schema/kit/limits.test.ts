@@ -54,6 +54,18 @@ test("an option of one target is warned of on the others", () => {
   assert.deepEqual(readClusterArgs(args, "kubernetes").warnings, []);
 });
 
+test("options of services are warned of where there are none, and rules that read them hold there", () => {
+  const observability = { grafana: { port: 3333 } };
+  assert.deepEqual(
+    spec({ observability }).warnings.map(({ message }) => message),
+    ["observability.grafana.port has no effect on target single-node: only compose or kubernetes acts on it"],
+  );
+  assert.deepEqual(spec({ observability, target: { kind: "compose" } }).warnings, []);
+  const open = { api: { host: "0.0.0.0", tls: { enabled: false } }, security: { auth: { enabled: false } } };
+  assert.deepEqual(spec(open).warnings, spec({ ...open, observability }).warnings.slice(0, -1));
+  assert.notDeepEqual(spec(open).warnings, []);
+});
+
 test("the default of an option that nothing acts on refuses nothing, and warns of nothing", () => {
   const { errors, warnings } = spec({
     storage: { data_dir: "/tmp/quorumkit/data", max_size: "100GB" },

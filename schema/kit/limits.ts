@@ -1,4 +1,4 @@
-/** What follows where an option is planned, or one target alone acts on it: a mark, a warning, and nothing else. */
+/** What follows where an option is planned, or not every target acts on it: a mark, a warning, and nothing else. */
 import { z } from "zod";
 import type { Rule } from "../rules/rule.ts";
 import { canonicalJson } from "./canonical.ts";
@@ -28,7 +28,7 @@ export function describeOption(
   if (planned !== undefined) {
     return `${stress("Planned, no effect yet:")} ${description}${planned === true ? "" : ` For now ${planned}.`}`;
   }
-  if (onlyOn !== undefined) return `${description} ${stress(`Only on target ${onlyOn}.`)}`;
+  if (onlyOn !== undefined) return `${description} ${stress(`Only on target ${targetsOf(onlyOn).join(" or ")}.`)}`;
   return onlyChecked === undefined ? description : `${description} ${stress("Only checked.")}`;
 }
 
@@ -65,7 +65,9 @@ export function sparingIdle<Value>(schema: z.ZodType<Value>, rules: readonly Rul
       if (field === undefined) return [];
       const [first = {}, ...others]: Limits[] = listOptions(field).map(({ details }) => details);
       const planned = [first, ...others].every((each) => each.planned !== undefined);
-      const onlyOn = others.every((each) => each.onlyOn === first.onlyOn) ? first.onlyOn : undefined;
+      // Rules about services look at the target themselves, and those that keep a cluster closed hold on every one.
+      const isOfOne = typeof first.onlyOn === "string" && others.every((each) => each.onlyOn === first.onlyOn);
+      const onlyOn = isOfOne ? first.onlyOn : undefined;
       return planned || onlyOn !== undefined ? [{ path, field, planned, onlyOn }] : [];
     });
     if (limited.length === 0) return rule;
@@ -94,7 +96,11 @@ export function withoutPlannedDefaults(schema: z.core.$ZodType, value: unknown):
 }
 
 function isIdle({ planned, onlyOn }: Limits, target: TargetKind | undefined): boolean {
-  return planned !== undefined || (onlyOn !== undefined && target !== undefined && onlyOn !== target);
+  return planned !== undefined || (onlyOn !== undefined && target !== undefined && !targetsOf(onlyOn).includes(target));
+}
+
+function targetsOf(onlyOn: Limits["onlyOn"]): readonly TargetKind[] {
+  return typeof onlyOn === "string" ? [onlyOn] : (onlyOn ?? []);
 }
 
 function limitsOf(schema: z.core.$ZodType): Limits {
@@ -116,7 +122,10 @@ function warningOf({ planned, onlyOn }: Limits, paths: readonly string[], target
   const [are, have, them] = further.length === 0 ? ["is", "has", "it"] : ["are", "have", "them"];
   const [rule, what] =
     planned === undefined
-      ? ["other-target", `${have} no effect on target ${String(target)}: only ${String(onlyOn)} acts on ${them}`]
+      ? [
+          "other-target",
+          `${have} no effect on target ${String(target)}: only ${targetsOf(onlyOn).join(" or ")} acts on ${them}`,
+        ]
       : ["planned", `${are} planned, and ${have} no effect yet${planned === true ? "" : `: ${planned}`}`];
   return [{ severity: "warning", path, message: `${paths.join(", ")} ${what}`, want: `${them} left out`, rule }];
 }

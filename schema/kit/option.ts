@@ -40,8 +40,8 @@ export interface Limits {
    * disturbs no node, whatever `apply` says.
    */
   planned?: true | string;
-  /** The one target that acts on it. */
-  onlyOn?: TargetKind;
+  /** The one target that acts on it, or those that make services. */
+  onlyOn?: TargetKind | typeof serviceTargets;
 }
 
 /** What is recorded of an option beside its type, default and range, which are read from its zod schema. */

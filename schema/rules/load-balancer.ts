@@ -70,7 +70,7 @@ export const loadBalancerRules: readonly Rule<Scope>[] = [
             },
           ]
         : [],
-    counterexample: { load_balancer: { adaptive: { primary: "least_connections" } } },
+    counterexample: { target: { kind: "compose" }, load_balancer: { adaptive: { primary: "least_connections" } } },
   },
   {
     id: "search-cache-outlives-answers",
