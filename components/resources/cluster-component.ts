@@ -25,12 +25,12 @@ export abstract class ClusterComponent extends pulumi.ComponentResource {
     if (isGuarded) tracesBy.set(this, traces);
   }
 
-  /** Sets the properties of the same names, too. */
-  protected override registerOutputs(outputs: pulumi.Inputs): void {
+  /** Registers the outputs, and sets the properties of the same names to what is registered. */
+  protected publishOutputs(outputs: pulumi.Inputs): void {
     const traces = tracesBy.get(this);
     const guarded = traces === undefined ? outputs : guard(outputs, traces);
     Object.assign(this, guarded);
-    super.registerOutputs(guarded);
+    this.registerOutputs(guarded);
   }
 }
 
@@ -74,6 +74,7 @@ function ordinaryOutputs(args: object): ReturnType<typeof findOutputs> {
 
 /** Only Outputs can follow from the plan, and they are known later than the traces. */
 function guard(inputs: pulumi.Inputs, traces: readonly string[]): pulumi.Inputs {
-  const guardValue = (value: unknown) => (holdsTrace(value, traces) ? pulumi.secret(value) : value);
+  const guardValue = (value: unknown) =>
+    traces.length > 0 && holdsTrace(value, traces) ? pulumi.secret(value) : value;
   return mapLeaves(inputs, (leaf) => (pulumi.Output.isInstance(leaf) ? leaf.apply(guardValue) : leaf)) as pulumi.Inputs;
 }

@@ -140,7 +140,7 @@ export class ComposeCluster extends ClusterComponent {
       access: this.access,
     } = accessOutputs(this, plan, this.nodes, ({ spec, services }) => openingsOfServices(spec, services.services)));
     tellLosses("compose", cluster, this);
-    this.registerOutputs({
+    this.publishOutputs({
       address: this.address,
       addresses: this.addresses,
       prometheusAddress: this.prometheusAddress,

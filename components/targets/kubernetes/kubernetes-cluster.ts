@@ -148,7 +148,7 @@ export class KubernetesCluster extends ClusterComponent {
       access: this.access,
     } = accessOutputs(this, plan, this.resources, publicOpenings));
     tellLosses("kubernetes", cluster, this);
-    this.registerOutputs({
+    this.publishOutputs({
       address: this.address,
       clusterAddress: this.clusterAddress,
       namespace: this.namespace,

@@ -110,7 +110,7 @@ export class LocalCluster extends ClusterComponent {
       access: this.access,
     } = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => openingsOfNodes(nodes)));
     tellLosses("local-cluster", cluster, this);
-    this.registerOutputs({
+    this.publishOutputs({
       addresses: this.addresses,
       address: this.address,
       metricsAddresses: this.metricsAddresses,

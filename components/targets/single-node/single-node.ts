@@ -126,7 +126,7 @@ export class SingleNode extends ClusterComponent {
       access: this.access,
     } = accessOutputs(this, plan, this.nodes, openingsOf));
     tellLosses("single-node", cluster, this);
-    this.registerOutputs({
+    this.publishOutputs({
       address: this.address,
       metricsAddress: this.metricsAddress,
       statusPage: this.statusPage,
