@@ -56,7 +56,18 @@ async function readByCompose(file: string): Promise<Shown> {
 
 /** What `docker stack` makes of a file. Its YAML has texts without quotes that others take for numbers. */
 async function readByStack(file: string): Promise<Shown> {
-  return parse(await run(cli, ["stack", "config", "--compose-file", file]), { schema: "failsafe" }) as Shown;
+  const shown = parse(await run(cli, ["stack", "config", "--compose-file", file]), { schema: "failsafe" }) as Shown;
+  for (const { environment = {} } of Object.values(shown.services)) {
+    for (const [name, text] of Object.entries(environment)) environment[name] = expanded(text);
+  }
+  return shown;
+}
+
+/** The swarm itself then runs each variable as a template, which must have no action but the one that writes two braces. */
+function expanded(template: string): string {
+  const texts = template.split('{{"{{"}}');
+  assert.ok(!texts.some((text) => text.includes("{{")), template);
+  return texts.join("{{");
 }
 
 /** Programs refuse some values that a plan can't have: names of images, sizes that no machine has. */
