@@ -61,7 +61,7 @@ test("secrets of the cluster and of overrides reach the node, and are encrypted 
 test("a preview shows what changed in the args of the component, but for secrets", async () => {
   await write("debug", 2);
   const { stdout, stderr } = await stack.preview({ color: "never", diff: true });
-  assert.match(stdout, /~ quorumkit:single-node:SingleNode: \(update\)[^]*?~ logLevel *: "info" => "debug"/);
+  assert.match(stdout, /~ quorumkit:single-node:SingleNode: \(update\)[^]*?\+ logLevel *: "debug"/);
   assert.match(stdout, /~ webhook-key: \[secret\] => \[secret\]/);
   assertHidden(stdout + stderr);
 });
