@@ -105,7 +105,7 @@ test("the programs of the node run confined, by that account", async () => {
   assert.match(await runIn(nodeImage, ["etcd", "--version"]), /^etcd Version: 3\.6\./);
   assert.match(await runIn(nodeImage, ["etcdctl", "version"]), /^etcdctl version: 3\.6\./);
   assert.match(await runIn(nodeImage, ["etcdutl", "version"]), /^etcdutl version: 3\.6\./);
-  assert.match(await runIn(nodeImage, ["quorumkit-node", "--version"]), /^\d+\.\d+\.\d+\n$/);
+  assert.match(await runIn(nodeImage, ["quorumkit-node", "--version"]), /^\d+\.\d+\.\d+\+[\da-f]{8}\n$/);
   // Without it an etcd would outlive a node that was killed.
   assert.match(await runIn(nodeImage, ["setpriv", "--pdeathsig", "TERM", "etcd", "--version"]), /^etcd Version/);
 });
