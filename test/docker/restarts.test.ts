@@ -104,7 +104,7 @@ test("a renewed one is taken over by pulumi up, while clients go on", async (t) 
 test("what can't change in place is refused in the preview, and nothing is touched", async () => {
   const before = await compose.states();
   const renamed = await compose.failingPreview({ ...changes, name: "shop" });
-  assert.match(renamed, /name can't change from coordinator to shop in place \(migrate\)/);
+  assert.match(renamed, /name can't change from "coordinator" to "shop" in place \(migrate\)/);
   const subnet = await compose.failingPreview({ ...changes, target: { compose: { subnet: "10.213.86.0/24" } } });
   assert.match(subnet, /target\.compose\.subnet can't change from 10\.213\.85\.0\/24 to 10\.213\.86\.0\/24/);
   assert.doesNotMatch(await compose.preview(changes), /replace/);
