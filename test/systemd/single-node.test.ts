@@ -320,6 +320,14 @@ test("another host is refused: the node would start empty there", async () => {
   );
 });
 
+test("a log file in a folder of the host is written, and the folder stays the host's", async () => {
+  const rights = () => host.run("stat -c '%U %a' /var/log");
+  const before = await rights();
+  await up({ monitoring: { log_file: "/var/log/orders.log" } });
+  assert.equal(await rights(), before);
+  assert.match(await host.run("cat /var/log/orders.log"), /ready/);
+});
+
 test("destroy stops, disables and removes the unit and keeps the data; up finds it again", async () => {
   await project.write(name, cluster());
   await stack.destroy({ color: "never" });

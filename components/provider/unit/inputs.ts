@@ -92,14 +92,22 @@ export function unitText(inputs: NodeUnitInputs, config: NodeConfig, places: Uni
   });
 }
 
-/** The directories that a node writes to. Those in /tmp are its own (PrivateTmp). */
+/** What a node writes to, without a file that it may only have to read. What is in /tmp is its own (PrivateTmp). */
+export function writtenPlaces(config: NodeConfig): { directories: string[]; files: string[] } {
+  const named = listPaths(nodeConfigSchema, config, "writes");
+  const ofKind = (wanted: string) => named.filter(({ kind }) => kind === wanted).map(({ path }) => path);
+  const outside = (paths: readonly (string | undefined)[]) =>
+    [...new Set(paths)].filter((path) => path !== undefined).filter((path) => !`${path}/`.startsWith("/tmp/"));
+  return {
+    directories: outside([config.storage.dataDir, ...ofKind("directory"), backupFolder(config)]),
+    files: outside(ofKind("file")),
+  };
+}
+
+/** The directories of all that. */
 export function writableDirectories(config: NodeConfig): string[] {
-  // A directory becomes the node's: not that of a file which may be somebody else's, and only read.
-  const named = listPaths(nodeConfigSchema, config, "writes")
-    .filter(({ kind }) => kind !== "file-if-missing")
-    .map(({ path, kind }) => (kind === "directory" ? path : join(path, "..")));
-  const all = [config.storage.dataDir, ...named, backupFolder(config)].filter((path) => path !== undefined);
-  return [...new Set(all)].filter((path) => path !== "/tmp" && !path.startsWith("/tmp/"));
+  const { directories, files } = writtenPlaces(config);
+  return [...new Set([...directories, ...files.map((file) => join(file, ".."))])];
 }
 
 /** The part of the inputs that says how the host is reached. */

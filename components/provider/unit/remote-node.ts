@@ -9,7 +9,7 @@ import { apiAddress } from "../../plan/endpoints.ts";
 import { withinArgument } from "../../plan/systemd-unit.ts";
 import { askThrough, type ReadyAnswer } from "../node/ready.ts";
 import type { Bundle } from "./bundle.ts";
-import { writableDirectories, type NodeUnitInputs, type UnitPlaces } from "./inputs.ts";
+import { type NodeUnitInputs, type UnitPlaces, writtenPlaces } from "./inputs.ts";
 import { mustRun, runRemote, type SshTarget } from "./ssh.ts";
 
 /** What is on the host. */
@@ -68,10 +68,11 @@ export async function install(
 ): Promise<void> {
   const user = shellQuote(inputs.serviceUser);
   const backups = backupFolder(config);
-  const directories = writableDirectories(config)
-    .filter((path) => path !== backups)
-    .map(shellQuote)
-    .join(" ");
+  const { directories, files } = writtenPlaces(config);
+  const own = directories.filter((path) => path !== backups);
+  // One that is there keeps its rights: it may be a mount, or /var/log.
+  const shared = [...(backups === undefined ? [] : [backups]), ...files.map(dirnameOf)];
+  const forNode = `-o ${user} -g ${user}`;
   await mustRun(
     target,
     "preparing the host",
@@ -79,11 +80,9 @@ export async function install(
       `id -u ${user} >/dev/null 2>&1 || useradd --system --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin ${user}`,
       `install -d -m 0755 ${shellQuote(inputs.installDirectory)} ${shellQuote(`${inputs.installDirectory}/bin`)} /etc/quorumkit`,
       `install -d -m 0750 -o root -g ${user} ${shellQuote(dirnameOf(places.configFile))}`,
-      `install -d -m 0700 -o ${user} -g ${user} ${directories}`,
-      // One that is there may be a mount with rights of its own.
-      ...(backups === undefined
-        ? []
-        : [`[ -d ${shellQuote(backups)} ] || install -d -m 0700 -o ${user} -g ${user} ${shellQuote(backups)}`]),
+      ...own.map(shellQuote).map((path) => `install -d -m 0700 ${forNode} ${path}`),
+      ...shared.map(shellQuote).map((path) => `[ -d ${path} ] || install -d -m 0700 ${forNode} ${path}`),
+      ...files.map(shellQuote).map((path) => `[ -e ${path} ] || install -m 0600 ${forNode} /dev/null ${path}`),
     ].join("\n"),
   );
   if (inputs.nodeBinary === undefined) await sendFile(target, process.execPath, places.nodeBinary);
