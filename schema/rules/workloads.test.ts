@@ -68,7 +68,10 @@ for (const system of systemNames) {
 describe("every rule has a counterexample that breaks it alone", () => {
   for (const rule of rules) {
     test(rule.id, () => {
-      const found = problems(rule.counterexample);
+      // These rules know of no target.
+      const found = problems(
+        Object.fromEntries(Object.entries(rule.counterexample).filter(([key]) => key !== "target")),
+      );
       assert.ok(found.length > 0);
       assert.deepEqual(
         found.map(({ rule: id, severity }) => ({ id, severity })),
