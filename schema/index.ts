@@ -42,7 +42,7 @@ export { valueAt } from "./kit/problems.ts";
 export { documentText, writeYaml } from "./kit/write-yaml.ts";
 export { fromPulumiTime } from "./kit/yaml-scalars.ts";
 export { withoutPlannedDefaults } from "./kit/limits.ts";
-export { isMap, layer, mapAt } from "./kit/maps.ts";
+export { isMap, layer, mapAt, without } from "./kit/maps.ts";
 export { camelCase, fromWire, snakeCase, toWire, wirePath } from "./kit/naming.ts";
 export { defaultTlsPort, tlsPortOf } from "./concerns/api.ts";
 export { defaultEnginePorts, engineOf } from "./concerns/consensus.ts";

@@ -2,11 +2,12 @@
 import {
   chosenValues,
   configChecksum,
-  isMap,
   listChanges,
   nodeConfigSchema,
   restartChecksum,
   toWire,
+  valueAt,
+  without,
   type ClusterSpec,
   type NodeConfig,
 } from "@quorumkit/schema";
@@ -67,22 +68,14 @@ export function planCluster(spec: ClusterSpec, place: Place = {}): Plan {
 function leanestConfigs(given: ClusterSpec, derive: (spec: ClusterSpec) => NodeConfig[]): NodeConfig[] {
   let [spec, configs] = [given, derive(given)];
   for (const option of Object.keys(chosenValues)) {
-    const leaner = without(spec, option.split(".")) as ClusterSpec;
-    if (leaner === spec) continue;
+    const path = option.split(".");
+    if (valueAt(spec, path) === undefined) continue;
+    const leaner = without(spec, path) as ClusterSpec;
     const others = derive(leaner);
     const alike = others.every((other, index) => listChanges(nodeConfigSchema, configs[index], other).length === 0);
     if (alike) [spec, configs] = [leaner, others];
   }
   return configs;
-}
-
-/** A copy without the value at a path; the same where there is none. */
-function without(map: unknown, [key = "", ...rest]: readonly string[]): unknown {
-  if (!isMap(map) || map[key] === undefined) return map;
-  const { [key]: value, ...others } = map;
-  if (rest.length === 0) return others;
-  const inner = without(value, rest);
-  return inner === value ? map : { ...map, [key]: inner };
 }
 
 function planNode(config: NodeConfig): PlannedNode {

@@ -11,6 +11,18 @@ export function mapAt(value: unknown, ...path: readonly string[]): Record<string
   return isMap(found) ? found : {};
 }
 
+/** A copy without what stands at a path. */
+export function without(value: unknown, [first, ...rest]: readonly PropertyKey[]): unknown {
+  if (Array.isArray(value)) return value.map((item: unknown, at) => (at === first ? without(item, rest) : item));
+  if (!isMap(value)) return value;
+  return Object.fromEntries(
+    Object.entries(value).flatMap(([key, item]) => {
+      if (key !== first) return [[key, item]];
+      return rest.length === 0 ? [] : [[key, without(item, rest)]];
+    }),
+  );
+}
+
 /** Lays maps over one another, later ones on top: maps in them are merged key by key, everything else is replaced. */
 export function layer(...layers: readonly Readonly<Record<string, unknown>>[]): Record<string, unknown> {
   const result: Record<string, unknown> = {};

@@ -1,6 +1,6 @@
 /** What can still be said of a value with mistakes in it: all that doesn't rest on them. */
 import type { z } from "zod";
-import { isMap, layer } from "./maps.ts";
+import { isMap, layer, without } from "./maps.ts";
 import { meantKey, valueAt } from "./problems.ts";
 
 type Path = readonly PropertyKey[];
@@ -74,18 +74,6 @@ const dotted = (path: Path) => path.map(String).join(".");
 function removable(value: unknown, path: Path): Path {
   const stays = path.length > 0 && (typeof path.at(-1) === "number" || valueAt(value, path) === undefined);
   return stays ? removable(value, path.slice(0, -1)) : path;
-}
-
-/** A copy without what stands at a path. */
-function without(value: unknown, [first, ...rest]: Path): unknown {
-  if (Array.isArray(value)) return value.map((item: unknown, at) => (at === first ? without(item, rest) : item));
-  if (!isMap(value)) return value;
-  return Object.fromEntries(
-    Object.entries(value).flatMap(([key, item]) => {
-      if (key !== first) return [[key, item]];
-      return rest.length === 0 ? [] : [[key, without(item, rest)]];
-    }),
-  );
 }
 
 /** The places where the smallest value stands in for what wasn't given. */

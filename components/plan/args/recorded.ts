@@ -1,6 +1,6 @@
 /** Which args a component records. What only writes down what holds is left out, or a preview would show it as an update. */
 import { isDeepStrictEqual } from "node:util";
-import { chosenValues, defaultsOf, engineOf, mapAt } from "@quorumkit/schema";
+import { chosenValues, defaultsOf, engineOf, valueAt } from "@quorumkit/schema";
 import { isOutput } from "./problems.ts";
 import { isPlainMap } from "./secrets.ts";
 
@@ -24,8 +24,7 @@ export function withoutWhatHolds(args: object): object {
   const holding = { ...defaults, consensus: { ...defaults.consensus, engine } };
   return without(args, (value, path) => {
     if (isOutput(value) || always.has(path.join("."))) return false;
-    const held = mapAt(holding, ...path.slice(0, -1))[path.at(-1) ?? ""];
-    return shownBeneath.has(path.join(".")) || isDeepStrictEqual(value, held);
+    return shownBeneath.has(path.join(".")) || isDeepStrictEqual(value, valueAt(holding, path));
   });
 }
 

@@ -85,7 +85,7 @@ export function stackFile(stack: string, from: string): string {
   return join(stackDirectory, `Pulumi.${stack}${extension}`);
 }
 
-/** Files that `--config-file` may have named, which Pulumi tells no program: those of a project, the nearest first. */
+/** Files that `--config-file` may have named, which Pulumi tells no program: those of a folder, then of the folders in it. */
 export function* configFilesIn(directory: string, depth = 3): Generator<string> {
   let entries: Dirent[];
   try {

@@ -101,7 +101,7 @@ export function loadStack(): StackArgs {
   const file = findSource(own, directory, project, given);
   const path = relative(directory, file);
   const shared = openShared(path, given.config[specKey], directory);
-  return readStackFile({ path, text: textOf(file), ...given, project, shared }).args;
+  return readStackFile({ path, text: readIfSmall(file), ...given, project, shared }).args;
 }
 
 /** The SDK has the function, but leaves it out of its types. Should it go, every key counts as one with a secret. */
@@ -112,7 +112,7 @@ function holdsSecret(key: string): boolean {
 /** The stack's own file, unless another one of the project has what Pulumi has (`--config-file`). */
 function findSource(own: string, directory: string, project: string, given: Given): string {
   const isSource = (file: string) => {
-    const text = textOf(file);
+    const text = readIfSmall(file);
     if (!text.includes("config")) return false;
     const read = readStackText(text, project);
     return isSourceOf(read, given) && read.config[specKey] === given.config[specKey];
@@ -123,7 +123,7 @@ function findSource(own: string, directory: string, project: string, given: Give
 }
 
 /** Empty where there is none to be had: it serves only to find lines and marks of secrets. */
-function textOf(file: string): string {
+function readIfSmall(file: string): string {
   try {
     const found = statSync(file);
     return found.isFile() && found.size <= 1024 * 1024 ? readTextFile(file) : "";
