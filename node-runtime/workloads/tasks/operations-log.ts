@@ -5,6 +5,7 @@
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import type { ChangeOperation, Committer } from "./committer.ts";
+import { following, readBetween } from "./following-reads.ts";
 import { ledgerKey, logPrefix } from "./layout.ts";
 import {
   chunkBound,
@@ -46,6 +47,9 @@ interface Place {
   readonly position: number;
 }
 
+/** Chunks that a page reads at once. */
+const chunksPerStep = 64;
+
 export class OperationsLog {
   readonly #store: Store;
   readonly #ledgers: LedgerReader;
@@ -73,10 +77,15 @@ export class OperationsLog {
       .filter((chunk) => chunk.revision <= revision)
       .sort((a, b) => (ascending ? a.revision - b.revision : b.revision - a.revision));
     const operations: Operation[] = [];
-    for (const chunk of wanted) {
-      // One more than wanted tells whether there are more.
-      if (operations.length > query.limit) break;
-      operations.push(...(await this.#records(chunk, place, ascending)));
+    // One more than wanted tells whether there are more.
+    while (wanted.length > 0 && operations.length <= query.limit) {
+      const step = wanted.splice(0, Math.min(chunksPerStep, query.limit + 1 - operations.length));
+      const values = await this.#values(step);
+      for (const chunk of step) {
+        const value = values.get(chunk.key);
+        if (value !== undefined && operations.length <= query.limit)
+          operations.push(...recordsOf(chunk, value, place, ascending));
+      }
     }
     return page(operations, query, revision);
   }
@@ -106,23 +115,29 @@ export class OperationsLog {
   }
 
   async #range(nodeId: string, options: Parameters<Store["range"]>[0]): Promise<LogChunk[]> {
-    const { entries } = await this.#store.range(options);
+    const { entries } = await this.#store.range({ ...options, ...following });
     return entries.map((entry) => readChunk(nodeId, entry));
   }
 
-  /** The wanted records of one chunk; none where it has been trimmed meanwhile. */
-  async #records(chunk: LogChunk, place: Place | undefined, ascending: boolean): Promise<Operation[]> {
-    const entry = await this.#store.get(chunk.key);
-    if (entry === null) return [];
-    const operations = decodeRecords(entry.value).map((record, position): Operation => {
-      return { ...record, nodeId: chunk.nodeId, revision: chunk.revision, position };
-    });
-    const wanted = operations.filter((operation) => {
-      if (place === undefined || operation.revision !== place.revision) return true;
-      return ascending ? operation.position >= place.position : operation.position < place.position;
-    });
-    return ascending ? wanted : wanted.reverse();
+  /** By key, without the chunks that have been trimmed meanwhile. Those of one node lie side by side. */
+  async #values(chunks: readonly LogChunk[]): Promise<Map<string, string>> {
+    const byNode = [...Map.groupBy(chunks, ({ nodeId }) => nodeId).values()];
+    const keys = byNode.map((own) => own.map(({ key }) => key));
+    const entries = await Promise.all(keys.map((own) => readBetween(this.#store, own)));
+    return new Map(entries.flat().flatMap((entry) => (entry === null ? [] : [[entry.key, entry.value]])));
   }
+}
+
+/** The wanted records of one chunk. */
+function recordsOf(chunk: LogChunk, value: string, place: Place | undefined, ascending: boolean): Operation[] {
+  const operations = decodeRecords(value).map((record, position): Operation => {
+    return { ...record, nodeId: chunk.nodeId, revision: chunk.revision, position };
+  });
+  const wanted = operations.filter((operation) => {
+    if (place === undefined || operation.revision !== place.revision) return true;
+    return ascending ? operation.position >= place.position : operation.position < place.position;
+  });
+  return ascending ? wanted : wanted.reverse();
 }
 
 function page(found: readonly Operation[], query: OperationsQuery, revision: number): OperationsPage {
@@ -194,7 +209,12 @@ export class LogTrimmer {
     const chunks: (LogChunk & { next: number })[] = [];
     let horizon = Number.POSITIVE_INFINITY;
     for (const [nodeId, { ledger }] of ledgers) {
-      const { entries, more } = await this.#store.range({ prefix: logPrefix(nodeId), keysOnly: true, limit });
+      const { entries, more } = await this.#store.range({
+        prefix: logPrefix(nodeId),
+        keysOnly: true,
+        limit,
+        ...following,
+      });
       const found = entries.map((entry) => readChunk(nodeId, entry));
       for (const [position, chunk] of found.entries()) {
         const next = found[position + 1]?.index ?? (more ? null : ledger.log.written);

@@ -7,7 +7,8 @@ import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import { pino } from "pino";
 import { Metrics } from "../../metrics/metrics.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
-import type { Store } from "../../store/store.ts";
+import { LateStore } from "../../store/late-store.ts";
+import type { Entry, ReadOptions, Store } from "../../store/store.ts";
 import { createTasksWorkload, type TasksWorkload } from "./index.ts";
 import { ledgerPrefix } from "./layout.ts";
 import { taskStatuses, type Task, type TaskStatus } from "./task.ts";
@@ -70,4 +71,47 @@ export async function recount(store: Store): Promise<Record<TaskStatus, number>>
 export async function indexKeys(store: Store): Promise<string[]> {
   const { entries } = await store.range({ prefix: "tasks/", keysOnly: true });
   return entries.map(({ key }) => key).filter((key) => !key.startsWith(ledgerPrefix) && !key.startsWith("tasks/log/"));
+}
+
+/** A read that a store was asked for. */
+export interface SeenRead {
+  /** The key, or where the range begins. */
+  readonly key: string;
+  readonly linearizable: boolean;
+  /** Reads that were under way when it began, and itself. */
+  readonly atOnce: number;
+  /** Entries with their values that it gave. */
+  readonly values: number;
+}
+
+/** The same store; each read is shown to `seen` after it was made and before it is answered. */
+export function watchReads(store: Store, seen: (read: SeenRead) => void | Promise<void>): Store {
+  let underWay = 0;
+  const watched = new LateStore();
+  watched.open(store);
+  const show = async (key: string, options: ReadOptions, reading: Promise<readonly (Entry | null)[]>) => {
+    const atOnce = (underWay += 1);
+    const values = (await reading).filter((entry) => entry !== null && entry.value !== "").length;
+    underWay -= 1;
+    await seen({ key, linearizable: options.consistency !== "stale", atOnce, values });
+  };
+  watched.get = async (key, options = {}) => {
+    const reading = store.get(key, options);
+    await show(
+      key,
+      options,
+      reading.then((entry) => [entry]),
+    );
+    return reading;
+  };
+  watched.range = async (options) => {
+    const reading = store.range(options);
+    await show(
+      "prefix" in options ? options.prefix : options.start,
+      options,
+      reading.then(({ entries }) => entries),
+    );
+    return reading;
+  };
+  return watched;
 }

@@ -1,0 +1,98 @@
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+import { jsonOf } from "../../common/json-text.ts";
+import { taskPrefix } from "./layout.ts";
+import { makeNode, openTestStore, type SeenRead, watchReads } from "./test-support.ts";
+
+/** Tasks of ten priorities, a third of them running, and what is read from then on. */
+async function filled(test: TestContext, count: number) {
+  const store = await openTestStore(test);
+  const { tasks: other } = makeNode(store, { nodeId: "node-2" });
+  await Promise.all(
+    Array.from({ length: count }, (_, n) => other.service.submit({ type: "build", priority: n % 10 }, "test")),
+  );
+  await other.dispatcher.claim({ workerId: "w", types: [], limit: count / 3, wait: 0 });
+  const reads: SeenRead[] = [];
+  const { tasks } = makeNode(watchReads(store, (read) => void reads.push(read)));
+  return { store, tasks, other, reads };
+}
+
+const quorumReads = (reads: readonly SeenRead[]) => reads.filter((read) => read.linearizable).length;
+
+describe("a page of tasks", () => {
+  it("asks a quorum once, first of all, and reads few tasks at a time", async (test) => {
+    const { tasks, reads } = await filled(test, 300);
+    for (const [query, length, mostReads] of [
+      [{}, 300, 21],
+      [{ types: ["none"] }, 0, 21],
+      [{ status: "running" }, 100, 105],
+      [{ status: "pending" }, 200, 201],
+      [{ status: "pending", types: ["none", "nor"] }, 0, 1],
+    ] as const) {
+      reads.length = 0;
+      const page = await tasks.reader.list({ ...query, limit: 1_000, order: "descending" });
+      const said = JSON.stringify(query);
+      assert.deepEqual([page.tasks.length, quorumReads(reads), reads[0]?.linearizable], [length, 1, true], said);
+      assert.ok(reads.length <= mostReads, `${said}: ${reads.length} reads`);
+      assert.ok(
+        reads.slice(1).every(({ atOnce, values }) => atOnce <= 33 && values <= 32),
+        said,
+      );
+      assert.ok(
+        page.tasks.every(({ task, claim }) => (task.status === "running") === (claim !== null)),
+        said,
+      );
+    }
+  });
+
+  it("ends after a thousand that don't match, and the next one goes on there", async (test) => {
+    const { tasks, other } = await filled(test, 1_002);
+    const { located } = await other.service.submit({ type: "rare" }, "test");
+    const query = { types: ["rare"], limit: 1, order: "ascending" } as const;
+    const first = await tasks.reader.list(query);
+    const second = await tasks.reader.list({ ...query, cursor: first.nextCursor ?? "" });
+    assert.deepEqual(
+      [first.tasks, second.tasks.map(({ task }) => task.id), second.nextCursor],
+      [[], [located.task.id], null],
+    );
+  });
+
+  it("keeps no payloads, but the error", async (test) => {
+    const { tasks } = makeNode(await openTestStore(test));
+    const { id } = (await tasks.service.submit({ type: "build", payload: jsonOf("large") }, "test")).located.task;
+    const [held] = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 0 });
+    await tasks.service.fail(id, held?.claim?.token ?? 0, { message: "no", details: jsonOf([1]), retryable: false });
+    const [listed] = (await tasks.reader.list({ limit: 1, order: "ascending" })).tasks;
+    assert.deepEqual([listed?.task.payload, listed?.task.error?.details], ["null", "[1]"]);
+  });
+
+  it("leaves out what has left its status since the index was read, and is filled up", async (test) => {
+    const { store, other } = await filled(test, 30);
+    const query = { status: "pending", limit: 5, order: "ascending" } as const;
+    let claimed = false;
+    const { tasks } = makeNode(
+      watchReads(store, async ({ key }) => {
+        if (claimed || key.startsWith(taskPrefix)) return;
+        claimed = true;
+        await other.dispatcher.claim({ workerId: "w", types: [], limit: 3, wait: 0 });
+      }),
+    );
+    const page = await tasks.reader.list(query);
+    assert.deepEqual(page, await other.reader.list(query));
+  });
+});
+
+it("a page of operations asks a quorum once, and reads the log of each node by ranges", async (test) => {
+  const { tasks, other, reads } = await filled(test, 3);
+  for (let n = 0; n < 80; n += 1) await (n % 2 === 0 ? tasks : other).service.submit({ type: "build" }, "test");
+  reads.length = 0;
+  const { operations } = await tasks.operations.read({ limit: 75, order: "descending" });
+  // The ledgers, then for each of the two nodes its keys and two steps of values.
+  assert.deepEqual([operations.length, quorumReads(reads), reads.length], [75, 1, 7]);
+});
+
+it("the oldest pending task is found among all priorities with one question to a quorum", async (test) => {
+  const { tasks, reads } = await filled(test, 30);
+  assert.equal((await tasks.reader.oldestPending())?.task.priority, 0);
+  assert.equal(quorumReads(reads), 1);
+});
