@@ -1,10 +1,11 @@
 /**
  * Gives tasks to the claim requests of this node. All requests that are there at the same time are served by one reading
- * of the queue and one transaction; those that find nothing wait until the queue changes. Which node wins a task is
- * decided by the store: a claim that comes second fails on the task's revision, and its request tries the next one.
+ * of the queue and one transaction; those that find nothing wait until a task comes that they can take. Which node wins a
+ * task is decided by the store: a claim that comes second fails on the task's revision, and its request tries the next one.
  */
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
+import { following } from "./following-reads.ts";
 import { idOfKey, type LocatedTask, queueOrder, queuePrefix, typeQueuePrefix } from "./layout.ts";
 import { maintenanceProblem, notInMaintenance, type Maintenance } from "./maintenance.ts";
 import type { TaskMetrics } from "./metrics.ts";
@@ -12,6 +13,7 @@ import type { TaskSettings } from "./settings.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { TransitionWriter } from "./transition-writer.ts";
 import { claim, passDeadline, release } from "./transitions.ts";
+import { WaitingLine } from "./waiting-line.ts";
 
 interface ClaimRequest {
   readonly workerId: string;
@@ -46,10 +48,11 @@ const maximumLostRounds = 8;
 
 interface Waiter {
   readonly request: ClaimRequest;
+  /** Counts the requests as they come. */
+  readonly arrival: number;
+  readonly queues: readonly string[];
   readonly claimed: LocatedTask[];
   readonly finish: (problem?: unknown) => void;
-  /** Has looked at the queue as of this wake and found nothing. */
-  lookedAt: number;
   lostRounds: number;
   /** Its time is up: it takes what is there and waits no more. */
   late: boolean;
@@ -59,8 +62,8 @@ interface Waiter {
 
 export class ClaimDispatcher {
   readonly #parts: DispatcherParts;
-  readonly #waiters = new Set<Waiter>();
-  #wakes = 0;
+  readonly #line = new WaitingLine<Waiter>();
+  #arrivals = 0;
   #waitingEnded = false;
   #running: Promise<void> | null = null;
 
@@ -70,7 +73,7 @@ export class ClaimDispatcher {
 
   /** Requests that wait. */
   get waiting(): number {
-    return this.#waiters.size;
+    return this.#line.all.size;
   }
 
   /**
@@ -81,7 +84,7 @@ export class ClaimDispatcher {
     return new Promise((resolve, reject) => {
       const giveUp = () => {
         waiter.late = true;
-        waiter.lookedAt = -1;
+        this.#line.rouse(waiter);
         this.#pump();
       };
       const timer = request.wait > 0 ? setTimeout(giveUp, request.wait) : undefined;
@@ -91,40 +94,44 @@ export class ClaimDispatcher {
       };
       const waiter: Waiter = {
         request,
+        arrival: (this.#arrivals += 1),
+        queues: queuesOf(request),
         claimed: [],
-        lookedAt: -1,
         lostRounds: 0,
         late: request.wait <= 0 || this.#waitingEnded,
-        crowded: request.wait > 0 && this.#waiters.size >= this.#parts.settings().maxWaiting,
+        crowded: request.wait > 0 && this.waiting >= this.#parts.settings().maxWaiting,
         finish: (problem) => {
           clearTimeout(timer);
           request.signal?.removeEventListener("abort", leave);
-          if (!this.#waiters.delete(waiter)) return;
+          if (!this.#line.remove(waiter)) return;
           if (problem === undefined || waiter.claimed.length > 0) resolve(waiter.claimed);
           else reject(problem instanceof Error ? problem : new Error("the claim failed", { cause: problem }));
         },
       };
       request.signal?.addEventListener("abort", leave, { once: true });
-      this.#waiters.add(waiter);
+      this.#line.add(waiter);
       if (request.signal?.aborted === true) leave();
       else this.#pump();
     });
   }
 
-  /** The queue, or what may be claimed, has changed: those who wait look again. */
-  wake(): void {
-    this.#wakes += 1;
-    if (this.#waiters.size > 0) this.#pump();
+  /** Tasks were queued; `types` has the type of each. Without it any may have been, and all who wait look again. */
+  wake(types?: readonly string[]): void {
+    if (types === undefined) for (const waiter of this.#line.all) this.#line.rouse(waiter);
+    else {
+      for (const [type, tasks] of Map.groupBy(types, (type) => type)) {
+        this.#line.rouseFirst(typeQueuePrefix(type), tasks.length);
+      }
+      this.#line.rouseFirst(queuePrefix, types.length);
+    }
+    this.#pump();
   }
 
   /** From now on nobody waits any more: those who do are answered, and later requests take what is there. */
   endWaiting(): void {
     this.#waitingEnded = true;
-    for (const waiter of this.#waiters) {
-      waiter.late = true;
-      waiter.lookedAt = -1;
-    }
-    if (this.#waiters.size > 0) this.#pump();
+    for (const waiter of this.#line.all) waiter.late = true;
+    this.wake();
   }
 
   /** Answers everyone who waits, and resolves when no round is under way. */
@@ -134,68 +141,60 @@ export class ClaimDispatcher {
   }
 
   #pump(): void {
-    this.#running ??= this.#run();
+    if (this.#line.roused.size > 0) this.#running ??= this.#run();
   }
 
   async #run(): Promise<void> {
     // Requests of the same turn of the event loop share the first round.
     await new Promise((resolve) => setImmediate(resolve));
-    for (;;) {
+    while (this.#line.roused.size > 0) {
       const round = this.#selectRound();
-      if (round.length === 0) break;
-      const wakes = this.#wakes;
+      const queues = new Set(round.flatMap((waiter) => waiter.queues));
       try {
-        await this.#round(round, wakes);
+        await this.#round(round, queues);
       } catch (error) {
         for (const waiter of round) waiter.finish(error);
+        // They may have been the only ones who were told of a task.
+        for (const queue of queues) this.#line.rouseFirst(queue, tasksPerRound);
       }
     }
     this.#running = null;
   }
 
+  /** Who has waited longest comes first in it. */
   #selectRound(): Waiter[] {
     const round: Waiter[] = [];
     const queues = new Set<string>();
     let wanted = 0;
-    for (const waiter of this.#waiters) {
-      if (waiter.lookedAt === this.#wakes) continue;
-      for (const queue of queuesOf(waiter.request)) queues.add(queue);
+    for (const waiter of this.#line.roused) {
+      for (const queue of waiter.queues) queues.add(queue);
       if (round.length > 0 && queues.size > queuesPerRound) break;
+      this.#line.looks(waiter);
       round.push(waiter);
       wanted += waiter.request.limit - waiter.claimed.length;
       if (wanted >= tasksPerRound) break;
     }
-    return round;
+    return round.sort((a, b) => a.arrival - b.arrival);
   }
 
-  async #round(round: readonly Waiter[], wakes: number): Promise<void> {
-    const [state, candidates] = await Promise.all([this.#parts.maintenance.read(), this.#readQueues(round)]);
-    if (state !== null) {
+  async #round(round: readonly Waiter[], queues: ReadonlySet<string>): Promise<void> {
+    const [state, candidates] = await Promise.all([this.#parts.maintenance.read(), this.#readQueues(queues)]);
+    const taken = new Set<string>();
+    if (state === null) {
+      await Promise.all(round.map((waiter) => this.#serve(waiter, assign(waiter, candidates, taken))));
+    } else {
       const problem = maintenanceProblem("claims", state, this.#parts.settings().maintenanceRetryAfter);
       for (const waiter of round) waiter.finish(problem);
-      return;
     }
-    const taken = new Set<string>();
-    await Promise.all(
-      round.map(async (waiter) => {
-        const keys = assign(waiter, candidates, taken);
-        // Every claim is awaited, also when another one fails: what was won must reach the worker.
-        const tries = await Promise.allSettled(keys.map((key) => this.#claim(waiter, key)));
-        const failure = tries.find((result) => result.status === "rejected");
-        if (failure === undefined)
-          this.#settle(
-            waiter,
-            tries.map((result) => (result.status === "fulfilled" ? result.value : "lost")),
-            wakes,
-          );
-        else waiter.finish(failure.reason);
-      }),
-    );
+    // A queue is looked at until it is seen empty: it may go on behind its head, and a claim may have failed.
+    for (const [queue, keys] of candidates) {
+      const left = keys.filter((key) => !taken.has(queueOrder(key))).length;
+      this.#line.rouseFirst(queue, Math.max(left, 1));
+    }
   }
 
-  /** The heads of all queues that the round is about, by queue. */
-  async #readQueues(round: readonly Waiter[]): Promise<Map<string, readonly string[]>> {
-    const queues = new Set(round.flatMap((waiter) => queuesOf(waiter.request)));
+  /** The heads of the queues that are not empty, by queue. */
+  async #readQueues(queues: ReadonlySet<string>): Promise<Map<string, readonly string[]>> {
     const candidates = new Map<string, readonly string[]>();
     await Promise.all(
       [...queues].map(async (prefix) => {
@@ -210,10 +209,22 @@ export class ClaimDispatcher {
     return candidates;
   }
 
+  async #serve(waiter: Waiter, keys: readonly string[]): Promise<void> {
+    // Every claim is awaited, also when another one fails: what was won must reach the worker.
+    const tries = await Promise.allSettled(keys.map((key) => this.#claim(waiter, key)));
+    const failure = tries.find((result) => result.status === "rejected");
+    if (failure === undefined)
+      this.#settle(
+        waiter,
+        tries.map((result) => (result.status === "fulfilled" ? result.value : "lost")),
+      );
+    else waiter.finish(failure.reason);
+  }
+
   async #claim(waiter: Waiter, key: string): Promise<ClaimResult> {
     const { reader, writer, metrics, settings, now } = this.#parts;
     const { workerId } = waiter.request;
-    const located = await reader.find(idOfKey(key));
+    const located = await reader.find(idOfKey(key), following);
     if (located === null) return "lost";
     const late = passDeadline(located, now());
     if (late !== null) {
@@ -227,7 +238,7 @@ export class ClaimDispatcher {
       metrics.conflict();
       return "lost";
     }
-    if (this.#waiters.has(waiter)) waiter.claimed.push(outcome.located);
+    if (this.#line.all.has(waiter)) waiter.claimed.push(outcome.located);
     else await this.#giveBack(outcome.located, workerId);
     return "won";
   }
@@ -238,17 +249,17 @@ export class ClaimDispatcher {
     if (transition !== null) await this.#parts.writer.write(located, transition, { actor: workerId });
   }
 
-  #settle(waiter: Waiter, results: readonly ClaimResult[], wakes: number): void {
+  #settle(waiter: Waiter, results: readonly ClaimResult[]): void {
     const won = results.filter((result) => result === "won").length;
     if (won > 0 && (waiter.claimed.length >= waiter.request.limit || won < results.length)) waiter.finish();
     else if (results.length === 0) {
       if (waiter.claimed.length > 0 || waiter.late) waiter.finish();
       else if (waiter.crowded) waiter.finish(tooManyWait(this.#parts.settings().maxWaiting));
-      else waiter.lookedAt = wakes;
     } else if (results.every((result) => result === "lost")) {
       waiter.lostRounds += 1;
       if (waiter.lostRounds === maximumLostRounds) waiter.finish(lostTooOften());
     } else waiter.lostRounds = 0;
+    if (results.length > 0) this.#line.rouse(waiter);
   }
 }
 
@@ -273,7 +284,7 @@ function queuesOf({ types }: ClaimRequest): string[] {
 /** The best tasks for a request that nobody has taken in this round. */
 function assign(waiter: Waiter, candidates: ReadonlyMap<string, readonly string[]>, taken: Set<string>): string[] {
   const wanted = Math.min(tasksPerRound, waiter.request.limit - waiter.claimed.length);
-  const free = queuesOf(waiter.request)
+  const free = waiter.queues
     .flatMap((queue) => candidates.get(queue) ?? [])
     .filter((key) => !taken.has(queueOrder(key)))
     .sort((a, b) => (queueOrder(a) < queueOrder(b) ? -1 : 1))

@@ -54,8 +54,8 @@ export function createTasksWorkload(
   const dispatcher = new ClaimDispatcher({ store, reader, writer, maintenance, metrics, settings, now });
   const service = new TaskService({ store, reader, writer, committer, ledgers, maintenance, metrics, settings, now });
   const operations = new OperationsLog(store, ledgers);
-  const watch = new QueueWatch(store, log, () => {
-    dispatcher.wake();
+  const watch = new QueueWatch(store, log, (types) => {
+    dispatcher.wake(types);
   });
   registerGauges(context.metrics, {
     ledger: () => ledgers.sum(),

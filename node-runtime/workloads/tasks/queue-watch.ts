@@ -8,15 +8,17 @@ import { queuePrefix } from "./layout.ts";
 /** Between two watches, where the store is in trouble. */
 const pause = 1_000;
 
+type OnQueued = (types?: readonly string[]) => void;
+
 export class QueueWatch {
   readonly #store: Store;
   readonly #log: Logger;
-  readonly #onQueued: () => void;
+  readonly #onQueued: OnQueued;
   readonly #stop = new AbortController();
   #done: Promise<void> | null = null;
 
-  /** @param onQueued called after tasks were queued, and whenever that may have been missed */
-  constructor(store: Store, log: Logger, onQueued: () => void) {
+  /** @param onQueued called with the type of each task that was queued; without types where some may have been missed */
+  constructor(store: Store, log: Logger, onQueued: OnQueued) {
     this.#store = store;
     this.#log = log;
     this.#onQueued = onQueued;
@@ -47,8 +49,10 @@ export class QueueWatch {
   async #follow(signal: AbortSignal): Promise<void> {
     let begun = false;
     for await (const { events } of this.#store.watch({ prefix: queuePrefix, signal })) {
+      const types = events.flatMap((event) => (event.type === "put" ? [event.entry.value] : []));
       // The first batch says that the watch has begun: what was queued before it has to be looked for.
-      if (!begun || events.some((event) => event.type === "put")) this.#onQueued();
+      if (!begun) this.#onQueued();
+      else if (types.length > 0) this.#onQueued(types);
       begun = true;
     }
   }

@@ -1,0 +1,144 @@
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { queuePrefix, typeQueuePrefix } from "./layout.ts";
+import { makeNode, openTestStore, watchReads } from "./test-support.ts";
+
+/** A node without its watch: it learns of tasks only where a test tells it. */
+async function setUp(test: TestContext) {
+  // Before the store is closed.
+  test.after(() => dispatcher.stop());
+  const store = await openTestStore(test);
+  const other = makeNode(store, { nodeId: "node-2" }).tasks;
+  const looks: string[] = [];
+  let afterLook: (() => unknown) | undefined;
+  const { dispatcher } = makeNode(
+    watchReads(store, async ({ key }) => {
+      if (!key.startsWith("tasks/queue/")) return;
+      looks.push(key);
+      const work = afterLook;
+      afterLook = undefined;
+      await work?.();
+    }),
+  ).tasks;
+  return {
+    dispatcher,
+    other,
+    looks,
+    /** Has work done between the next reading of a queue and its answer. */
+    duringLook: (work: () => unknown) => (afterLook = work),
+    submit: (type: string, priority = 5) => other.service.submit({ type, priority }, "test"),
+    /** A wait that no test outlasts. Gives the types of what it got. */
+    wait: async (types: string[], signal = new AbortController().signal) =>
+      (await dispatcher.claim({ workerId: "w", types, limit: 1, wait: 600_000, signal })).map(({ task }) => task.type),
+    /** Resolves when all who were roused before have looked. */
+    settled: async () => {
+      await dispatcher.claim({ workerId: "w", types: ["nothing"], limit: 1, wait: 0 });
+      await nextTurn();
+      return looks.splice(0).filter((queue) => queue !== typeQueuePrefix("nothing"));
+    },
+  };
+}
+
+describe("a new task", { timeout: 20_000 }, () => {
+  it("has one worker look who can take it, the one that has waited longest, however many wait", async (test) => {
+    const { dispatcher, submit, wait, settled } = await setUp(test);
+    const waiting = Array.from({ length: 500 }, (_, n) => wait(["shared", `own-${n}`]));
+    await settled();
+    await submit("unwanted");
+    dispatcher.wake(["unwanted"]);
+    assert.deepEqual(await settled(), []);
+    await submit("shared");
+    dispatcher.wake(["shared"]);
+    assert.deepEqual(await waiting[0], ["shared"]);
+    // The second finds that nothing is left.
+    assert.deepEqual(await settled(), ["shared", "own-0", "shared", "own-1"].map(typeQueuePrefix));
+    assert.equal(dispatcher.waiting, 499);
+  });
+
+  it("goes to a worker of every type that came before one of its own type", async (test) => {
+    const { dispatcher, submit, wait, settled } = await setUp(test);
+    const [any] = [wait([]), wait(["build"])];
+    assert.ok((await settled()).includes(queuePrefix));
+    await submit("build");
+    dispatcher.wake(["build"]);
+    assert.deepEqual(await any, ["build"]);
+  });
+
+  it("is seen by a worker that had just read its empty queue", async (test) => {
+    const { dispatcher, submit, wait, duringLook } = await setUp(test);
+    duringLook(async () => {
+      await submit("build");
+      dispatcher.wake(["build"]);
+    });
+    assert.deepEqual(await wait(["build"]), ["build"]);
+  });
+
+  for (const when of ["before it looks", "while it looks"]) {
+    it(`goes to the next worker where the first one leaves ${when}`, async (test) => {
+      const { dispatcher, submit, wait, settled, duringLook } = await setUp(test);
+      const gone = new AbortController();
+      const [first, second] = [wait(["build"], gone.signal), wait(["build"])];
+      await settled();
+      await submit("build");
+      dispatcher.wake(["build"]);
+      if (when === "before it looks") gone.abort();
+      else
+        duringLook(() => {
+          gone.abort();
+        });
+      assert.deepEqual([await first, await second], [[], ["build"]]);
+    });
+  }
+
+  it("goes to the next worker where the first one takes a task of another type", async (test) => {
+    const { dispatcher, submit, wait, settled } = await setUp(test);
+    const waiting = [wait(["build", "deploy"]), wait(["build"])];
+    await settled();
+    await Promise.all([submit("build"), submit("deploy", 9)]);
+    dispatcher.wake(["build", "deploy"]);
+    assert.deepEqual(await Promise.all(waiting), [["deploy"], ["build"]]);
+  });
+
+  it("goes to the next worker where the first one's reading fails", async (test) => {
+    const { dispatcher, submit, wait, settled, duringLook } = await setUp(test);
+    const [first, second] = [wait(["build"]), wait(["build"])];
+    await settled();
+    await submit("build");
+    duringLook(() => Promise.reject(new Error("no answer")));
+    dispatcher.wake(["build"]);
+    await assert.rejects(first, /no answer/);
+    assert.deepEqual(await second, ["build"]);
+  });
+
+  it("leaves a worker waiting for the next one where another node was quicker", async (test) => {
+    const { dispatcher, other, submit, wait, settled, duringLook } = await setUp(test);
+    const waiting = wait(["build"]);
+    await settled();
+    await submit("build");
+    duringLook(async () => {
+      await other.dispatcher.claim({ workerId: "there", types: [], limit: 1, wait: 0 });
+      await submit("build");
+    });
+    dispatcher.wake(["build"]);
+    assert.deepEqual(await waiting, ["build"]);
+  });
+
+  it("is followed by all others of its queue, beyond what one round reads", async (test) => {
+    const { dispatcher, submit, wait, settled } = await setUp(test);
+    const waiting = Array.from({ length: 150 }, () => wait(["build"]));
+    await settled();
+    await Promise.all(waiting.map(() => submit("build")));
+    dispatcher.wake(["build"]);
+    assert.equal((await Promise.all(waiting)).flat().length, 150);
+  });
+
+  it("is found where the watch may have missed it", async (test) => {
+    const { dispatcher, submit, wait, settled } = await setUp(test);
+    const waiting = [wait(["build"]), wait(["deploy"])];
+    await settled();
+    await Promise.all([submit("build"), submit("deploy")]);
+    dispatcher.wake();
+    assert.deepEqual(await Promise.all(waiting), [["build"], ["deploy"]]);
+  });
+});
