@@ -1,5 +1,5 @@
 /** Reads YAML and JSON that people wrote. What is wrong is told by its place, never by its content: that may be a secret. */
-import { type Document, type ErrorCode, LineCounter, parseAllDocuments, visit } from "yaml";
+import { type Document, type ErrorCode, isScalar, LineCounter, parseAllDocuments, visit } from "yaml";
 import { findJsonFault } from "./json-fault.ts";
 import { pulumiScalar } from "./yaml-scalars.ts";
 
@@ -52,7 +52,6 @@ const reasons: Partial<Record<ErrorCode, string>> = {
   BAD_INDENT: "the indentation doesn't fit, or a bracket before isn't closed",
   BAD_SCALAR_START: `no value can begin with this character; ${quoteIt}`,
   BLOCK_AS_IMPLICIT_KEY: `a second key in one line, or a line that is indented too far; ${quoteIt}`,
-  DUPLICATE_KEY: duplicateKey,
   MISSING_CHAR: "something is missing: a closing quote or bracket, a comma, a colon or a space",
   MULTILINE_IMPLICIT_KEY: "a key without its colon, or without the space after it",
   RESOURCE_EXHAUSTION: "it is nested too deep",
@@ -64,7 +63,13 @@ export function readDocuments(marked: string, dialect: Dialect = "yaml"): ReadTe
   const text = marked.replace(/^\ufeff/, "");
   const lineCounter = new LineCounter();
   // Its warnings go to the terminal, and quote the file.
-  const trees = parseAllDocuments(text, { lineCounter, merge: true, prettyErrors: false, logLevel: "error" });
+  const trees = parseAllDocuments(text, {
+    lineCounter,
+    merge: true,
+    prettyErrors: false,
+    logLevel: "error",
+    uniqueKeys: false,
+  });
   const placeOf = (offset: number): Location => {
     const { line, col } = lineCounter.linePos(offset);
     return { line: Math.max(line, 1), column: Math.max(col, 1) };
@@ -87,12 +92,27 @@ interface Mistake {
 }
 
 function syntaxMistakes(trees: readonly Document[]): Mistake[] {
-  const errors = trees.flatMap((tree) => tree.errors).sort((a, b) => a.pos[0] - b.pos[0]);
-  const first = errors.find(({ code }) => code !== "DUPLICATE_KEY");
-  return (first === undefined ? errors : [first]).map(({ code, pos }) => ({
-    message: reasons[code] ?? `YAML has no place for what stands here; ${quoteIt}`,
-    offset: pos[0],
-  }));
+  const [first] = trees.flatMap((tree) => tree.errors).sort((a, b) => a.pos[0] - b.pos[0]);
+  if (first === undefined) return trees.flatMap(duplicateKeys).sort((a, b) => a.offset - b.offset);
+  return [
+    { message: reasons[first.code] ?? `YAML has no place for what stands here; ${quoteIt}`, offset: first.pos[0] },
+  ];
+}
+
+/** The parser's own check compares each key with all before it: seconds for a map of thousands. */
+function duplicateKeys(tree: Document): Mistake[] {
+  const mistakes: Mistake[] = [];
+  visit(tree, {
+    Map(_, { items }) {
+      const seen = new Set<unknown>();
+      for (const { key } of items) {
+        if (!isScalar(key)) continue;
+        if (seen.has(key.value)) mistakes.push({ message: duplicateKey, offset: key.range?.[0] ?? 0 });
+        seen.add(key.value);
+      }
+    },
+  });
+  return mistakes;
 }
 
 function valueOf(tree: Document, dialect: Dialect): { value: unknown } | Mistake {
