@@ -153,14 +153,7 @@ async function openEtcd(node: NodeParts): Promise<Engine> {
 
 async function openEmbedded({ deps: { log, config, now } }: NodeParts): Promise<Engine> {
   const { openEmbeddedEngine } = await import("./engine/embedded-engine.ts");
-  return openEmbeddedEngine({
-    config: config.current,
-    now,
-    onHealthChange: (healthy, reason) => {
-      if (healthy) log.info("the store takes writes again");
-      else log.error({ reason }, "the store takes no writes");
-    },
-  });
+  return openEmbeddedEngine({ config, log, now });
 }
 
 function workloadPhase(node: NodeParts): StartPhase {

@@ -1,3 +1,5 @@
+import { formatSize } from "../common/format-size.ts";
+
 /** Whether a write that failed can have been applied: `unknown` means that only a read can tell. */
 export type WriteOutcome = "not-applied" | "unknown";
 
@@ -28,6 +30,14 @@ export class StoreUnavailableError extends StoreError {
   constructor(message: string, outcome: WriteOutcome, options?: ErrorOptions) {
     super(message, options);
     this.outcome = outcome;
+  }
+}
+
+/** Live data has reached the limit of the store, and the write would have added to it. */
+export class StoreFullError extends StoreUnavailableError {
+  constructor(maximumBytes: number) {
+    const advice = "delete keys or tasks, or raise the limit; until then nothing can be added";
+    super(`the data has reached storage.max_size (${formatSize(maximumBytes)}): ${advice}`, "not-applied");
   }
 }
 

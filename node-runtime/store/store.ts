@@ -207,6 +207,8 @@ export interface StoreStatus {
   readonly sizeBytes: number | null;
   /** Bytes of the write-ahead log; null where the engine does not tell. */
   readonly walBytes: number | null;
+  /** Share of its limit that live data takes; only the embedded store can tell that from history. */
+  readonly usedShare?: number;
   /** Whether writes are accepted. */
   readonly healthy: boolean;
   /** The latest failure of the store itself, kept after recovery; null if there was none. */

@@ -1,38 +1,57 @@
 /** The engine of a lone node: SQLite in its own process. */
 import { join } from "node:path";
-import type { NodeConfig } from "@quorumkit/schema";
+import { parseSize } from "@quorumkit/schema";
+import type { Logger } from "pino";
+import { spacePrefix } from "../../api/key-value/space.ts";
+import type { LiveConfig } from "../../config/live-config.ts";
 import { settleRestore } from "../../backup/restore/switch.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
 import { refuseOtherEngine } from "../../cluster/formation/records.ts";
 import { embeddedSource } from "../../backup/making/embedded-source.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import type { Store } from "../../store/store.ts";
+import { taskPrefix } from "../../workloads/tasks/layout.ts";
 import { claimData } from "../../cluster/claim.ts";
 import type { Engine } from "./engine.ts";
 
-export interface EmbeddedEngineOptions {
-  config: NodeConfig;
+interface EmbeddedEngineOptions {
+  config: LiveConfig;
+  log: Logger;
   /** Milliseconds since the epoch. */
   now: () => number;
-  /** Told when writes are no longer accepted, and when they are again. */
-  onHealthChange: (healthy: boolean, reason: string | undefined) => void;
 }
 
 /** @throws ForeignDataError, and what opening the store throws */
-export async function openEmbeddedEngine({ config, now, onHealthChange }: EmbeddedEngineOptions): Promise<Engine> {
+export async function openEmbeddedEngine({ config: live, log, now }: EmbeddedEngineOptions): Promise<Engine> {
+  const config = live.current;
   const directory = join(config.storage.dataDir, "store");
   await settleRestore(config);
   await refuseOtherEngine(config);
   const store = await openEmbeddedStore({
     directory,
     historyLimit: config.consensus.maxLogSize,
+    maximumBytes: parseSize(config.storage.maxSize),
+    // What clients bring. Tasks that are there still grow by their results: they have to end before they can go.
+    additions: { keys: [spacePrefix, taskPrefix], values: [spacePrefix] },
     onHealthChange: (healthy, error) => {
-      onHealthChange(healthy, error?.message);
+      if (healthy) log.info("the store takes writes again");
+      else log.error({ reason: error?.message }, "the store takes no writes");
     },
   });
+  if (!store.canShrink) {
+    log.warn(
+      "the store's file can't shrink yet: that needs a start with at most 1 GiB of data, and three times that free",
+    );
+  }
   try {
     const term = await claimData(store, config);
     await noteElection(store, config.node.id, term);
+    const follow = (): void => {
+      store.limitTo(parseSize(live.current.storage.maxSize));
+    };
+    // The config may have been reloaded meanwhile.
+    follow();
+    const unsubscribe = live.subscribe(follow);
     return {
       store,
       source: embeddedSource({ store, file: join(directory, "store.sqlite"), now }),
@@ -40,7 +59,10 @@ export async function openEmbeddedEngine({ config, now, onHealthChange }: Embedd
       pid: () => undefined,
       metricsText: () => Promise.resolve(""),
       handOver: () => Promise.resolve(),
-      close: () => store.close(),
+      close: () => {
+        unsubscribe();
+        return store.close();
+      },
     };
   } catch (error) {
     await store.close();

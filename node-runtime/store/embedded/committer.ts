@@ -5,16 +5,17 @@ import {
   RevisionCompactedError,
   RevisionInFutureError,
   StoreClosedError,
+  StoreFullError,
   StoreUnavailableError,
   type StoreError,
   type WriteOutcome,
 } from "../errors.ts";
 import { LatencyRecorder } from "../latency.ts";
 import {
+  type CommittedState,
   type FromWorker,
   type OpenedState,
   startWriteThread,
-  type StoreState,
   type WorkerSettings,
   type WriteAnswer,
   type WriteRefusal,
@@ -39,7 +40,7 @@ interface Waiting {
 
 interface CommitterEvents {
   /** After each commit, before its requests are answered. */
-  committed(state: StoreState): void;
+  committed(state: CommittedState): void;
   /** Writing works again after a failure; what was thought to be known may have changed. */
   recovered(state: OpenedState): void;
   healthChanged(healthy: boolean, error: StoreFailure | null): void;
@@ -53,6 +54,8 @@ export interface StoreFailure {
 
 function refusalError(answer: WriteRefusal): StoreError {
   switch (answer.kind) {
+    case "full":
+      return new StoreFullError(answer.maximumBytes);
     case "lease-not-found":
       return new LeaseNotFoundError(answer.lease);
     case "compacted":
@@ -63,7 +66,7 @@ function refusalError(answer: WriteRefusal): StoreError {
 }
 
 export class Committer {
-  readonly #settings: WorkerSettings;
+  readonly #settings: () => WorkerSettings;
   readonly #events: CommitterEvents;
   readonly latency = new LatencyRecorder();
   #thread: WriteThreadHandle | null = null;
@@ -82,7 +85,7 @@ export class Committer {
   readonly #stopProbing = new AbortController();
   #probeInFlight = false;
 
-  constructor(settings: WorkerSettings, events: CommitterEvents) {
+  constructor(settings: () => WorkerSettings, events: CommitterEvents) {
     this.#settings = settings;
     this.#events = events;
   }
@@ -97,7 +100,7 @@ export class Committer {
 
   /** @throws StoreCorruptError, StoreFormatError, StoreUnavailableError */
   async open(): Promise<OpenedState> {
-    const { thread, state } = await startWriteThread(this.#settings, {
+    const { thread, state } = await startWriteThread(this.#settings(), {
       message: (message) => {
         this.#receive(message);
       },
@@ -164,7 +167,8 @@ export class Committer {
     const batch = this.#queue.slice(0, count);
     this.#queue = this.#queue.slice(count);
     this.#inFlight = batch;
-    thread.send({ kind: "batch", requests: JSON.stringify(batch.map((waiting) => waiting.request)) });
+    const requests = JSON.stringify(batch.map((waiting) => waiting.request));
+    thread.send({ kind: "batch", requests, maximumBytes: this.#settings().maximumBytes });
   }
 
   #receive(message: FromWorker): void {

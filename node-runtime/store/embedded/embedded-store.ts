@@ -1,7 +1,7 @@
 /** The store of a lone node: SQLite in its own process. Opened by `openEmbeddedStore`, at the end. */
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { StoreClosedError } from "../errors.ts";
+import { StoreClosedError, StoreFullError } from "../errors.ts";
 import { selectionInterval } from "../keys.ts";
 import type {
   Checksum,
@@ -32,8 +32,9 @@ import { LeaseClock } from "./lease.ts";
 import { type DirectoryLock, lockDirectory } from "./lock.ts";
 import { computeChecksum, Reader, type Snapshot, writeSnapshot } from "./reader.ts";
 import { openForReading } from "./schema.ts";
+import { usedShare } from "./space.ts";
 import { WatchHub } from "./watch.ts";
-import type { OpenedState, StoreState } from "./write-thread.ts";
+import type { Additions, CommittedState } from "./write-thread.ts";
 
 interface EmbeddedParts {
   readonly file: string;
@@ -42,9 +43,13 @@ interface EmbeddedParts {
   readonly reader: Reader;
   readonly hub: WatchHub;
   readonly leases: LeaseClock;
-  /** Revisions of history to keep, at least. */
-  readonly historyLimit: number;
+  /** Of the database; the committer sends it along with each batch. */
+  readonly limit: { bytes: number };
+  readonly onHealthChange: EmbeddedStoreOptions["onHealthChange"];
 }
+
+/** Between two steps of tidying, which leaves most of the write thread to writes. */
+const tidyPauseMilliseconds = 20;
 
 async function fileSize(path: string): Promise<number> {
   return stat(path).then(
@@ -57,25 +62,39 @@ async function fileSize(path: string): Promise<number> {
 class EmbeddedStore implements Store {
   readonly limits = storeLimits;
   readonly #parts: EmbeddedParts;
-  #compactRevision: number;
-  /** A compaction or a trim step is under way. */
-  #tidying = false;
-  #trimNeeded = true;
+  #state: CommittedState;
+  /** Set while live data is at the limit. */
+  #full: StoreFailure | null = null;
+  /** The next step of tidying, until it is done. */
+  #tidying: NodeJS.Timeout | undefined;
   #closing: Promise<void> | null = null;
   /** Checksums and snapshots being made; closing waits for them. */
   readonly #copies = new Set<Promise<unknown>>();
 
-  constructor(parts: EmbeddedParts, opened: OpenedState) {
+  constructor(parts: EmbeddedParts, opened: CommittedState) {
     this.#parts = parts;
-    this.#compactRevision = opened.compactRevision;
-    this.#tidy(opened.revision);
+    this.#state = opened;
+    this.committed(opened);
   }
 
   /** Called after each commit, before its writers are answered. */
-  committed(state: StoreState): void {
-    this.#compactRevision = state.compactRevision;
+  committed(state: CommittedState): void {
+    this.#state = state;
     this.#parts.hub.advance(state.revision);
-    this.#tidy(state.revision);
+    this.#judgeRoom();
+    if (state.untidy) this.#tidy();
+  }
+
+  /** False for a file of an earlier release that could not be written anew: it uses its empty pages again, and keeps them. */
+  get canShrink(): boolean {
+    return this.#state.canShrink;
+  }
+
+  /** Changes the limit of the database. */
+  limitTo(bytes: number): void {
+    this.#parts.limit.bytes = bytes;
+    this.#judgeRoom();
+    this.#tidy();
   }
 
   get(key: string, _options?: ReadOptions): Promise<Entry | null> {
@@ -131,8 +150,6 @@ class EmbeddedStore implements Store {
     return this.#run(async () => {
       checkPositiveInteger("revision", revision);
       await this.#parts.committer.submit({ kind: "compact", revision });
-      this.#trimNeeded = true;
-      this.#tidy(this.#parts.hub.tail);
     });
   }
 
@@ -160,8 +177,9 @@ class EmbeddedStore implements Store {
         keys,
         sizeBytes,
         walBytes,
-        healthy: committer.healthy,
-        lastError: committer.lastFailure,
+        usedShare: usedShare(this.#state.liveBytes, this.#parts.limit.bytes),
+        healthy: committer.healthy && this.#full === null,
+        lastError: (committer.healthy ? this.#full : null) ?? committer.lastFailure,
         commitLatency: committer.latency.summary(),
       };
     });
@@ -174,6 +192,7 @@ class EmbeddedStore implements Store {
 
   async #close(): Promise<void> {
     const { leases, committer, hub, reader, lock } = this.#parts;
+    clearTimeout(this.#tidying);
     leases.close();
     const written = committer.drain();
     hub.close();
@@ -203,40 +222,47 @@ class EmbeddedStore implements Store {
     }
   }
 
-  /** Keeps the history at its limit: moves the compaction revision on, and deletes what is below it in small steps. */
-  #tidy(revision: number): void {
-    if (this.#tidying || this.#closing !== null || !this.#parts.committer.healthy) return;
-    const { historyLimit, committer, hub } = this.#parts;
-    const slack = Math.ceil(historyLimit / 100);
-    const oldest = revision - historyLimit + 1;
-    const overdue = oldest - this.#compactRevision > slack;
-    if (!overdue && !this.#trimNeeded) return;
-    const compacted = overdue ? committer.submit({ kind: "compact", revision: oldest }) : Promise.resolve();
-    const trimmed = committer.submit({ kind: "trim", through: hub.tail });
-    this.#tidying = true;
-    Promise.all([trimmed, compacted])
-      .then(([{ remaining }]) => {
-        this.#trimNeeded = remaining;
-      })
-      // A failure is the committer's to report; the next commit brings the next attempt.
-      .catch(() => undefined)
-      .finally(() => {
-        this.#tidying = false;
-        if (this.#trimNeeded) this.#tidy(this.#parts.hub.tail);
-      });
+  #judgeRoom(): void {
+    const full = usedShare(this.#state.liveBytes, this.#parts.limit.bytes) >= 1;
+    if (full === (this.#full !== null)) return;
+    const { committer, onHealthChange } = this.#parts;
+    const { message } = new StoreFullError(this.#parts.limit.bytes);
+    this.#full = full ? { code: "no_space", message, at: new Date() } : null;
+    if (committer.healthy) onHealthChange?.(!full, this.#full);
+  }
+
+  /** Every batch trims the history; this goes on where none comes, and gives empty pages back. */
+  #tidy(): void {
+    if (this.#closing !== null) return;
+    this.#tidying ??= setTimeout(() => {
+      this.#parts.committer.submit({ kind: "tidy" }).then(
+        () => {
+          this.#tidying = undefined;
+          if (this.#state.untidy) this.#tidy();
+        },
+        // A failure is the committer's to report; its recovery brings the next attempt.
+        () => {
+          this.#tidying = undefined;
+        },
+      );
+    }, tidyPauseMilliseconds);
   }
 }
 
 interface EmbeddedStoreOptions {
   /** Data directory of the store alone; made if missing, with access for its owner only. */
   readonly directory: string;
-  /** Revisions that watches can go back, at least; default 10000. Older ones are trimmed in the background. */
+  /** Revisions that watches can go back, fewer of large ones (see space.ts); default 10000. */
   readonly historyLimit?: number;
+  /** Limit of the database, without its log; default: none. */
+  readonly maximumBytes?: number;
+  /** What is refused at that limit; default: whatever adds. */
+  readonly additions?: Additions;
   /** How often a watch that sees no changes learns how far the store is; default 5000. */
   readonly progressIntervalMilliseconds?: number;
   /** Files up to this size are checked for damage as a whole at open, larger ones in part; default 256 MiB. */
   readonly quickCheckLimitBytes?: number;
-  /** Told when writing fails, and when it works again. */
+  /** Told when writing fails or the store is full, and when it works again. */
   readonly onHealthChange?: (healthy: boolean, error: StoreFailure | null) => void;
 }
 
@@ -257,14 +283,16 @@ async function openReader(file: string, committer: Committer): Promise<Reader> {
 export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<EmbeddedStore> {
   const { historyLimit = 10000, progressIntervalMilliseconds = 5000 } = options;
   const { quickCheckLimitBytes = 256 * 1024 * 1024, onHealthChange } = options;
+  const { maximumBytes = Number.MAX_SAFE_INTEGER, additions = { keys: [""], values: [""] } } = options;
   checkPositiveInteger("historyLimit", historyLimit);
   checkPositiveInteger("progressIntervalMilliseconds", progressIntervalMilliseconds);
   const directory = resolve(options.directory);
   const lock = lockDirectory(directory);
   const file = join(directory, "store.sqlite");
+  const limit = { bytes: maximumBytes };
   try {
     const committer: Committer = new Committer(
-      { file, quickCheckLimitBytes },
+      () => ({ file, quickCheckLimitBytes, historyLimit, additions, maximumBytes: limit.bytes }),
       {
         committed: (state) => {
           store.committed(state);
@@ -281,7 +309,7 @@ export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<
     const hub = new WatchHub(reader, opened.revision, progressIntervalMilliseconds);
     const leases = new LeaseClock(committer);
     leases.load(opened);
-    const store = new EmbeddedStore({ file, lock, committer, reader, hub, leases, historyLimit }, opened);
+    const store = new EmbeddedStore({ file, lock, committer, reader, hub, leases, limit, onHealthChange }, opened);
     return store;
   } catch (error) {
     lock.release();

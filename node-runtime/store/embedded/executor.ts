@@ -4,7 +4,8 @@ import type { WriteOutcome } from "../errors.ts";
 import { compareKeys, selectionInterval } from "../keys.ts";
 import type { Compare, CompareOperator, Entry, LeaseId, Operation, OperationResult, TxnRequest } from "../store.ts";
 import { deleteEvent, encodeEvents, putEvent, Queries, type StoredEvent } from "./queries.ts";
-import type { OpenedState, StoreState, WriteAnswer, WriteRequest } from "./write-thread.ts";
+import type { Space } from "./space.ts";
+import type { Additions, CommittedState, OpenedState, StoreState, WriteAnswer, WriteRequest } from "./write-thread.ts";
 
 function orderHolds(order: number, operator: CompareOperator): boolean {
   switch (operator) {
@@ -37,9 +38,6 @@ function comparesHold(compares: readonly Compare[], get: (key: string) => Entry 
   return compares.every((compare) => compareHolds(compare, get(compare.key)));
 }
 
-/** History rows deleted by one trim step: more than batches add meanwhile, so that trimming keeps up. */
-const trimStep = 512;
-
 /** A whole batch failed; the state is as before it. */
 export class BatchFailure extends Error {
   readonly outcome: WriteOutcome;
@@ -58,6 +56,8 @@ interface BatchResult {
 export class Executor {
   readonly #database: DatabaseSync;
   readonly #queries: Queries;
+  readonly #space: Space;
+  readonly #additions: Additions;
   readonly #put: StatementSync;
   readonly #delete: StatementSync;
   readonly #remember: StatementSync;
@@ -69,7 +69,9 @@ export class Executor {
   /** The running batch; `written` once it has changed anything, so that its commit goes to disk. */
   #batch = { written: false };
 
-  constructor(database: DatabaseSync) {
+  constructor(database: DatabaseSync, space: Space, additions: Additions) {
+    this.#space = space;
+    this.#additions = additions;
     this.#database = database;
     this.#queries = new Queries(database);
     this.#put = database.prepare(
@@ -83,13 +85,13 @@ export class Executor {
     this.#leases = this.#loadLeases();
   }
 
-  get state(): StoreState {
-    return this.#state;
+  get state(): CommittedState {
+    return { ...this.#state, ...this.#space.state(this.#state) };
   }
 
   get opened(): OpenedState {
     const leases = Array.from(this.#leases, ([lease, ttlMilliseconds]) => ({ lease, ttlMilliseconds }));
-    return { ...this.#state, leases };
+    return { ...this.state, leases };
   }
 
   /** @throws BatchFailure when the batch as a whole could not be committed */
@@ -99,9 +101,12 @@ export class Executor {
     let outcome: WriteOutcome = "not-applied";
     try {
       this.#database.exec("BEGIN IMMEDIATE");
+      // First: watches have been handed every revision of earlier batches, and none of this one.
+      this.#trim();
       const answers = requests.map((request) => this.#answer(request));
       if (this.#batch.written) {
         this.#saveState.run(this.#state.revision, this.#state.compactRevision, this.#state.keys);
+        this.#space.measure();
       }
       const started = performance.now();
       // Once COMMIT has begun, only a restart or a read can tell whether it reached the disk.
@@ -123,6 +128,7 @@ export class Executor {
     );
     this.#state = this.#queries.state();
     this.#leases = this.#loadLeases();
+    this.#space.load();
   }
 
   #loadLeases(): Map<LeaseId, number> {
@@ -140,8 +146,9 @@ export class Executor {
         return this.#revoke(request.lease);
       case "compact":
         return this.#compact(request.revision);
-      case "trim":
-        return this.#trim(request.through);
+      case "tidy":
+        if (this.#space.shrink()) this.#batch.written = true;
+        return { kind: "tidy" };
     }
   }
 
@@ -153,9 +160,21 @@ export class Executor {
       if (operation.operation !== "put" || operation.lease === undefined) continue;
       if (!this.#leases.has(operation.lease)) return { kind: "lease-not-found", lease: operation.lease };
     }
+    if (this.#space.full && operations.some((operation) => this.#adds(operation))) {
+      return { kind: "full", maximumBytes: this.#space.maximumBytes };
+    }
     const results = operations.map((operation) => this.#operate(operation));
     this.#closeRevision();
     return { kind: "txn", result: { succeeded, revision: this.#state.revision, results } };
+  }
+
+  #adds(operation: Operation): boolean {
+    if (operation.operation !== "put") return false;
+    const { key, value } = operation;
+    const before = this.#queries.get(key);
+    const within = (prefix: string): boolean => key.startsWith(prefix);
+    if (before === null) return this.#additions.keys.some(within);
+    return this.#additions.values.some(within) && Buffer.byteLength(value) > Buffer.byteLength(before.value);
   }
 
   #operate(operation: Operation): OperationResult {
@@ -203,7 +222,9 @@ export class Executor {
   #closeRevision(): void {
     if (this.#events.length === 0) return;
     const revision = this.#state.revision + 1;
-    this.#remember.run(revision, encodeEvents(this.#events));
+    const events = encodeEvents(this.#events);
+    this.#remember.run(revision, events);
+    this.#space.remembered(events);
     this.#events = [];
     this.#state = { ...this.#state, revision };
     this.#batch.written = true;
@@ -236,12 +257,10 @@ export class Executor {
     return { kind: "compact" };
   }
 
-  #trim(through: number): WriteAnswer {
-    const first = this.#database.prepare("SELECT min(revision) AS first FROM history").get()?.["first"];
-    if (typeof first !== "number" || first >= this.#state.compactRevision) return { kind: "trim", remaining: false };
-    const stepEnd = Math.min(this.#state.compactRevision, through + 1, first + trimStep);
-    this.#database.prepare("DELETE FROM history WHERE revision < ?").run(stepEnd);
+  #trim(): void {
+    const compactRevision = this.#space.trim(this.#state);
+    if (compactRevision === undefined) return;
+    this.#state = { ...this.#state, compactRevision };
     this.#batch.written = true;
-    return { kind: "trim", remaining: stepEnd < this.#state.compactRevision };
   }
 }

@@ -1,5 +1,6 @@
 /** The tables of the store's file, and how the file is opened, checked and brought up to date. */
-import { existsSync, statSync } from "node:fs";
+import { existsSync, statfsSync, statSync } from "node:fs";
+import { dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { StoreCorruptError, StoreFormatError, StoreUnavailableError } from "../errors.ts";
 
@@ -8,7 +9,7 @@ const applicationId = 0x716b7374;
 
 /**
  * One step for each format version, starting with version 1. Never change a step that was released: add one.
- * `history` has one row for each revision: its events as JSON (see events.ts), with what they replaced.
+ * `history` has one row for each revision: its events as JSON (see queries.ts), with what they replaced.
  */
 const migrations: readonly string[] = [
   `
@@ -43,6 +44,7 @@ const migrations: readonly string[] = [
   `,
 ];
 
+const busyMilliseconds = 5000;
 const sqliteCorrupt = 11;
 const sqliteNotADatabase = 26;
 
@@ -53,7 +55,8 @@ export function isCorruption(error: unknown): boolean {
   return primaryCode === sqliteCorrupt || primaryCode === sqliteNotADatabase;
 }
 
-function pragmaNumber(database: DatabaseSync, statement: string): number {
+/** The one number that a statement answers with; 0 for none. */
+export function pragmaNumber(database: DatabaseSync, statement: string): number {
   const value = Object.values(database.prepare(statement).get() ?? {})[0];
   return typeof value === "number" ? value : 0;
 }
@@ -112,8 +115,10 @@ function migrate(database: DatabaseSync, file: string): void {
  */
 export function openForWriting(file: string, quickCheckLimitBytes: number): DatabaseSync {
   checkFilePresent(file);
-  const database = new DatabaseSync(file, { timeout: 5000, enableForeignKeyConstraints: true });
+  const database = new DatabaseSync(file, { timeout: busyMilliseconds, enableForeignKeyConstraints: true });
   try {
+    // Only a file without a page takes this by itself; see makeShrinkable.
+    if (statSync(file).size === 0) database.exec("PRAGMA auto_vacuum = INCREMENTAL");
     // FULL: every commit is fsynced before it is answered. Checkpoints are the worker's, apart from commits.
     database.exec(`
       PRAGMA encoding = 'UTF-8';
@@ -124,7 +129,7 @@ export function openForWriting(file: string, quickCheckLimitBytes: number): Data
       PRAGMA fullfsync = ON;
       PRAGMA checkpoint_fullfsync = ON;
       PRAGMA wal_autocheckpoint = 0;
-      PRAGMA journal_size_limit = 67108864;
+      PRAGMA journal_size_limit = 33554432;
       PRAGMA cache_size = -8192;
       PRAGMA temp_store = MEMORY;
     `);
@@ -138,6 +143,41 @@ export function openForWriting(file: string, quickCheckLimitBytes: number): Data
       throw new StoreCorruptError(`${file} is damaged: ${reason}; restore a backup`, { cause: error });
     }
     throw error;
+  }
+}
+
+/** More would hold up the start for too long. */
+const largestRewriteBytes = 1024 ** 3;
+
+/**
+ * Writes a file of an earlier release anew, so that it can give pages back; the format stays. It is one transaction: a crash
+ * or a failure leaves the file as it was. Does nothing where it is too large, or the disk has no room for the copy and its log.
+ */
+export function makeShrinkable(database: DatabaseSync, file: string, usedBytes: number): void {
+  const directory = dirname(file);
+  const { bavail, bsize } = statfsSync(directory);
+  if (usedBytes > largestRewriteBytes || bavail * bsize < 3 * usedBytes) return;
+  try {
+    // The copy belongs neither in memory nor in a container's /tmp.
+    database.exec(`
+      PRAGMA temp_store = FILE;
+      PRAGMA temp_store_directory = '${directory.replaceAll("'", "''")}';
+      PRAGMA auto_vacuum = INCREMENTAL;
+      VACUUM;
+    `);
+  } finally {
+    database.exec("PRAGMA temp_store_directory = ''; PRAGMA temp_store = MEMORY");
+    emptyLog(database);
+  }
+}
+
+/** Moves the log into the file and cuts both to their size, as far as readers allow: it waits for none. */
+export function emptyLog(database: DatabaseSync): void {
+  database.exec("PRAGMA busy_timeout = 0");
+  try {
+    database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+  } finally {
+    database.exec(`PRAGMA busy_timeout = ${busyMilliseconds}`);
   }
 }
 

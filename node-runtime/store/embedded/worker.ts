@@ -4,7 +4,8 @@ import { parentPort, workerData, type MessagePort } from "node:worker_threads";
 import { StoreError } from "../errors.ts";
 import { BatchFailure, Executor } from "./executor.ts";
 import type { FromWorker, ToWorker, WorkerFailure, WorkerSettings, WriteRequest } from "./write-thread.ts";
-import { isCorruption, openForWriting } from "./schema.ts";
+import { emptyLog, isCorruption, makeShrinkable, openForWriting } from "./schema.ts";
+import { Space } from "./space.ts";
 
 /** Pages in the log, not yet in the database file, that start a checkpoint: 16 MiB of 4 KiB pages. */
 const checkpointPages = 4000;
@@ -21,20 +22,34 @@ function failure(error: unknown): WorkerFailure {
 class WriteThread {
   readonly #port: MessagePort;
   readonly #database: DatabaseSync;
+  readonly #space: Space;
   readonly #executor: Executor;
   /** Set by a failure; nothing is written until a probe has succeeded. */
   #broken: WorkerFailure | null = null;
 
-  constructor(port: MessagePort, database: DatabaseSync) {
+  constructor(port: MessagePort, database: DatabaseSync, settings: WorkerSettings) {
     this.#port = port;
     this.#database = database;
     // Then SQLite does it itself, while the commit that made the log too long waits.
     if (!knowsNoop) database.exec(`PRAGMA wal_autocheckpoint = ${checkpointPages}`);
-    this.#executor = new Executor(database);
+    this.#space = new Space(database, settings.historyLimit, settings.maximumBytes);
+    this.#executor = new Executor(database, this.#space, settings.additions);
+    if (!this.#executor.state.canShrink) this.#rewrite(settings.file);
     port.on("message", (message: ToWorker) => {
       this.#handle(message);
     });
     this.#send({ kind: "opened", state: this.#executor.opened });
+  }
+
+  /** History goes before, so that it isn't copied. A file that stays as it is works as well, and the next start tries again. */
+  #rewrite(file: string): void {
+    try {
+      while (this.#executor.state.untidy) this.#executor.run([]);
+      makeShrinkable(this.#database, file, this.#space.usedBytes);
+    } catch {
+      if (this.#database.isTransaction) this.#database.exec("ROLLBACK");
+    }
+    this.#space.load();
   }
 
   #send(message: FromWorker): void {
@@ -44,6 +59,7 @@ class WriteThread {
   #handle(message: ToWorker): void {
     switch (message.kind) {
       case "batch":
+        this.#space.maximumBytes = message.maximumBytes;
         this.#commit(message.requests);
         return;
       case "probe":
@@ -61,6 +77,7 @@ class WriteThread {
       this.#send({ ...this.#broken, outcome: "not-applied" });
       return;
     }
+    const wasShrinking = this.#space.shrinking;
     try {
       const { answers, commitMilliseconds } = this.#executor.run(JSON.parse(requests) as WriteRequest[]);
       const state = this.#executor.state;
@@ -70,7 +87,7 @@ class WriteThread {
       this.#send(this.#broken);
       return;
     }
-    this.#checkpoint();
+    this.#checkpoint(wasShrinking && !this.#space.shrinking);
   }
 
   #probe(): void {
@@ -85,9 +102,10 @@ class WriteThread {
   }
 
   /** After the answer has left: copies the log into the database file. A failure loses nothing, the log still has it. */
-  #checkpoint(): void {
-    if (!knowsNoop) return;
+  #checkpoint(shrunk: boolean): void {
     try {
+      if (shrunk) emptyLog(this.#database);
+      if (!knowsNoop) return;
       const log = this.#database.prepare("PRAGMA wal_checkpoint(NOOP)").get();
       if (Number(log?.["log"]) - Number(log?.["checkpointed"]) < checkpointPages) return;
       this.#database.exec("PRAGMA wal_checkpoint(PASSIVE)");
@@ -99,9 +117,9 @@ class WriteThread {
 
 function start(port: MessagePort, settings: WorkerSettings): void {
   try {
-    new WriteThread(port, openForWriting(settings.file, settings.quickCheckLimitBytes));
+    new WriteThread(port, openForWriting(settings.file, settings.quickCheckLimitBytes), settings);
   } catch (error) {
-    const code = error instanceof StoreError ? error.code : "store_unavailable";
+    const code = error instanceof StoreError ? error.code : isCorruption(error) ? "store_corrupt" : "store_unavailable";
     const message = error instanceof Error ? error.message : String(error);
     port.postMessage({ kind: "refused", code, message } satisfies FromWorker);
     port.close();

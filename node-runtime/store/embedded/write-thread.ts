@@ -11,19 +11,20 @@ export type WriteRequest =
   | { readonly kind: "grant"; readonly ttlMilliseconds: number }
   | { readonly kind: "revoke"; readonly lease: LeaseId }
   | { readonly kind: "compact"; readonly revision: number }
-  /** Delete a bounded number of history rows that are compacted, and not above `through`. */
-  | { readonly kind: "trim"; readonly through: number };
+  /** One step of what is left to do for the size of the file. */
+  | { readonly kind: "tidy" };
 
 export type WriteAnswer =
   | { readonly kind: "txn"; readonly result: TxnResult }
   | { readonly kind: "grant"; readonly lease: LeaseId }
   | { readonly kind: "revoke"; readonly revision: number }
   | { readonly kind: "compact" }
-  | { readonly kind: "trim"; readonly remaining: boolean }
+  | { readonly kind: "tidy" }
   | WriteRefusal;
 
 /** The request broke a rule that only the data can tell; it changed nothing and the others of its batch stand. */
 export type WriteRefusal =
+  | { readonly kind: "full"; readonly maximumBytes: number }
   | { readonly kind: "lease-not-found"; readonly lease: LeaseId }
   | { readonly kind: "compacted"; readonly revision: number; readonly compactRevision: number }
   | { readonly kind: "in-future"; readonly revision: number; readonly currentRevision: number };
@@ -35,7 +36,26 @@ export interface StoreState {
   readonly keys: number;
 }
 
-export interface OpenedState extends StoreState {
+export interface SpaceState {
+  /** Bytes of the database without history and empty pages. */
+  readonly liveBytes: number;
+  /** History is to be deleted, or empty pages are to be given back. */
+  readonly untidy: boolean;
+  /** False for a file of an earlier release that could not be written anew. */
+  readonly canShrink: boolean;
+}
+
+export type CommittedState = StoreState & SpaceState;
+
+/** What a full store refuses, by prefixes of keys. All else goes on: it is needed to get out again. */
+export interface Additions {
+  /** No key is made here. */
+  readonly keys: readonly string[];
+  /** No value gets longer here. */
+  readonly values: readonly string[];
+}
+
+export interface OpenedState extends CommittedState {
   readonly leases: readonly { readonly lease: LeaseId; readonly ttlMilliseconds: number }[];
 }
 
@@ -43,11 +63,18 @@ export interface WorkerSettings {
   readonly file: string;
   /** Check the whole file for damage if it is not larger than this; beyond it only the small tables. */
   readonly quickCheckLimitBytes: number;
+  /** Revisions of history to keep, where they are small enough. */
+  readonly historyLimit: number;
+  /** The limit of the database, until a batch brings another. */
+  readonly maximumBytes: number;
+  readonly additions: Additions;
 }
 
 /** Requests and answers travel as JSON text: measured to be cheaper than the structured clone of many small objects. */
 export type ToWorker =
-  { readonly kind: "batch"; readonly requests: string } | { readonly kind: "probe" } | { readonly kind: "close" };
+  | { readonly kind: "batch"; readonly requests: string; readonly maximumBytes: number }
+  | { readonly kind: "probe" }
+  | { readonly kind: "close" };
 
 export type FromWorker =
   | { readonly kind: "opened"; readonly state: OpenedState }
@@ -55,7 +82,7 @@ export type FromWorker =
   | {
       readonly kind: "committed";
       readonly answers: string;
-      readonly state: StoreState;
+      readonly state: CommittedState;
       /** Time of the COMMIT (write and fsync); null when nothing had to be written. */
       readonly commitMilliseconds: number | null;
     }

@@ -4,6 +4,7 @@
  * would get a quarter of the throughput. Each change stands or falls by its own guards, which alone make it right.
  */
 import { ApiProblem } from "../../http/problem.ts";
+import { StoreFullError } from "../../store/errors.ts";
 import type { Compare, Entry, Operation, Store, StoreLimits, TxnRequest } from "../../store/store.ts";
 import { type KeyChange, ledgerKey } from "./layout.ts";
 import {
@@ -120,7 +121,9 @@ export class Committer {
       } catch (error) {
         // Whether it was applied may be unknown, so the ledger has to be read again.
         this.#held = null;
-        for (const item of this.#take(batch)) item.reject(error);
+        // A full store refuses new tasks alone: what shared their transaction goes with the next one.
+        const refused = error instanceof StoreFullError ? batch.filter(({ change }) => submits(change)) : [];
+        for (const item of this.#take(refused.length > 0 ? refused : batch)) item.reject(error);
       }
     }
     this.#running = null;
@@ -250,6 +253,10 @@ export function selectBatch<Item extends { readonly change: Change }>(
 }
 
 /** The transaction of a batch. Where a compare fails, `else` reads every compared key. */
+function submits({ records }: Change): boolean {
+  return records.some(({ from, to }) => from === null && to !== null);
+}
+
 function batchTransaction(changes: readonly Change[], extra: readonly Guard[], own: readonly Operation[]): TxnRequest {
   const guards = new Map<string, Guard>();
   for (const guard of [...extra, ...changes.flatMap((change) => change.guards)]) guards.set(guardName(guard), guard);
