@@ -9,6 +9,7 @@ import type { MemberMonitor } from "../store/etcd/monitor.ts";
 import type { Compare, Operation } from "../store/store.ts";
 import type { BudgetStore } from "./disruption-budget.ts";
 import { defragmentMilliseconds, freeSpace } from "./free-space.ts";
+import type { HistoryLimit } from "./history-limit.ts";
 import { nameOf } from "./membership/members.ts";
 import type { RollCall } from "./membership/roll-call.ts";
 
@@ -68,6 +69,7 @@ interface EngineCareOptions {
   /** Of the own etcd. */
   client: EtcdClient;
   monitor: MemberMonitor;
+  history: Pick<HistoryLimit, "dropBefore">;
   /** The latest roll call. */
   call: () => RollCall | undefined;
   nodeId: string;
@@ -128,6 +130,11 @@ export class EngineCare {
   /** Of the own member. @throws EtcdCallError */
   async databaseSize(): Promise<DatabaseSize> {
     return sizeOf(this.#options.client);
+  }
+
+  /** Drops the history before a revision. @throws EtcdCallError, StoreUnavailableError */
+  compact(revision: number): Promise<void> {
+    return this.#options.history.dropBefore(revision);
   }
 
   /** Gives the own member's empty pages back to the file system; it answers nothing meanwhile. @throws EtcdCallError */

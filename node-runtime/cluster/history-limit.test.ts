@@ -3,11 +3,9 @@ import { test } from "node:test";
 import type { MemberView } from "../store/etcd/monitor.ts";
 import { HistoryLimit } from "./history-limit.ts";
 
-const quotaBytes = 1_000_000;
-
 /** An etcd in which each revision takes so many bytes, and live data stays. */
-function engine(t: { after: (work: () => Promise<void>) => void }, { live, each }: { live: number; each: number }) {
-  const state = { revision: 0, compacted: 0, leads: true };
+function engine(t: { after: (work: () => Promise<void>) => void }, { live = 0, each = 0, quotaBytes = 1_000_000 }) {
+  const state = { revision: 0, compacted: 0, leads: true, keys: 100, now: 0 };
   const compactions: number[] = [];
   const view = (): MemberView => ({
     ...{ clusterId: "1", memberId: "1", leaderId: state.leads ? "1" : "2", term: 1, raftIndex: 1, appliedIndex: 1 },
@@ -30,6 +28,8 @@ function engine(t: { after: (work: () => Promise<void>) => void }, { live, each 
       },
     },
     keptRevisions: 10_000,
+    countKeys: () => Promise.resolve(state.keys),
+    elapsed: () => state.now,
     log: { info: () => undefined, warn: () => undefined },
     intervalMilliseconds: 3_600_000,
   });
@@ -53,6 +53,28 @@ test("large revisions go until there is room; the latest stay", async (t) => {
   await look();
   assert.deepEqual(compactions, [45]);
   assert.equal(inUse(), 150_000);
+});
+
+test("much history goes in small steps, since writes wait for each", async (t) => {
+  const { state, compactions, look, inUse } = engine(t, { each: 250_000, quotaBytes: 2e9 });
+  state.revision = 4_200;
+  await look();
+  assert.deepEqual(compactions, [135, 270]);
+  assert.ok(inUse() < 1e9);
+});
+
+test("history goes a while after most keys were deleted, and what came since stays", async (t) => {
+  const { state, look } = engine(t, { each: 100_000, quotaBytes: 2e9 });
+  const later = async (seconds: number, changes: Partial<typeof state>): Promise<number> => {
+    Object.assign(state, changes, { now: state.now + seconds * 1_000 });
+    await look();
+    return state.compacted;
+  };
+  assert.equal(await later(0, { revision: 700 }), 0);
+  assert.equal(await later(60, { revision: 740, keys: 60 }), 0);
+  assert.equal(await later(60, { revision: 790, keys: 10 }), 0);
+  assert.equal(await later(29, { revision: 900 }), 0);
+  assert.equal(await later(1, {}), 790);
 });
 
 test("live data above the limit isn't gone over again before there is more history", async (t) => {

@@ -82,7 +82,7 @@ export class Deeds {
     const { revision, compactRevision } = await store.status();
     const target = revision - kept;
     if (target <= compactRevision) return "there is no history to give up";
-    await store.compact(target);
+    await (this.#sources.care() ?? store).compact(target);
     return `history up to revision ${target} was given up`;
   }
 

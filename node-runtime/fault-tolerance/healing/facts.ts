@@ -34,6 +34,8 @@ const recentSamples = 3;
 export class FactsReader {
   readonly #sources: FactSources;
   #p2pSilentSince: number | undefined;
+  /** Bytes in use of the database at the look before. */
+  #inUse = Infinity;
   /** Commits up to the look before, and the mean time of its latest. */
   #commits = { count: 0, milliseconds: 0, mean: 0 };
 
@@ -45,10 +47,10 @@ export class FactsReader {
     const { nodeId, care, cluster, call, loop, detection, workload, now } = this.#sources;
     const own = care();
     const engine = own?.look() ?? { state: "ended" };
-    const [{ storeProblem, commitMilliseconds }, p2p, reclaimable] = await Promise.all([
+    const [{ storeProblem, commitMilliseconds }, p2p, database] = await Promise.all([
       this.#store(),
       this.#p2p(),
-      engine.state === "answers" ? this.#reclaimable(own) : null,
+      engine.state === "answers" ? this.#database(own) : unknownDatabase,
     ]);
     const view = detection();
     const voters = call()?.reports.filter(({ member }) => !member.learner) ?? [];
@@ -63,7 +65,7 @@ export class FactsReader {
       loop: loop.delay,
       signals: latestOf(this.#sources.samples().slice(-recentSamples)),
       noSpace: own?.noSpace === true,
-      reclaimable,
+      ...database,
       leads: cluster()?.standing().role === "leader",
       otherVoters: voters.filter(({ member, healthy }) => healthy && member.nodeId !== nodeId).length,
       predictions: view.predictions,
@@ -112,19 +114,30 @@ export class FactsReader {
     return { state: "silent", milliseconds: performance.now() - this.#p2pSilentSince };
   }
 
-  async #reclaimable(care: EngineCare | undefined): Promise<number | null> {
-    if (care === undefined) return null;
+  async #database(care: EngineCare | undefined): Promise<Pick<HealthFacts, "reclaimable" | "hollow">> {
+    if (care === undefined) return unknownDatabase;
     try {
       const { size, inUse } = await within(care.databaseSize(), limitMilliseconds);
-      // A small file isn't worth a pause.
-      return size < smallBytes ? 0 : (size - inUse) / size;
+      const empty = size - inUse;
+      const steady = Math.abs(inUse - this.#inUse) < empty * steadyShare;
+      this.#inUse = inUse;
+      return {
+        // A small file isn't worth a pause.
+        reclaimable: size < smallBytes ? 0 : empty / size,
+        hollow: steady && empty >= Math.max(hollowBytes, size * hollowShare),
+      };
     } catch {
-      return null;
+      return unknownDatabase;
     }
   }
 }
 
+const unknownDatabase = { reclaimable: null, hollow: false };
 const smallBytes = 1024 * 1024;
+const hollowBytes = 64 * 1024 * 1024;
+const hollowShare = 0.75;
+/** What is in use may change by this share of the empty space from one look to the next. */
+const steadyShare = 0.02;
 
 function latestOf(samples: readonly SignalSample[]): Partial<Record<SignalName, number>> {
   const values: Partial<Record<SignalName, number>> = {};

@@ -166,7 +166,9 @@ export class Healer {
     }
   }
 
-  #requireQuorum({ action }: Candidate, call: RollCall): void {
+  #requireQuorum({ action, cause }: Candidate, call: RollCall): void {
+    // The only voter can never be spared, and copying the little that is in use is a short pause.
+    if (cause === "hollow" && call.quorum.voters === 1) return;
     const nodeId = actionKinds[action].costs === "member" ? this.#options.nodeId : null;
     const permit = quorumPermits(call, nodeId);
     if (!permit.permitted) throw new RefusedError("quorum", permit.reason);

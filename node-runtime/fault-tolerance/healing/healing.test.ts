@@ -18,6 +18,7 @@ const silent: HealthFacts = {
   signals: {},
   noSpace: false,
   reclaimable: null,
+  hollow: false,
   leads: false,
   otherVoters: 2,
   predictions: [],

@@ -18,6 +18,7 @@ const calm: HealthFacts = {
   signals: {},
   noSpace: false,
   reclaimable: 0.5,
+  hollow: false,
   leads: true,
   otherVoters: 2,
   predictions: [],
@@ -65,6 +66,11 @@ test("what all nodes may suffer from at once takes nothing out of service", () =
   assert.deepEqual(actionsOf({ ...busy, leads: false }), ["collect-garbage"]);
   const stopping: ActionName[] = ["restart-etcd", "restart-model-server", "defragment"];
   assert.ok(stopping.every((action) => actionKinds[action].disruptive));
+});
+
+test("a database that is mostly empty is written anew, without any other trouble", () => {
+  assert.deepEqual(actionsOf({ hollow: true }), ["defragment"]);
+  assert.deepEqual(actionsOf({ hollow: true }, { ...usual, proactive: false }), []);
 });
 
 test("soft limits and predictions only count where they are switched on", () => {

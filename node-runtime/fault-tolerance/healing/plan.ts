@@ -131,6 +131,9 @@ export function candidatesFor(facts: HealthFacts, health: HealthScore, settings:
       }
     }
   }
+  if (proactive && facts.hollow) {
+    found.push({ action: "defragment", cause: "hollow", score: 1, reason: "most of the database's file is empty" });
+  }
   const usable = found.filter(({ action }) => applies(action, facts));
   usable.sort((left, right) => left.score - right.score);
   return usable.filter(({ action }, place) => usable.findIndex((other) => other.action === action) === place);

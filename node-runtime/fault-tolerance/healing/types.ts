@@ -59,6 +59,8 @@ export interface HealthFacts {
   readonly noSpace: boolean;
   /** Share of the database file that holds nothing; null where the engine doesn't tell. */
   readonly reclaimable: number | null;
+  /** Most of a large database is empty, and writes don't fill it again. */
+  readonly hollow: boolean;
   /** This node leads a cluster of several members. */
   readonly leads: boolean;
   /** Other voters that are healthy. */
@@ -98,8 +100,8 @@ export type HealingTarget = (typeof actionKinds)[ActionName]["target"];
 /** Something that could be done now. */
 export interface Candidate {
   readonly action: ActionName;
-  /** `health`: a check is below the threshold; `limit`: over its soft limit. */
-  readonly cause: "health" | "limit" | "prediction";
+  /** `health`: a check is below the threshold; `limit`: over its soft limit; `hollow`: see the fact. */
+  readonly cause: "health" | "limit" | "prediction" | "hollow";
   readonly score: number;
   readonly reason: string;
 }

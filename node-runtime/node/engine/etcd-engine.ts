@@ -121,23 +121,23 @@ async function open(node: NodeParts, closers: Closers): Promise<Engine> {
   followCertificates(node, kind, new Set([client, stores.client]), cluster, closers);
   if (stretched) startStretched(node, { cluster, store, own, stores }, closers);
   if (kind === "member") node.membership = membershipPort(cluster, store);
-  const care =
-    etcd === undefined
-      ? undefined
-      : new EngineCare({
-          etcd,
-          client,
-          monitor,
-          call: () => cluster.latestCall,
-          nodeId: config.node.id,
-          openClient: openMember,
-        });
-  if (care !== undefined) {
-    closers.add(() => {
-      care.close();
+  let care: EngineCare | undefined;
+  if (etcd !== undefined) {
+    const history = new HistoryLimit({
+      ...{ client, monitor, log },
+      keptRevisions: config.consensus.maxLogSize,
+      countKeys: async () => (await store.status()).keys,
     });
-    const history = new HistoryLimit({ client, monitor, keptRevisions: config.consensus.maxLogSize, log });
     closers.add(() => history.close());
+    care = new EngineCare({
+      ...{ etcd, client, monitor, history },
+      call: () => cluster.latestCall,
+      nodeId: config.node.id,
+      openClient: openMember,
+    });
+    closers.add(() => {
+      care?.close();
+    });
   }
   await deps.keys.joined();
   const handOver = new HandOver({
