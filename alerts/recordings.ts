@@ -154,7 +154,10 @@ function storeRules({ node, metrics, input, window }: RuleContext): RecordingRul
       rule(records.commitSeconds, quantile(0.99, each, buckets(engine.commit))),
       rule(records.quotaUsed, `${node(engine.databaseSize)} / ${node(engine.quota)}`),
     ],
-    embedded: [rule(records.commitSeconds, `max by (${each}) (${node(own.commitDuration, { quantile: "0.99" })})`)],
+    embedded: [
+      rule(records.commitSeconds, `max by (${each}) (${node(own.commitDuration, { quantile: "0.99" })})`),
+      rule(records.quotaUsed, node(own.storeUsed)),
+    ],
     external: [],
   };
   return [

@@ -1,6 +1,7 @@
 /** What a node goes by where an option without a default has no value: to write that down changes nothing. */
 import { tlsPortOf } from "./concerns/api.ts";
 import { defaultEnginePorts, engineOf } from "./concerns/consensus.ts";
+import { parseSize } from "./kit/size.ts";
 import type { NodeConfig } from "./node-config.ts";
 import { systems } from "./presets/systems.ts";
 import { hasCredential } from "./rules/security.ts";
@@ -16,6 +17,11 @@ export function usesP2p({ system, p2p }: Pick<NodeConfig, "system" | "p2p">): bo
 export function p2pRuns(config: Pick<NodeConfig, "system" | "p2p" | "cluster">): boolean {
   const { p2p, cluster } = config;
   return p2p.enabled ?? (usesP2p(config) && (cluster.peers.length > 0 || cluster.joinAddress !== undefined));
+}
+
+/** Bytes at which etcd refuses writes: the smaller of the two limits holds. */
+export function quotaOf({ consensus, storage }: Pick<NodeConfig, "consensus" | "storage">): number {
+  return Math.min(parseSize(consensus.quota), parseSize(storage.maxSize));
 }
 
 /** The engine that a node's config means: it knows of itself, of its peers, and of the node that it joins through. */

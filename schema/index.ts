@@ -10,7 +10,7 @@ export {
   scalesGateways,
   withPresets,
 } from "./cluster-spec.ts";
-export { chosenValues, engineOfNode, p2pRuns, usesP2p } from "./chosen.ts";
+export { chosenValues, engineOfNode, p2pRuns, quotaOf, usesP2p } from "./chosen.ts";
 export {
   configChecksum,
   type NodeConfig,

@@ -11,10 +11,10 @@ export function storeAlerts({ node, recorded, metrics, input, window }: RuleCont
   const when = engine === "managed";
   const quota = {
     for: "5m",
-    summary: "The consensus database of {{ $labels.instance }} is near its quota",
+    summary: "The database of {{ $labels.instance }} is near its quota",
     description:
-      "The etcd of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota; at 100% writes are refused.",
-    when,
+      "The database of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota; at 100% writes are refused.",
+    when: engine !== "external",
   };
   return {
     "StoreUnhealthy/critical": {

@@ -410,7 +410,7 @@ export interface ConsensusArgs {
   clusterSize?: Input<number>;
   /** Log entries after which the state is written out as a snapshot. Default: 1000. Range: 100 to 1000000. Unit: entries. A change is applied: rolling. Since 0.1.0. */
   snapshotThreshold?: Input<number>;
-  /** Revisions that are kept for watches from a past one; fewer where they would fill half of the quota. Members keep up to 5000 of them, and no more than the quota, in memory for others that fall behind. Default: 10000. Range: 1000 to 10000000. Unit: revisions. A change is applied: rolling. Since 0.1.0. */
+  /** Revisions that are kept for watches from a past one; fewer of large ones: on etcd where they would fill half of the quota, on a lone node beyond 10 kB each on average or the size of the live data, whichever is more. Members keep up to 5000 of them, and no more than the quota, in memory for others that fall behind. Default: 10000. Range: 1000 to 10000000. Unit: revisions. A change is applied: rolling. Since 0.1.0. */
   maxLogSize?: Input<number>;
   /** Client writes that share one commit at most. Default: 100. Range: 1 to 128. Unit: operations. A change is applied: rolling. Since 0.1.0. */
   maxBatchSize?: Input<number>;
@@ -418,7 +418,7 @@ export interface ConsensusArgs {
   requestTimeout?: Input<string>;
   /** State that a node keeps in memory, so that reads are answered without etcd; a larger state is read from etcd. Default: "64Mi". Range: 0B to 8Gi. A change is applied: rolling. Since 0.1.0. */
   cacheSize?: Input<string>;
-  /** Size of the state at which writes are refused until space is made. Default: "2Gi". Range: 64Mi to 8Gi. A change is applied: rolling. Since 0.1.0. */
+  /** Size of etcd's database at which writes are refused until space is made; storage.max_size holds where it is smaller. Default: "2Gi". Range: 64Mi to 8Gi. A change is applied: rolling. Since 0.1.0. */
   quota?: Input<string>;
 }
 
@@ -553,7 +553,7 @@ export interface StorageArgs {
   walDir?: Input<string>;
   /** Planned, no effect yet: Directory of half-made files. Each node empties a directory of its own in it when it starts. Default: "/tmp/quorumkit". A change is applied: hot. Since 0.1.0. */
   tempDir?: Input<string>;
-  /** Space that a node's data is meant to take. So far it limits only the size of a blob that is uploaded for a model. Default: "50GB". Range: 100MB to 1000TB. A change is applied: hot. Since 0.1.0. */
+  /** Limit of a node's database, without its write-ahead log: history goes first, then writes that add are refused. On etcd the smaller of this and consensus.quota holds, from a member's next start on. Also the limit of one blob that is uploaded for a model. Default: "50GB". Range: 100MB to 1000TB. A change is applied: hot. Since 0.1.0. */
   maxSize?: Input<string>;
   /** Planned, no effect yet: How often what retention_period lets go is removed. Default: "1h". Range: 1m to 7d. A change is applied: hot. Since 0.1.0. */
   cleanupInterval?: Input<string>;

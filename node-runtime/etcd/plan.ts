@@ -1,13 +1,6 @@
 /** What a managed etcd is started with, worked out from the node's config. Pure. */
 import { join } from "node:path";
-import {
-  defaultEnginePorts,
-  isLoopback,
-  type NodeConfig,
-  parseDuration,
-  parseSize,
-  writeYaml,
-} from "@quorumkit/schema";
+import { defaultEnginePorts, isLoopback, type NodeConfig, parseDuration, quotaOf, writeYaml } from "@quorumkit/schema";
 import { EtcdError } from "./errors.ts";
 
 /** A member that the cluster starts with. */
@@ -116,7 +109,7 @@ export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
     start,
     heartbeat,
     election: Math.max(Math.round(parseDuration(consensus.electionTimeout)), 5 * heartbeat),
-    quota: parseSize(consensus.quota),
+    quota: quotaOf(config),
     snapshotCount: consensus.snapshotThreshold,
     keptRevisions: consensus.maxLogSize,
     binary: consensus.binary,

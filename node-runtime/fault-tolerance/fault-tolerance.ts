@@ -1,5 +1,5 @@
 /** Fault tolerance as a part of the node: everything of it can be changed and switched while the node runs. */
-import { parseDuration, parseSize, type Change } from "@quorumkit/schema";
+import { parseDuration, quotaOf, type Change } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Retrier } from "../common/retrier.ts";
 import { adaptableOptions, Adapter, type StabilityFacts } from "./adaptation.ts";
@@ -159,7 +159,7 @@ export class FaultTolerance {
         ...{ nodeId, load, loop, store, dataDirectory, now, elapsed, rollCall },
         enginePid: () => engine()?.pid(),
         renewals: () => engine()?.care?.renewals ?? 0,
-        quotaBytes: () => (engine()?.care === undefined ? null : parseSize(config.current.consensus.quota)),
+        quotaBytes: () => (engine()?.care === undefined ? null : quotaOf(config.current)),
       },
       suspicion: {
         peers: () =>

@@ -1,6 +1,6 @@
 /** Makes the parts of a node and joins them. Nothing is opened yet and nothing listens. */
 import { setTimeout as delay } from "node:timers/promises";
-import { engineOfNode, nodeMetrics, parseDuration, parseSize, systems } from "@quorumkit/schema";
+import { engineOfNode, nodeMetrics, parseDuration, quotaOf, systems } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { type AppDeps, clusterOf } from "../api/deps.ts";
 import { NodeState } from "../api/node-state.ts";
@@ -169,7 +169,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const recovery = new RecoveryWatch({
     ...{ nodeId, metrics, log, now },
     cluster: () => joinedCluster(deps),
-    quotaBytes: () => (engineOfNode(config) === "etcd" ? parseSize(config.consensus.quota) : null),
+    quotaBytes: () => (engineOfNode(config) === "etcd" ? quotaOf(config) : null),
   });
   const backups = new Backups({
     ...{ identity, config: live, store, openPeers, log, now },

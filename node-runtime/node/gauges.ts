@@ -80,6 +80,10 @@ function registerStoreGauges(metrics: Metrics, status: () => Promise<StoreStatus
     if (sizeBytes !== null) gauge.set({ file: "database" }, sizeBytes);
     if (walBytes !== null) gauge.set({ file: "wal" }, walBytes);
   });
+  gaugeOf(nodeMetrics.storeUsed, (gauge, { usedShare }) => {
+    if (usedShare === undefined) gauge.remove();
+    else gauge.set(usedShare);
+  });
   gaugeOf(nodeMetrics.commitDuration, (gauge, { commitLatency }) => {
     gauge.set({ quantile: "0.5" }, commitLatency.p50Milliseconds / 1000);
     gauge.set({ quantile: "0.99" }, commitLatency.p99Milliseconds / 1000);

@@ -79,7 +79,7 @@ export const consensus = section(
     }),
     maxLogSize: option(z.int().min(1_000).max(10_000_000).default(10_000), {
       description:
-        "Revisions that are kept for watches from a past one; fewer where they would fill half of the quota. Members keep up to 5000 of them, and no more than the quota, in memory for others that fall behind.",
+        "Revisions that are kept for watches from a past one; fewer of large ones: on etcd where they would fill half of the quota, on a lone node beyond 10 kB each on average or the size of the live data, whichever is more. Members keep up to 5000 of them, and no more than the quota, in memory for others that fall behind.",
       unit: "revisions",
       apply: "rolling",
     }),
@@ -99,7 +99,8 @@ export const consensus = section(
       apply: "rolling",
     }),
     quota: option(size({ min: "64Mi", max: "8Gi" }).default("2Gi"), {
-      description: "Size of the state at which writes are refused until space is made.",
+      description:
+        "Size of etcd's database at which writes are refused until space is made; storage.max_size holds where it is smaller.",
       apply: "rolling",
     }),
   },

@@ -64,7 +64,7 @@ export const storage = section(
     // Fits the volume's default size.
     maxSize: option(size({ min: "100MB", max: "1000TB" }).default("50GB"), {
       description:
-        "Space that a node's data is meant to take. So far it limits only the size of a blob that is uploaded for a model.",
+        "Limit of a node's database, without its write-ahead log: history goes first, then writes that add are refused. On etcd the smaller of this and consensus.quota holds, from a member's next start on. Also the limit of one blob that is uploaded for a model.",
       apply: "hot",
     }),
     cleanupInterval: option(duration({ min: "1m", max: "7d" }).default("1h"), {

@@ -138,6 +138,12 @@ export const nodeMetrics = {
     help: "Size of the database file, or of its write-ahead log.",
     labels: ["file"],
   }),
+  storeUsed: define({
+    name: "store_used_ratio",
+    type: "gauge",
+    help: "Share of storage.max_size that live data takes; at 1 writes that add are refused. Only on a lone node.",
+    labels: [],
+  }),
   storeHealthy: define({
     name: "store_healthy",
     type: "gauge",

@@ -11,7 +11,10 @@ export const storeCases: CasesOf<"store"> = ({ node, metrics, job, input }) => {
   const commit = (suffix: string, labels: object) => node(`${engine.commit}${suffix}`, { ...labels });
   const embedded = input.engine === "embedded";
   const latest = node(metrics.node.commitDuration, { quantile: "0.99" });
-  const database = (used: string) => ({ [node(engine.databaseSize)]: used, [node(engine.quota)]: "2000x20" });
+  const database = (used: number) =>
+    embedded
+      ? { [node(metrics.node.storeUsed)]: `${used / 2000}x20` }
+      : { [node(engine.databaseSize)]: `${used}x20`, [node(engine.quota)]: "2000x20" };
   return {
     "StoreUnhealthy/critical": {
       fires: [{ about: "no writes for a minute", series: { [healthy]: "1 0x5" }, at: "3m", alerts: [{ labels: own }] }],
@@ -68,16 +71,12 @@ export const storeCases: CasesOf<"store"> = ({ node, metrics, job, input }) => {
       ],
     },
     "QuotaUsage/warning": {
-      fires: [
-        { about: "81% are used", series: database("1620x20"), at: "10m", alerts: [{ labels: own, value: "81%" }] },
-      ],
-      silent: [{ about: "80% are used", series: database("1600x20"), at: "10m" }],
+      fires: [{ about: "81% are used", series: database(1620), at: "10m", alerts: [{ labels: own, value: "81%" }] }],
+      silent: [{ about: "80% are used", series: database(1600), at: "10m" }],
     },
     "QuotaUsage/critical": {
-      fires: [
-        { about: "96% are used", series: database("1920x20"), at: "10m", alerts: [{ labels: own, value: "96%" }] },
-      ],
-      silent: [{ about: "94% are used", series: database("1880x20"), at: "10m" }],
+      fires: [{ about: "96% are used", series: database(1920), at: "10m", alerts: [{ labels: own, value: "96%" }] }],
+      silent: [{ about: "94% are used", series: database(1880), at: "10m" }],
     },
   };
 };

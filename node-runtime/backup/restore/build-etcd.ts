@@ -8,7 +8,7 @@ import { randomBytes } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { type NodeConfig, parseSize } from "@quorumkit/schema";
+import { type NodeConfig, quotaOf } from "@quorumkit/schema";
 import { restoredPrefix, writeFormation } from "../../cluster/formation/records.ts";
 import { ownPeerUrl } from "../../cluster/formation/view.ts";
 import { findOnPath, isProgram } from "../../common/programs.ts";
@@ -109,7 +109,7 @@ export async function buildEtcd(request: EtcdBuildRequest): Promise<void> {
   await mkdir(work, { recursive: true, mode: 0o700 });
   const snapshot = join(work, "empty.db");
   const binary = await locateEtcd(config.consensus.binary);
-  const place = { binary, quotaBytes: parseSize(config.consensus.quota), directory: join(work, "empty"), signal };
+  const place = { binary, quotaBytes: quotaOf(config), directory: join(work, "empty"), signal };
   const empty = await startPrivateEtcd(place);
   await empty.snapshotTo(snapshot).finally(() => empty.stop());
   const fill = async (store: Store): Promise<void> => {
@@ -153,7 +153,7 @@ export async function foundOn(request: FoundingRequest): Promise<void> {
     bumpRevision: raiseRevision,
   });
   const filled = await startPrivateEtcd({
-    ...{ binary, quotaBytes: parseSize(config.consensus.quota), directory: place, signal },
+    ...{ binary, quotaBytes: quotaOf(config), directory: place, signal },
   });
   try {
     await fill(await filled.openStore());

@@ -38,7 +38,7 @@ export interface SignalSources {
   renewals: () => number;
   /** storage.data_dir. */
   dataDirectory: string;
-  /** Size at which the store refuses writes: consensus.quota; null where it has no such limit. */
+  /** Size at which the node's own etcd refuses writes; null where it has none. */
   quotaBytes: () => number | null;
   /** Memory that node and engine may use, in bytes. Default: the limit of the cgroup, else the machine's memory. */
   memoryLimitBytes?: () => Promise<number>;
@@ -147,6 +147,7 @@ export class SignalReader {
   }
 
   #quotaShare(status: StoreStatus | undefined): number | null {
+    if (status?.usedShare !== undefined) return status.usedShare;
     const quota = this.#sources.quotaBytes();
     const size = status?.sizeBytes ?? null;
     return quota === null || size === null ? null : size / quota;

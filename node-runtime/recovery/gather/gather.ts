@@ -1,5 +1,5 @@
 /** One look at a whole cluster. */
-import { engineOfNode, type NodeConfig, parseSize } from "@quorumkit/schema";
+import { engineOfNode, type NodeConfig, quotaOf } from "@quorumkit/schema";
 import { z } from "zod";
 import {
   answering,
@@ -212,7 +212,7 @@ export async function lookAtCluster({ asker, config, files = [], now = Date.now 
     nodes,
     local,
     integrity: null,
-    quotaBytes: config === undefined || engine === "embedded" ? null : parseSize(config.consensus.quota),
+    quotaBytes: config === undefined || engine === "embedded" ? null : quotaOf(config),
   };
   return { ...facts, integrity: engine === "etcd" ? await askIntegrity(asker, answering(facts)) : null };
 }
