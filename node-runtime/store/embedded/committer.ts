@@ -40,7 +40,7 @@ interface Waiting {
 
 interface CommitterEvents {
   /** After each commit, before its requests are answered. */
-  committed(state: CommittedState): void;
+  committed(state: CommittedState, roots: readonly string[]): void;
   /** Writing works again after a failure; what was thought to be known may have changed. */
   recovered(state: OpenedState): void;
   healthChanged(healthy: boolean, error: StoreFailure | null): void;
@@ -178,7 +178,7 @@ export class Committer {
         this.#inFlight = [];
         if (message.commitMilliseconds !== null) this.latency.record(message.commitMilliseconds);
         const answers = JSON.parse(message.answers) as WriteAnswer[];
-        this.#events.committed(message.state);
+        this.#events.committed(message.state, message.roots);
         batch.forEach((waiting, index) => {
           const answer = answers[index];
           if (answer !== undefined) waiting.resolve(answer);

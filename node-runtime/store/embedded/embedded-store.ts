@@ -78,9 +78,9 @@ class EmbeddedStore implements Store {
   }
 
   /** Called after each commit, before its writers are answered. */
-  committed(state: CommittedState): void {
+  committed(state: CommittedState, roots?: readonly string[]): void {
     this.#state = state;
-    this.#parts.hub.advance(state.revision);
+    this.#parts.hub.advance(state.revision, roots);
     this.#judgeRoom();
     if (state.untidy) this.#tidy();
   }
@@ -294,8 +294,8 @@ export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<
     const committer: Committer = new Committer(
       () => ({ file, quickCheckLimitBytes, historyLimit, additions, maximumBytes: limit.bytes }),
       {
-        committed: (state) => {
-          store.committed(state);
+        committed: (state, roots) => {
+          store.committed(state, roots);
         },
         recovered: (state) => {
           leases.load(state);

@@ -51,6 +51,7 @@ export class BatchFailure extends Error {
 interface BatchResult {
   readonly answers: readonly WriteAnswer[];
   readonly commitMilliseconds: number | null;
+  readonly roots: readonly string[];
 }
 
 export class Executor {
@@ -67,7 +68,7 @@ export class Executor {
   /** Events of the transaction that is running. */
   #events: StoredEvent[] = [];
   /** The running batch; `written` once it has changed anything, so that its commit goes to disk. */
-  #batch = { written: false };
+  #batch = { written: false, roots: new Set<string>() };
 
   constructor(database: DatabaseSync, space: Space, additions: Additions) {
     this.#space = space;
@@ -97,7 +98,7 @@ export class Executor {
   /** @throws BatchFailure when the batch as a whole could not be committed */
   run(requests: readonly WriteRequest[]): BatchResult {
     const stateBefore = this.#state;
-    this.#batch = { written: false };
+    this.#batch = { written: false, roots: new Set() };
     let outcome: WriteOutcome = "not-applied";
     try {
       this.#database.exec("BEGIN IMMEDIATE");
@@ -112,7 +113,8 @@ export class Executor {
       // Once COMMIT has begun, only a restart or a read can tell whether it reached the disk.
       if (this.#batch.written) outcome = "unknown";
       this.#database.exec("COMMIT");
-      return { answers, commitMilliseconds: this.#batch.written ? performance.now() - started : null };
+      const commitMilliseconds = this.#batch.written ? performance.now() - started : null;
+      return { answers, commitMilliseconds, roots: [...this.#batch.roots] };
     } catch (error) {
       this.#state = stateBefore;
       this.#events = [];
@@ -225,6 +227,7 @@ export class Executor {
     const events = encodeEvents(this.#events);
     this.#remember.run(revision, events);
     this.#space.remembered(events);
+    for (const [, key] of this.#events) this.#batch.roots.add(key.slice(0, key.indexOf("/") + 1));
     this.#events = [];
     this.#state = { ...this.#state, revision };
     this.#batch.written = true;

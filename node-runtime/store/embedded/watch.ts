@@ -1,4 +1,4 @@
-/** Hands the events of each commit to the watches. Reads the history table only while somebody watches. */
+/** Hands the events of each commit to the watches. Reads the history table only where a watch may be concerned. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { RevisionCompactedError, StoreClosedError } from "../errors.ts";
 import type { WatchBatch, WatchOptions } from "../store.ts";
@@ -13,6 +13,13 @@ const historyStep = 256;
 class Watcher extends StoreWatcher {
   look({ revision, events }: StoredRevision): void {
     this.lookAt(revision, events, keyOf, toWatchEvent);
+  }
+
+  /** Whether keys that begin like this can be among those that are watched. */
+  concerns(root: string): boolean {
+    const { options } = this;
+    if ("key" in options) return options.key.startsWith(root);
+    return !("prefix" in options) || options.prefix.startsWith(root) || root.startsWith(options.prefix);
   }
 }
 
@@ -39,12 +46,9 @@ export class WatchHub {
     this.#progressInterval.unref();
   }
 
-  get tail(): number {
-    return this.#tail;
-  }
-
-  /** Revisions up to this one are committed. */
-  advance(revision: number): void {
+  /** Revisions up to this one are committed. @param roots what the keys that they changed begin with, where that is known */
+  advance(revision: number, roots?: readonly string[]): void {
+    if (roots?.some((root) => this.#concerns(root)) === false) this.#passed(revision);
     try {
       while (this.#tail < revision && this.#following.size > 0) this.#followStep(revision);
     } catch {
@@ -55,12 +59,21 @@ export class WatchHub {
     this.#tail = Math.max(this.#tail, revision);
   }
 
+  #concerns(root: string): boolean {
+    for (const watcher of this.#following) if (watcher.concerns(root)) return true;
+    return false;
+  }
+
   #followStep(revision: number): void {
     const { revisions } = this.#reader.history(this.#tail + 1, revision, historyStep);
     for (const stored of revisions) {
       for (const watcher of this.#following) watcher.look(stored);
     }
-    this.#tail = revisions.at(-1)?.revision ?? revision;
+    this.#passed(revisions.at(-1)?.revision ?? revision);
+  }
+
+  #passed(revision: number): void {
+    this.#tail = revision;
     for (const watcher of this.#following) {
       if (watcher.crowded) this.#following.delete(watcher);
       else watcher.cursor = Math.max(watcher.cursor, this.#tail + 1);

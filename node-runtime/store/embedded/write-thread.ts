@@ -83,6 +83,8 @@ export type FromWorker =
       readonly kind: "committed";
       readonly answers: string;
       readonly state: CommittedState;
+      /** Each changed key begins with one of these: up to its first slash, empty where it has none. */
+      readonly roots: readonly string[];
       /** Time of the COMMIT (write and fsync); null when nothing had to be written. */
       readonly commitMilliseconds: number | null;
     }
