@@ -33,6 +33,7 @@ const healthy: Readonly<Record<string, Healthy>> = {
   cluster_quorum_ok: always(1),
   cluster_integrity_ok: always(1),
   store_healthy: always(1),
+  store_used_ratio: always(0.1),
   db_disk_free_bytes: always(700),
   db_disk_total_bytes: always(1_000),
   db_memory_usage_bytes: always(300),

@@ -141,7 +141,7 @@ export const nodeMetrics = {
   storeUsed: define({
     name: "store_used_ratio",
     type: "gauge",
-    help: "Share of storage.max_size that live data takes; at 1 writes that add are refused. Only on a lone node.",
+    help: "Share of storage.max_size that live data takes; at 1 writes that add are refused; absent on etcd.",
     labels: [],
   }),
   storeHealthy: define({
