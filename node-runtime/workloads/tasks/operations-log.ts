@@ -47,7 +47,7 @@ interface Place {
   readonly position: number;
 }
 
-/** Chunks that a page reads at once. */
+/** Chunks that a page reads at once at most. */
 const chunksPerStep = 64;
 
 export class OperationsLog {
@@ -79,12 +79,11 @@ export class OperationsLog {
     const operations: Operation[] = [];
     // One more than wanted tells whether there are more.
     while (wanted.length > 0 && operations.length <= query.limit) {
-      const step = wanted.splice(0, Math.min(chunksPerStep, query.limit + 1 - operations.length));
+      const step = wanted.splice(0, chunksFor(wanted, query.limit + 1 - operations.length));
       const values = await this.#values(step);
       for (const chunk of step) {
         const value = values.get(chunk.key);
-        if (value !== undefined && operations.length <= query.limit)
-          operations.push(...recordsOf(chunk, value, place, ascending));
+        if (value !== undefined) operations.push(...recordsOf(chunk, value, place, ascending));
       }
     }
     return page(operations, query, revision);
@@ -126,6 +125,18 @@ export class OperationsLog {
     const entries = await Promise.all(keys.map((own) => readBetween(this.#store, own)));
     return new Map(entries.flat().flatMap((entry) => (entry === null ? [] : [[entry.key, entry.value]])));
   }
+}
+
+/** How many of the first chunks hold about so many records. The indexes of a node's chunks tell what lies between them. */
+function chunksFor(chunks: readonly LogChunk[], records: number): number {
+  const indexes = new Map<string, number>();
+  let held = 0;
+  for (const [position, { nodeId, index }] of chunks.slice(0, chunksPerStep).entries()) {
+    held += Math.max(1, Math.abs(index - (indexes.get(nodeId) ?? index)));
+    if (held >= records) return position + 1;
+    indexes.set(nodeId, index);
+  }
+  return chunksPerStep;
 }
 
 /** The wanted records of one chunk. */

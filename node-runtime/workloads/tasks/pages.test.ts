@@ -91,6 +91,15 @@ it("a page of operations asks a quorum once, and reads the log of each node by r
   assert.deepEqual([operations.length, quorumReads(reads), reads.length], [75, 1, 7]);
 });
 
+it("a page of operations reads no more of the log than holds it", async (test) => {
+  const { tasks, reads } = await filled(test, 600);
+  const { operations } = await tasks.operations.read({ limit: 50, order: "ascending" });
+  const revisions = new Set(operations.map(({ revision }) => revision)).size;
+  const chunks = reads.slice(1).reduce((sum, { values }) => sum + values, 0);
+  assert.equal(operations.length, 50);
+  assert.ok(chunks <= revisions + 2, `${chunks} chunks for ${revisions} revisions`);
+});
+
 it("the oldest pending task is found among all priorities with one question to a quorum", async (test) => {
   const { tasks, reads } = await filled(test, 30);
   assert.equal((await tasks.reader.oldestPending())?.task.priority, 0);
