@@ -1,7 +1,7 @@
 /**
  * `npm run bench`: what a lone node and a cluster of three do on this machine, the load generator beside them. Prints
  * tables, or one JSON document with --json. `--seconds N` is the length of each measurement (default 5), `--kills N` the
- * number of leaders that are killed (default 20), `--only lone-node|cluster|inference|fault-tolerance|kubernetes|
+ * number of leaders that are killed (default 20), `--only lone-node|cluster|growth|inference|fault-tolerance|kubernetes|
  * inference-soak` leaves the others out. The stack on Kubernetes needs root; it, and the soak of the gateway (`--minutes
  * N`, default 15), are measured only where they are asked for. `--targets direct,nginx,litellm,quorumkit` are what
  * inference compares. Fault tolerance takes half an hour.
@@ -12,6 +12,7 @@ import { provideEtcd } from "../support/toolchain.ts";
 import { describeSoak, soak } from "../inference/soak.ts";
 import { describeCluster, measureCluster } from "./cluster.ts";
 import { describeFaultTolerance, measureFaultTolerance } from "./fault-tolerance.ts";
+import { describeGrowth, measureGrowth } from "./growth.ts";
 import { describeInference } from "./inference/describe.ts";
 import { measureInference } from "./inference/inference.ts";
 import { targetNames } from "./inference/targets.ts";
@@ -42,6 +43,13 @@ if (values.only === undefined || values.only === "cluster") {
   const cluster = await measureCluster(seconds, Number(values.kills));
   report["cluster"] = cluster;
   if (!values.json) process.stdout.write(`${describeCluster(cluster)}\n`);
+}
+if (values.only === undefined || values.only === "growth") {
+  process.env["QUORUMKIT_ETCD"] ??= await provideEtcd();
+  const growth = await measureGrowth();
+  report["growth"] = growth;
+  if (growth.problems.length > 0) process.exitCode = 1;
+  if (!values.json) process.stdout.write(`${describeGrowth(growth)}\n`);
 }
 if (values.only === undefined || values.only === "inference") {
   const wanted = values.targets.split(",");

@@ -1,0 +1,144 @@
+/** The requests of the growth table, and the state that they are made on. */
+import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
+import { Agent } from "node:http";
+import { askJson } from "../support/ask.ts";
+import { until } from "../support/until.ts";
+import { type GrowthNode, repeat, sample } from "./growth-node.ts";
+
+/** One line of the table, on one node. */
+export interface Call {
+  readonly name: string;
+  /** Requests in one round. */
+  readonly times: number;
+  readonly make: () => Promise<unknown>;
+}
+
+interface Task {
+  id: string;
+  claim: { fencing_token: number };
+}
+
+const types = 50;
+
+/** Requests in a round: of most calls, of pages, and of pages that look at a thousand tasks. */
+const [many, some, few] = [50, 20, 5];
+
+const keyPath = (index: number) => `/api/v1/kv/growth/${String(index).padStart(6, "0")}`;
+
+const post = (body: object) => ({ method: "POST", body });
+
+const submit = (node: GrowthNode, type: string) => node.ask<Task>("/api/tasks", post({ type, payload: sample }));
+
+const put = (node: GrowthNode, index: number) => node.ask(keyPath(index), { method: "PUT", body: sample });
+
+async function claim(node: GrowthNode, body: object): Promise<Task> {
+  const { tasks } = await node.ask<{ tasks: Task[] }>("/api/tasks/claim", post({ worker_id: "growth", ...body }));
+  assert.ok(tasks[0] !== undefined, `there is no task for ${JSON.stringify(body)}`);
+  return tasks[0];
+}
+
+/** Gives numbers below a size, spread over all of it. */
+function spread(size: number): () => number {
+  let count = 0;
+  return () => (count++ * 7_919) % size;
+}
+
+/**
+ * Fills a node: so many tasks wait, it has so many keys, and about as many records in its operations log.
+ * @returns the calls that change nothing
+ */
+export async function fill(node: GrowthNode, size: number): Promise<Call[]> {
+  const running = 100;
+  const ids: string[] = [];
+  await repeat(size + running, 64, async (index) => ids.push((await submit(node, `type-${index % types}`)).id));
+  await claim(node, { limit: running });
+  await repeat(size, 64, (index) => put(node, index));
+  const next = spread(size);
+  const get = (name: string, times: number, path: () => string): Call => ({
+    name,
+    times,
+    make: () => node.ask(path()),
+  });
+  const page = (name: string, times: number, path: string, list: string, length: number): Call => ({
+    name,
+    times,
+    make: async () => {
+      assert.equal((await node.ask<Record<string, unknown[]>>(path))[list]?.length, length, path);
+    },
+  });
+  return [
+    get("get a task", many, () => `/api/tasks/${ids[next()] ?? ""}`),
+    page("list 50 tasks", some, "/api/tasks?limit=50", "tasks", 50),
+    page("list 50 pending", some, "/api/tasks?limit=50&status=pending", "tasks", 50),
+    page("list 10 of a type", few, "/api/tasks?limit=10&type=type-7", "tasks", 10),
+    page("an empty filtered page", few, "/api/tasks?limit=50&type=none", "tasks", 0),
+    get("counts", many, () => "/api/tasks/stats"),
+    get("health/detailed", some, () => "/api/v1/health/detailed"),
+    page("100 operations", some, "/api/operations?limit=100&order=descending", "operations", 100),
+    get("get a key", many, () => keyPath(next())),
+    page("list 100 keys", some, "/api/v1/kv?prefix=growth/&limit=100", "entries", 100),
+  ];
+}
+
+/** The calls that write. Made in this order they leave as many waiting tasks and keys as there were. */
+export function writes(node: GrowthNode, size: number): Call[] {
+  const held: Task[] = [];
+  const [nextKey, nextSubmitted, nextClaimed, nextHeld] = [spread(size), spread(types), spread(types), spread(many)];
+  const report = (what: string, task: Task | undefined) =>
+    node.ask(`/api/tasks/${task?.id ?? ""}/${what}`, post({ fencing_token: task?.claim.fencing_token }));
+  return [
+    { name: "submit", times: many, make: () => submit(node, `type-${nextSubmitted()}`) },
+    {
+      name: "claim by type",
+      times: many / 2,
+      make: async () => held.push(await claim(node, { types: [`type-${nextClaimed()}`] })),
+    },
+    { name: "claim", times: many / 2, make: async () => held.push(await claim(node, {})) },
+    { name: "heartbeat", times: many, make: () => report("heartbeat", held[nextHeld()]) },
+    { name: "complete", times: many, make: () => report("complete", held.pop()) },
+    { name: "put a key", times: many, make: () => put(node, nextKey()) },
+  ];
+}
+
+/** Has workers wait at a node, half of them for one type and the others for a type each, while work is done. */
+export async function withWorkers<Result>(
+  node: GrowthNode,
+  count: number,
+  work: (calls: Call[]) => Promise<Result>,
+): Promise<Result> {
+  const agent = new Agent({ keepAlive: true });
+  const events = new EventEmitter();
+  const workers = Array.from({ length: count }, async (_, index) => {
+    const body = {
+      worker_id: `worker-${index}`,
+      types: [index % 2 === 0 ? "shared" : `own-${index}`],
+      wait_seconds: 30,
+    };
+    for (;;) {
+      const answer = await askJson(`${node.url}/api/tasks/claim`, { ...post(body), agent, timeout: 60_000 });
+      assert.equal(answer.status, 200, JSON.stringify(answer.body));
+      if ((answer.body as { tasks: Task[] }).tasks.length > 0) events.emit("taken");
+    }
+  });
+  const measured = async () => {
+    await until(`${count} workers wait`, 30_000, async () => {
+      const { claims_waiting: waiting } = await node.ask<{ claims_waiting: number }>("/api/health/operations");
+      return waiting === count ? true : undefined;
+    });
+    return work([
+      { name: "submit, for nobody", times: some, make: () => submit(node, "unwanted") },
+      {
+        name: "submit, and one takes it",
+        times: some,
+        make: () => Promise.all([once(events, "taken"), submit(node, "shared")]),
+      },
+    ]);
+  };
+  try {
+    // A worker ends only by failing.
+    return await Promise.race([measured(), ...workers]);
+  } finally {
+    agent.destroy();
+  }
+}

@@ -1,0 +1,82 @@
+/** A node of the growth table: started, filled to its size, asked, and read off. */
+import { readdir, readFile } from "node:fs/promises";
+import { setTimeout as delay } from "node:timers/promises";
+import { askJson, type Question } from "../support/ask.ts";
+import { makeCluster, makePlace, type NodePlace, spawnNode } from "../support/running-cluster.ts";
+import { sampleValue } from "./fill.ts";
+
+export const engines = ["embedded", "etcd"] as const;
+
+export type Engine = (typeof engines)[number];
+
+/** Room for the largest size, and claims that outlast the measurement. */
+const tasks = { max_queued: 1_000_000, heartbeat_timeout: "1h" };
+
+/** All sizes are read from memory. With the default the largest alone would be read from etcd, which is another way. */
+export const cacheSize = "1Gi";
+
+export interface GrowthNode {
+  readonly url: string;
+  /** @throws where the answer is a refusal */
+  readonly ask: <Body>(path: string, question?: Question) => Promise<Body>;
+  /** What all its threads have had so far; without its etcd. */
+  readonly processorMicroseconds: () => Promise<number>;
+  readonly stop: () => Promise<void>;
+}
+
+export async function startNode(engine: Engine): Promise<GrowthNode> {
+  const { place, remove } = await placeFor(engine);
+  const node = await spawnNode(place).catch(async (error: unknown) => {
+    await remove();
+    throw error;
+  });
+  return {
+    url: place.url,
+    ask: async <Body>(path: string, question?: Question) => (await ask(place.url + path, question)) as Body,
+    processorMicroseconds: () => processorMicroseconds(node.process.pid ?? 0),
+    stop: async () => {
+      node.process.kill("SIGTERM");
+      await node.ended;
+      await remove();
+    },
+  };
+}
+
+async function placeFor(engine: Engine): Promise<{ place: NodePlace; remove: () => Promise<void> }> {
+  if (engine === "embedded") {
+    const place = await makePlace({ tasks });
+    return { place, remove: place.remove };
+  }
+  const { members, remove } = await makeCluster(1, { tasks, consensus: { cache_size: cacheSize } });
+  return { place: members[0] as NodePlace, remove };
+}
+
+/** A node that can't keep up says so, and is asked again. */
+async function ask(url: string, question: Question = {}): Promise<unknown> {
+  for (let tries = 1; ; tries += 1) {
+    const { status, body } = await askJson(url, { timeout: 60_000, ...question });
+    if (status < 300) return body;
+    if (status !== 503 || tries === 20) throw new Error(`${url}: ${status} ${JSON.stringify(body)}`);
+    await delay(250);
+  }
+}
+
+/** schedstat counts nanoseconds, where stat counts hundredths of a second. */
+async function processorMicroseconds(pid: number): Promise<number> {
+  const threads = await readdir(`/proc/${pid}/task`);
+  const stats = await Promise.all(threads.map((id) => readFile(`/proc/${pid}/task/${id}/schedstat`, "utf8")));
+  return stats.reduce((sum, stat) => sum + Number.parseInt(stat) / 1000, 0);
+}
+
+/** Does work so many times, some at once. */
+export async function repeat(times: number, atOnce: number, work: (index: number) => Promise<unknown>): Promise<void> {
+  let next = 0;
+  await Promise.all(
+    Array.from({ length: atOnce }, async () => {
+      while (next < times) await work(next++);
+    }),
+  );
+}
+
+/** What payloads and values are. */
+export const sample: unknown = JSON.parse(sampleValue);

@@ -1,0 +1,126 @@
+/**
+ * Whether one request costs a node more as its state grows, or as more workers wait. Nodes of three sizes run side by side
+ * and are asked in turn, one request at a time, so that whatever else the machine does hits all of them alike.
+ */
+import { type Call, fill, withWorkers, writes } from "./growth-calls.ts";
+import { cacheSize, type Engine, engines, type GrowthNode, repeat, startNode } from "./growth-node.ts";
+import { percentile } from "./measure.ts";
+
+/** Waiting tasks, keys, and records of the operations log; and the workers that wait at that node in the end. */
+const steps = [
+  { size: 1_000, workers: 10 },
+  { size: 10_000, workers: 100 },
+  { size: 100_000, workers: 1_000 },
+] as const;
+
+/** How many times its cost at the smallest size a request may have at the largest. */
+const allowedRatio = 1.5;
+
+const rounds = 9;
+
+/**
+ * Each call is first made for so many rounds at once, uncounted. Filling has warmed the compiler of the largest node more
+ * than the others', which would hide growth.
+ */
+const warmUp = { rounds: 15, atOnce: 8 } as const;
+
+interface Line {
+  call: string;
+  /** The node's processor time for one request at each size: the median of the rounds. */
+  microseconds: number[];
+  /** The largest size to the smallest. */
+  ratio: number;
+}
+
+interface Table {
+  engine: Engine;
+  of: "tasks, keys, records" | "waiting workers";
+  sizes: number[];
+  lines: Line[];
+}
+
+export interface GrowthReport {
+  tables: Table[];
+  problems: string[];
+}
+
+/** A node and what it is asked; all subjects of a table have the same calls. */
+interface Subject {
+  node: GrowthNode;
+  calls: readonly Call[];
+}
+
+export async function measureGrowth(): Promise<GrowthReport> {
+  const tables: Table[] = [];
+  for (const engine of engines) tables.push(...(await measureEngine(engine)));
+  const problems = tables.flatMap(({ engine, of, sizes, lines }) =>
+    lines
+      .filter(({ ratio }) => !(ratio <= allowedRatio))
+      .map(({ call, ratio }) => `${engine}: "${call}" costs ${ratio} times as much with ${sizes.at(-1) ?? 0} ${of}`),
+  );
+  return { tables, problems };
+}
+
+async function measureEngine(engine: Engine): Promise<Table[]> {
+  const started: { node: GrowthNode; size: number; workers: number }[] = [];
+  try {
+    for (const step of steps) started.push({ node: await startNode(engine), ...step });
+    const reading = await Promise.all(started.map(async ({ node, size }) => ({ node, calls: await fill(node, size) })));
+    // Reads come first: writes lengthen the operations log.
+    const lines = await compare(reading);
+    lines.push(...(await compare(started.map(({ node, size }) => ({ node, calls: writes(node, size) })))));
+    const crowd = (subjects: readonly Subject[]): Promise<Line[]> => {
+      const next = started[subjects.length];
+      if (next === undefined) return compare(subjects);
+      return withWorkers(next.node, next.workers, (calls) => crowd([...subjects, { node: next.node, calls }]));
+    };
+    return [
+      { engine, of: "tasks, keys, records", sizes: steps.map(({ size }) => size), lines },
+      { engine, of: "waiting workers", sizes: steps.map(({ workers }) => workers), lines: await crowd([]) },
+    ];
+  } finally {
+    await Promise.all(started.map(({ node }) => node.stop()));
+  }
+}
+
+async function compare(subjects: readonly Subject[]): Promise<Line[]> {
+  const lines = (subjects[0]?.calls ?? []).map(({ name }, index) => ({
+    name,
+    cells: subjects.map(({ node, calls }) => ({ node, call: calls[index] as Call, costs: [] as number[] })),
+  }));
+  for (const { cells } of lines) {
+    await Promise.all(cells.map(({ call }) => repeat(warmUp.rounds * call.times, warmUp.atOnce, call.make)));
+  }
+  for (let round = 0; round < rounds; round += 1) {
+    for (const { cells } of lines) {
+      for (const { node, call, costs } of round % 2 === 0 ? cells : cells.toReversed()) {
+        const before = await node.processorMicroseconds();
+        await repeat(call.times, 1, call.make);
+        costs.push(((await node.processorMicroseconds()) - before) / call.times);
+      }
+    }
+  }
+  return lines.map(({ name, cells }) => {
+    const microseconds = cells.map(({ costs }) => Math.round(percentile(costs, 0.5)));
+    return {
+      call: name,
+      microseconds,
+      ratio: Number(((microseconds.at(-1) ?? 0) / (microseconds[0] ?? 0)).toFixed(2)),
+    };
+  });
+}
+
+export function describeGrowth({ tables, problems }: GrowthReport): string {
+  const names = { embedded: "a lone node", etcd: `a node with etcd (consensus.cache_size ${cacheSize})` };
+  const row = (name: string, cells: readonly (string | number)[]) =>
+    name.padEnd(26) + cells.map((cell) => String(cell).padStart(9)).join("");
+  return [
+    ...tables.flatMap(({ engine, of, sizes, lines }) => [
+      `${names[engine]}, µs of its processor time for one request:`,
+      row(of, [...sizes, "ratio"]),
+      ...lines.map(({ call, microseconds, ratio }) => row(call, [...microseconds, ratio.toFixed(2)])),
+      "",
+    ]),
+    ...(problems.length === 0 ? [`no ratio is above ${allowedRatio}`] : problems),
+  ].join("\n");
+}
