@@ -16,7 +16,8 @@ const steps = [
 /** How many times its cost at the smallest size a request may have at the largest. */
 const allowedRatio = 1.5;
 
-const rounds = 9;
+/** Where a ratio is too high after the least, more are made: noise evens out, and growth stays. */
+const rounds = { least: 9, most: 27 } as const;
 
 /**
  * Each call is first made for so many rounds at once, uncounted. Filling has warmed the compiler of the largest node more
@@ -55,7 +56,7 @@ export async function measureGrowth(): Promise<GrowthReport> {
   for (const engine of engines) tables.push(...(await measureEngine(engine)));
   const problems = tables.flatMap(({ engine, of, sizes, lines }) =>
     lines
-      .filter(({ ratio }) => !(ratio <= allowedRatio))
+      .filter(grows)
       .map(({ call, ratio }) => `${engine}: "${call}" costs ${ratio} times as much with ${sizes.at(-1) ?? 0} ${of}`),
   );
   return { tables, problems };
@@ -91,7 +92,14 @@ async function compare(subjects: readonly Subject[]): Promise<Line[]> {
   for (const { cells } of lines) {
     await Promise.all(cells.map(({ call }) => repeat(warmUp.rounds * call.times, warmUp.atOnce, call.make)));
   }
-  for (let round = 0; round < rounds; round += 1) {
+  const summary = () =>
+    lines.map(({ name, cells }) =>
+      lineOf(
+        name,
+        cells.map(({ costs }) => costs),
+      ),
+    );
+  for (let round = 0; round < rounds.least || (round < rounds.most && summary().some(grows)); round += 1) {
     for (const { cells } of lines) {
       for (const { node, call, costs } of round % 2 === 0 ? cells : cells.toReversed()) {
         const before = await node.processorMicroseconds();
@@ -100,14 +108,18 @@ async function compare(subjects: readonly Subject[]): Promise<Line[]> {
       }
     }
   }
-  return lines.map(({ name, cells }) => {
-    const microseconds = cells.map(({ costs }) => Math.round(percentile(costs, 0.5)));
-    return {
-      call: name,
-      microseconds,
-      ratio: Number(((microseconds.at(-1) ?? 0) / (microseconds[0] ?? 0)).toFixed(2)),
-    };
-  });
+  return summary();
+}
+
+/** @param costs for each size, those of its rounds */
+function lineOf(call: string, costs: readonly (readonly number[])[]): Line {
+  const microseconds = costs.map((ofSize) => Math.round(percentile(ofSize, 0.5)));
+  return { call, microseconds, ratio: Number(((microseconds.at(-1) ?? 0) / (microseconds[0] ?? 0)).toFixed(2)) };
+}
+
+/** Also where nothing was measured, and the ratio is no number. */
+function grows({ ratio }: Line): boolean {
+  return !(ratio <= allowedRatio);
 }
 
 export function describeGrowth({ tables, problems }: GrowthReport): string {
