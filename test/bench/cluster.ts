@@ -1,5 +1,6 @@
 /** What three members do, beside etcd itself in the same run: load, failover and memory. */
 import { setTimeout as delay } from "node:timers/promises";
+import { TestCluster } from "../../node-runtime/store/etcd/testing/etcd-cluster.ts";
 import {
   makeCluster,
   type MemberPlace,
@@ -9,11 +10,18 @@ import {
 } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { fillRaw, fillThroughApi } from "./fill.ts";
-import { childrenOf, clientCounts, measure, percentile, rssOf, type Kind, type Measurement } from "./measure.ts";
-import { loadTable } from "./table.ts";
+import { childrenOf, percentile, rssOf, type Kind } from "./measure.ts";
+import { describeRounds, inTurn, manyClients, ratioOf, type Rounds, type Side, usedBy, warmUp } from "./rounds.ts";
 
-/** What is aimed for: with 64 clients so many times the raw client's, and a failover within so many milliseconds. */
-const aims = { write: 3, read: 4, failoverMilliseconds: 2_000, rssMegabytes: 150 } as const;
+/** What is aimed for; with many clients, beside plain etcd: so many times its rate, and so much of its processor time. */
+const aims = {
+  write: { rate: 2, cost: 1 },
+  read: { rate: 2, cost: 0.5 },
+  failoverMilliseconds: 2_000,
+  rssMegabytes: 120,
+} as const;
+
+const kinds = ["write", "read"] as const;
 
 /** What the preset of system coordinator has. */
 const presetTiming = { election_timeout: "300ms", heartbeat_interval: "50ms" };
@@ -24,55 +32,29 @@ interface Member {
 }
 
 export interface ClusterReport {
-  raw: Measurement[];
-  api: Measurement[];
-  /** With the most clients: how many times the raw client's throughput the API has. */
-  ratio: Record<Kind, number>;
+  loads: Rounds[];
+  ratio: Record<Kind, { rate: number; cost: number }>;
+  /** Percent of one core that three take without any client. */
+  rest: { members: number; plain: number };
   /** From the kill of the leader until a write is acknowledged again, milliseconds. */
   failover: { kills: number; p50: number; p95: number; longest: number };
   rss_megabytes: { node: number[]; etcd: number[] };
   aims: typeof aims;
 }
 
-/** Measures a cluster of three. */
-export async function measureCluster(seconds: number, kills: number): Promise<ClusterReport> {
+/** Measures a cluster of three. @param command the node's program */
+export async function measureCluster(seconds: number, kills: number, command: string): Promise<ClusterReport> {
   const cluster = await makeCluster(3, { consensus: presetTiming });
+  const places = cluster.members.map((place) => ({ ...place, command }));
   const members: Member[] = [];
   try {
-    const nodes = await startMembers(cluster.members);
-    for (const [index, place] of cluster.members.entries()) members.push({ place, node: nodes[index] as SpawnedNode });
-    const urls = cluster.members.map(({ url }) => url);
-    const engines = cluster.members.map(({ engineUrl }) => engineUrl);
-    await Promise.all(cluster.members.map(({ url }) => fillThroughApi(url)));
-    for (const engine of engines) await fillRaw(engine);
-    // The first load warms the compilers up and is not counted.
-    await measure("load.ts", urls, "write", 16, 3);
-    await measure("raw-load.ts", engines, "write", 16, 3);
-    const raw: Measurement[] = [];
-    const api: Measurement[] = [];
-    for (const kind of ["write", "read"] as const) {
-      for (const clients of clientCounts) {
-        raw.push(await measure("raw-load.ts", engines, kind, clients, seconds));
-        api.push(await measure("load.ts", urls, kind, clients, seconds));
-      }
-    }
-    const rss = await memoryOf(members);
+    const nodes = await startMembers(places);
+    for (const [index, place] of places.entries()) members.push({ place, node: nodes[index] as SpawnedNode });
+    const compared = await besidePlainEtcd(members, seconds);
     const times: number[] = [];
     for (let kill = 0; kill < kills; kill += 1) times.push(await killLeader(members));
-    const ratio = (kind: Kind): number => Number((most(api, kind) / most(raw, kind)).toFixed(2));
-    return {
-      raw,
-      api,
-      ratio: { write: ratio("write"), read: ratio("read") },
-      failover: {
-        kills,
-        p50: percentile(times, 0.5),
-        p95: percentile(times, 0.95),
-        longest: Math.max(0, ...times),
-      },
-      rss_megabytes: rss,
-      aims,
-    };
+    const failover = { kills, p50: percentile(times, 0.5), p95: percentile(times, 0.95), longest: Math.max(0, ...times) };
+    return { ...compared, failover, aims };
   } finally {
     for (const { node } of members) node.process.kill("SIGTERM");
     await Promise.all(members.map(({ node }) => node.ended));
@@ -80,8 +62,54 @@ export async function measureCluster(seconds: number, kills: number): Promise<Cl
   }
 }
 
-function most(measurements: readonly Measurement[], kind: Kind): number {
-  return measurements.filter((measurement) => measurement.kind === kind).at(-1)?.perSecond ?? 0;
+/** Plain etcd is a cluster of its own: with nodes beside them, its members would serve their watches too. */
+async function besidePlainEtcd(
+  members: readonly Member[],
+  seconds: number,
+): Promise<Omit<ClusterReport, "failover" | "aims">> {
+  const etcd = await TestCluster.start({ members: 3, durable: true });
+  try {
+    const api = {
+      generator: "load.ts",
+      addresses: members.map(({ place }) => place.url),
+      pids: members.map(({ node }) => node.process.pid ?? 0),
+    } as const;
+    const plain = {
+      generator: "raw-load.ts",
+      addresses: etcd.endpoints,
+      pids: etcd.members.map(({ pid }) => pid ?? 0),
+    } as const;
+    await fillThroughApi(api.addresses[0] ?? "");
+    await fillRaw(plain.addresses[0] ?? "");
+    const sides = kinds.flatMap((kind): Side[] => [
+      { ...plain, name: `plain etcd ${kind}`, kind },
+      { ...api, name: kind, kind },
+    ]);
+    await warmUp(sides);
+    const many = await inTurn(sides, manyClients, seconds, 5);
+    const rss = await memoryOf(members);
+    const ratio = (kind: Kind): { rate: number; cost: number } => ({
+      rate: ratioOf(many, "perSecond", kind, `plain etcd ${kind}`),
+      cost: ratioOf(many, "serverMicroseconds", kind, `plain etcd ${kind}`),
+    });
+    const loads = [await inTurn(sides, 1, seconds, 1), many];
+    const [ofMembers, ofPlain] = await Promise.all([restOf(api.pids), restOf(plain.pids)]);
+    return {
+      loads,
+      ratio: { write: ratio("write"), read: ratio("read") },
+      rest: { members: ofMembers, plain: ofPlain },
+      rss_megabytes: rss,
+    };
+  } finally {
+    await etcd.stop();
+  }
+}
+
+async function restOf(pids: readonly number[]): Promise<number> {
+  const seconds = 10;
+  const before = await usedBy(pids);
+  await delay(seconds * 1_000);
+  return Number(((100 * ((await usedBy(pids)) - before)) / seconds).toFixed(1));
 }
 
 async function memoryOf(members: readonly Member[]): Promise<ClusterReport["rss_megabytes"]> {
@@ -145,14 +173,16 @@ async function writes({ url }: MemberPlace): Promise<boolean> {
 }
 
 export function describeCluster(report: ClusterReport): string {
-  const { failover, rss_megabytes: rss } = report;
+  const { loads, ratio, rest, failover, rss_megabytes: rss } = report;
   return [
-    "three members on this machine, the clients spread over them; first etcd itself, one call for each operation:",
-    loadTable(report.raw, () => ""),
-    "the same through the HTTP API:",
-    loadTable(report.api, (kind) => String(aims[kind] * most(report.raw, kind))),
-    `with the most clients: writes ${report.ratio.write}x (aim ${aims.write}x), reads ${report.ratio.read}x (aim ${aims.read}x)`,
+    "three members on this machine, the clients spread over them, beside three of plain etcd with one call for each operation:",
+    describeRounds(loads),
+    ...kinds.map(
+      (kind) =>
+        `${kind}s: ${ratio[kind].rate} times the rate of plain etcd (aim ${aims[kind].rate}), for ${ratio[kind].cost} of its servers' processor time (aim ${aims[kind].cost})`,
+    ),
+    `at rest: ${rest.members} % of a core, plain etcd ${rest.plain} %`,
     `leader killed ${failover.kills} times: writes again after ${failover.p50} ms at the median, ${failover.p95} ms at p95, ${failover.longest} ms at most (aim p95 < ${aims.failoverMilliseconds} ms)`,
-    `resident memory: nodes ${rss.node.join(", ")} MB (aim < ${aims.rssMegabytes} MB), their etcd ${rss.etcd.join(", ")} MB`,
+    `resident memory: nodes ${rss.node.join(", ")} MB (aim ${aims.rssMegabytes} MB), their etcd ${rss.etcd.join(", ")} MB`,
   ].join("\n");
 }

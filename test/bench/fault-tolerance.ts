@@ -22,8 +22,8 @@ import {
 import { run } from "../support/command.ts";
 import { until } from "../support/until.ts";
 import { fillThroughApi } from "./fill.ts";
-import { cpuSeconds } from "./inference/processes.ts";
 import { measure, percentile, rssOf } from "./measure.ts";
+import { usedBy } from "./rounds.ts";
 
 /** What they may cost. */
 const aims = { costPercent: 5, rssMegabytes: 20 } as const;
@@ -245,9 +245,8 @@ async function largestRss(nodes: readonly SpawnedNode[]): Promise<number> {
 }
 
 /** Of all of them with their etcd, in seconds. */
-async function processorTimeOf(nodes: readonly SpawnedNode[]): Promise<number> {
-  const all = await Promise.all(nodes.map(({ process: { pid } }) => cpuSeconds(pid ?? 0)));
-  return all.reduce((sum, value) => sum + value, 0);
+function processorTimeOf(nodes: readonly SpawnedNode[]): Promise<number> {
+  return usedBy(nodes.map(({ process: { pid } }) => pid ?? 0));
 }
 
 /** Percent of a core that nodes and their etcd take at rest. */

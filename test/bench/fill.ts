@@ -1,9 +1,6 @@
 /** Writes every key once before the load, so that each read finds one. */
 import { EtcdClient } from "../../node-runtime/store/etcd/client.ts";
-import { keyCount } from "./measure.ts";
-
-/** What is written: about 100 bytes of JSON. */
-export const sampleValue = JSON.stringify({ name: "benchmark", numbers: [1, 2, 3], text: "x".repeat(64) });
+import { keyCount, sampleValue } from "./measure.ts";
 
 const atOnce = 100;
 

@@ -1,41 +1,62 @@
-/** What one node with the embedded engine does. */
+/** What one node with the embedded engine does, beside bare fastify in the same run. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { fileURLToPath } from "node:url";
+import { freePorts } from "../support/ports.ts";
 import { makePlace, spawnNode, type NodePlace } from "../support/running-cluster.ts";
 import { fillThroughApi } from "./fill.ts";
-import { clientCounts, measure, rssOf, type Measurement } from "./measure.ts";
-import { loadTable } from "./table.ts";
+import { type Kind, percentile, rssOf } from "./measure.ts";
+import { describeRounds, inTurn, manyClients, ratioOf, type Rounds, type Side, warmUp } from "./rounds.ts";
 
-/** What is aimed for. */
-const aims = { write: 10_000, read: 15_000, rssMegabytes: 120, readyMilliseconds: 1_000 } as const;
+/** What is aimed for: 10,000 writes and 15,000 reads where bare fastify answers 30,000 times. */
+const aims = { write: 0.33, read: 0.5, rssMegabytes: 120, readyMilliseconds: 1_000 } as const;
 
 export interface LoneNodeReport {
-  measurements: Measurement[];
+  loads: Rounds[];
+  /** With many clients: the share of bare fastify's answers a second. */
+  ratio: Record<Kind, number>;
   /** Milliseconds. */
   ready: { first: number; later: number };
   rss_megabytes: { at_start: number; after: number };
   aims: typeof aims;
 }
 
-/** Measures starts, load and memory. */
-export async function measureLoneNode(seconds: number): Promise<LoneNodeReport> {
-  const place = await makePlace();
+/** Measures starts, load and memory. @param command the node's program */
+export async function measureLoneNode(seconds: number, command: string): Promise<LoneNodeReport> {
+  const place = { ...(await makePlace()), command };
+  const [port = 0] = await freePorts(1);
+  const bare = spawn(process.execPath, [fileURLToPath(new URL("bare-fastify.ts", import.meta.url)), String(port)]);
   try {
+    await once(bare.stdout, "data");
     const ready = await startTimes(place);
     const node = await spawnNode(place);
-    const atStart = await rssOf(node.process.pid);
-    const measurements: Measurement[] = [];
-    await fillThroughApi(place.url);
-    // The first load warms the compiler up and is not counted.
-    await measure("load.ts", [place.url], "write", 16, 2);
-    for (const kind of ["write", "read"] as const) {
-      for (const clients of clientCounts) {
-        measurements.push(await measure("load.ts", [place.url], kind, clients, seconds));
-      }
+    try {
+      const { pid = 0 } = node.process;
+      const atStart = await rssOf(pid);
+      await fillThroughApi(place.url);
+      const own = { generator: "load.ts", addresses: [place.url], pids: [pid] } as const;
+      const sides: Side[] = [
+        { ...own, name: "bare fastify", kind: "read", addresses: [`http://127.0.0.1:${port}`], pids: [bare.pid ?? 0] },
+        { ...own, name: "write", kind: "write" },
+        { ...own, name: "read", kind: "read" },
+      ];
+      await warmUp(sides);
+      const many = await inTurn(sides, manyClients, seconds, 5);
+      const after = await rssOf(pid);
+      const ratio = (kind: Kind): number => ratioOf(many, "perSecond", kind, "bare fastify");
+      return {
+        loads: [await inTurn(sides, 1, seconds, 1), many],
+        ratio: { write: ratio("write"), read: ratio("read") },
+        ready,
+        rss_megabytes: { at_start: atStart, after },
+        aims,
+      };
+    } finally {
+      node.process.kill("SIGTERM");
+      await node.ended;
     }
-    const after = await rssOf(node.process.pid);
-    node.process.kill("SIGTERM");
-    await node.ended;
-    return { measurements, ready, rss_megabytes: { at_start: atStart, after }, aims };
   } finally {
+    bare.kill("SIGTERM");
     await place.remove();
   }
 }
@@ -50,15 +71,15 @@ async function startTimes(place: NodePlace): Promise<{ first: number; later: num
     await node.ended;
   }
   const [first = 0, ...rest] = times;
-  rest.sort((a, b) => a - b);
-  return { first: Math.round(first), later: Math.round(rest[1] ?? 0) };
+  return { first: Math.round(first), later: Math.round(percentile(rest, 0.5)) };
 }
 
-export function describeLoneNode({ measurements, ready, rss_megabytes: rss }: LoneNodeReport): string {
+export function describeLoneNode({ loads, ratio, ready, rss_megabytes: rss }: LoneNodeReport): string {
   return [
     "one node, durable writes and linearizable reads through HTTP:",
-    loadTable(measurements, (kind) => String(aims[kind])),
+    describeRounds(loads),
+    `of bare fastify's rate: writes ${ratio.write} (aim ${aims.write}), reads ${ratio.read} (aim ${aims.read})`,
     `ready after ${ready.later} ms (first start ${ready.first} ms; aim < ${aims.readyMilliseconds} ms)`,
-    `resident memory ${rss.at_start} MB at start, ${rss.after} MB after the load (aim < ${aims.rssMegabytes} MB)`,
+    `resident memory ${rss.at_start} MB at start, ${rss.after} MB after the load (aim ${aims.rssMegabytes} MB)`,
   ].join("\n");
 }

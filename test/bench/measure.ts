@@ -6,21 +6,28 @@ import { promisify } from "node:util";
 
 const run = promisify(execFile);
 
-/** Numbers of clients that are measured. */
-export const clientCounts = [1, 16, 64] as const;
-
 /** Keys that are written and read. */
 export const keyCount = 10_000;
 
+/** What is written: about 100 bytes of JSON. */
+export const sampleValue = JSON.stringify({ name: "benchmark", numbers: [1, 2, 3], text: "x".repeat(64) });
+
 export type Kind = "write" | "read";
 
-export interface Measurement<Of = Kind> {
-  kind: Of;
-  clients: number;
-  perSecond: number;
+/** What a generator says of its run. */
+export interface Load {
+  answered: number;
+  refused: number;
+  seconds: number;
+  /** What the generator took during the load, and in all its life. */
+  processorSeconds: number;
+  lifeSeconds: number;
   p50Milliseconds: number;
   p99Milliseconds: number;
-  refused: number;
+}
+
+export interface Measurement extends Load {
+  perSecond: number;
   /** Processor time that the clients took for an answered request. */
   clientMicroseconds: number;
 }
@@ -29,35 +36,23 @@ export interface Measurement<Of = Kind> {
 export type Generator = "load.ts" | "raw-load.ts";
 
 /**
- * Loads one or several addresses (separated by commas), the clients spread over them.
+ * Loads one or several addresses, the clients spread over them.
  * @param kind `unique` are writes with a new value each, which only `load.ts` makes
  */
-export async function measure<Of extends Kind | "unique">(
+export async function measure(
   generator: Generator,
   addresses: readonly string[],
-  kind: Of,
+  kind: Kind | "unique",
   clients: number,
   seconds: number,
-): Promise<Measurement<Of>> {
+): Promise<Measurement> {
   const file = fileURLToPath(new URL(generator, import.meta.url));
-  const { stdout } = await run(process.execPath, [
-    file,
-    addresses.join(","),
-    kind,
-    String(clients),
-    String(seconds),
-    String(keyCount),
-  ]);
-  const result = JSON.parse(stdout) as Record<string, number>;
-  const answered = result["answered"] ?? 0;
+  const { stdout } = await run(process.execPath, [file, addresses.join(","), kind, String(clients), String(seconds)]);
+  const load = JSON.parse(stdout) as Load;
   return {
-    kind,
-    clients,
-    perSecond: Math.round(answered / (result["seconds"] ?? 1)),
-    clientMicroseconds: Number(((1e6 * (result["processorSeconds"] ?? 0)) / Math.max(1, answered)).toFixed(1)),
-    p50Milliseconds: result["p50Milliseconds"] ?? 0,
-    p99Milliseconds: result["p99Milliseconds"] ?? 0,
-    refused: result["refused"] ?? 0,
+    ...load,
+    perSecond: Math.round(load.answered / load.seconds),
+    clientMicroseconds: Number(((1e6 * load.processorSeconds) / Math.max(1, load.answered)).toFixed(1)),
   };
 }
 

@@ -4,10 +4,14 @@
  * number of leaders that are killed (default 20), `--only lone-node|cluster|growth|inference|fault-tolerance|kubernetes|
  * inference-soak` leaves the others out. The stack on Kubernetes needs root; it, and the soak of the gateway (`--minutes
  * N`, default 15), are measured only where they are asked for. `--targets direct,nginx,litellm,quorumkit` are what
- * inference compares. Fault tolerance takes half an hour.
+ * inference compares. Fault tolerance takes half an hour. `--program FILE` is the node of another build, such as an earlier
+ * release, for the lone node and the cluster.
  */
-import { availableParallelism, cpus } from "node:os";
+import { mkdtempSync, rmSync } from "node:fs";
+import { availableParallelism, cpus, tmpdir } from "node:os";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { bundleRuntime } from "../../toolchain/bundle.ts";
 import { provideEtcd } from "../support/toolchain.ts";
 import { describeSoak, soak } from "../inference/soak.ts";
 import { describeCluster, measureCluster } from "./cluster.ts";
@@ -27,20 +31,27 @@ const { values } = parseArgs({
     minutes: { type: "string", default: "15" },
     targets: { type: "string", default: targetNames.join(",") },
     only: { type: "string" },
+    program: { type: "string" },
   },
 });
 const seconds = Number(values.seconds);
 const machine = `${cpus()[0]?.model ?? "unknown"}, ${availableParallelism()} cores, node ${process.version}`;
 if (!values.json) process.stdout.write(`${machine}\n\n`);
+const folder = mkdtempSync(join(tmpdir(), "quorumkit-bench-"));
+process.on("exit", () => {
+  rmSync(folder, { recursive: true, force: true });
+});
+// As it is deployed: from source a node takes more memory.
+const program = values.program === undefined ? (await bundleRuntime(folder)).entry : resolve(values.program);
 const report: Record<string, unknown> = { machine };
 if (values.only === undefined || values.only === "lone-node") {
-  const lone = await measureLoneNode(seconds);
+  const lone = await measureLoneNode(seconds, program);
   report["lone_node"] = lone;
   if (!values.json) process.stdout.write(`${describeLoneNode(lone)}\n\n`);
 }
 if (values.only === undefined || values.only === "cluster") {
   process.env["QUORUMKIT_ETCD"] ??= await provideEtcd();
-  const cluster = await measureCluster(seconds, Number(values.kills));
+  const cluster = await measureCluster(seconds, Number(values.kills), program);
   report["cluster"] = cluster;
   if (!values.json) process.stdout.write(`${describeCluster(cluster)}\n`);
 }

@@ -3,7 +3,7 @@
  * loop requests go out at their time, whether or not earlier ones have been answered, and their latency begins at the time
  * that was meant: a target that stalls is charged for all that it holds up.
  */
-import { Connection, type Ended } from "./connection.ts";
+import { Connection, type Ended } from "../connection.ts";
 import type { LoadRequest, LoadResult, Quantiles } from "./load.ts";
 
 const request = JSON.parse(process.argv[2] ?? "{}") as LoadRequest;

@@ -40,6 +40,10 @@ export class TestMember {
     this.#arguments = all;
   }
 
+  get pid(): number | undefined {
+    return this.#process?.pid;
+  }
+
   /** Gives up all other members. */
   async startAlone(): Promise<void> {
     this.start(["--force-new-cluster"]);

@@ -16,6 +16,7 @@ export interface Listener {
   ended: (ended: Ended) => void;
 }
 
+const nothing = Buffer.alloc(0);
 const lastChunk = Buffer.from("0\r\n\r\n");
 
 export class Connection {
@@ -30,7 +31,7 @@ export class Connection {
   #chunked = false;
   #closes = false;
   /** The last bytes of a chunked body. */
-  #tail: Buffer = Buffer.alloc(0);
+  #tail: Buffer = nothing;
 
   /** @param onGone told once, when it can't be used again */
   constructor(port: number, onGone: (connection: Connection) => void) {
@@ -47,7 +48,7 @@ export class Connection {
     });
   }
 
-  send(request: Buffer, listener: Listener): void {
+  send(request: Buffer | string, listener: Listener): void {
     this.#listener = listener;
     this.#head = "";
     this.#inBody = false;
@@ -68,14 +69,14 @@ export class Connection {
     const end = this.#head.indexOf("\r\n\r\n");
     if (end < 0) return;
     const head = this.#head.slice(0, end).toLowerCase();
-    const rest = Buffer.from(this.#head.slice(end + 4), "latin1");
+    const rest = bytes.subarray(bytes.length - (this.#head.length - end - 4));
     this.#head = "";
     this.#status = Number(head.slice(9, 12));
     const length = /\r\ncontent-length: *(\d+)/.exec(head)?.[1];
     this.#rest = length === undefined ? undefined : Number(length);
     this.#chunked = head.includes("\r\ntransfer-encoding: chunked");
     this.#closes = head.includes("\r\nconnection: close");
-    this.#tail = Buffer.alloc(0);
+    this.#tail = nothing;
     this.#inBody = true;
     this.#body(rest);
   }

@@ -1,0 +1,53 @@
+/** What the load generators share. Each is a process of its own: `node FILE <addresses> <kind> <clients> <seconds>`. */
+import { keyCount, type Load, percentile } from "./measure.ts";
+
+/** Asks for one key, and tells whether it was answered. */
+export type Ask = (key: number, done: (answered: boolean) => void) => void;
+
+const [addresses = "", kind = "read", clients = "1", seconds = "5"] = process.argv.slice(2);
+
+export { kind };
+
+/** Each client asks again as soon as it is answered, for every key in turn. Prints the {@link Load} and ends the process. */
+export async function generate(clientOf: (address: string) => Ask): Promise<never> {
+  const spread = addresses.split(",");
+  const latencies: number[] = [];
+  let [next, refused] = [0, 0];
+  const before = process.cpuUsage();
+  const begin = performance.now();
+  const end = begin + Number(seconds) * 1_000;
+  const run = (ask: Ask, over: () => void): void => {
+    const started = performance.now();
+    if (started >= end) {
+      over();
+      return;
+    }
+    next = (next + 1) % keyCount;
+    ask(next, (answered) => {
+      if (answered) latencies.push(performance.now() - started);
+      else refused += 1;
+      run(ask, over);
+    });
+  };
+  await Promise.all(
+    Array.from({ length: Number(clients) }, (_, index) => {
+      const ask = clientOf(spread[index % spread.length] ?? "");
+      return new Promise<void>((resolve) => {
+        run(ask, resolve);
+      });
+    }),
+  );
+  const took = (performance.now() - begin) / 1_000;
+  const secondsOf = ({ user, system }: NodeJS.CpuUsage): number => (user + system) / 1e6;
+  const load: Load = {
+    answered: latencies.length,
+    refused,
+    seconds: took,
+    processorSeconds: secondsOf(process.cpuUsage(before)),
+    p50Milliseconds: Number(percentile(latencies, 0.5).toFixed(2)),
+    p99Milliseconds: Number(percentile(latencies, 0.99).toFixed(2)),
+    lifeSeconds: secondsOf(process.cpuUsage()),
+  };
+  process.stdout.write(JSON.stringify(load));
+  process.exit();
+}

@@ -1,0 +1,129 @@
+/**
+ * Servers compared on a machine whose speed changes from minute to minute: they take the same load in turn, again and again,
+ * and only what was measured side by side is divided.
+ */
+import { readFile } from "node:fs/promises";
+import { cpuSeconds } from "./inference/processes.ts";
+import { type Generator, type Kind, measure, percentile } from "./measure.ts";
+
+/** One load on one set of servers. */
+export interface Side {
+  name: string;
+  generator: Generator;
+  addresses: readonly string[];
+  kind: Kind;
+  /** The servers; what they have started counts too. */
+  pids: readonly number[];
+}
+
+export interface Figures {
+  perSecond: number;
+  p50Milliseconds: number;
+  p99Milliseconds: number;
+  /** Processor time for one answered request. */
+  serverMicroseconds: number;
+  clientMicroseconds: number;
+  refused: number;
+}
+
+/** A measurement of each side, in their order. */
+export interface Rounds {
+  clients: number;
+  names: string[];
+  rounds: Figures[][];
+  /** Rounds that were left out. */
+  disturbed: number;
+  /** Whether there were no others, so that these are disturbed ones. */
+  onlyDisturbed: boolean;
+}
+
+/** With so many clients the aims are judged. */
+export const manyClients = 64;
+/** Reads become cheaper for several seconds, as V8 compiles them. */
+const warmUpSeconds = 10;
+/** A round is disturbed where more of the machine went to other programs, or was taken by its host. */
+const disturbedShare = 0.1;
+
+export async function warmUp(sides: readonly Side[]): Promise<void> {
+  for (const { generator, addresses, kind } of sides)
+    await measure(generator, addresses, kind, manyClients, warmUpSeconds);
+}
+
+/** Makes so many rounds, and as many again at most in the place of disturbed ones. */
+export async function inTurn(sides: readonly Side[], clients: number, seconds: number, count: number): Promise<Rounds> {
+  const all = [...new Set(sides.flatMap(({ pids }) => pids))];
+  const [calm, disturbed]: [Figures[][], Figures[][]] = [[], []];
+  for (let round = 0; calm.length < count && round < 2 * count; round += 1) {
+    const figures = new Map<Side, Figures>();
+    let worst = 0;
+    // What comes first is a little slower, so the order changes.
+    for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
+      const { foreignShare, ...own } = await load(side, all, clients, seconds);
+      figures.set(side, own);
+      worst = Math.max(worst, foreignShare);
+    }
+    (worst > disturbedShare ? disturbed : calm).push(sides.flatMap((side) => figures.get(side) ?? []));
+  }
+  const onlyDisturbed = calm.length === 0;
+  const names = sides.map(({ name }) => name);
+  return { clients, names, rounds: onlyDisturbed ? disturbed : calm, disturbed: disturbed.length, onlyDisturbed };
+}
+
+async function load(
+  { generator, addresses, kind, pids }: Side,
+  all: readonly number[],
+  clients: number,
+  seconds: number,
+): Promise<Figures & { foreignShare: number }> {
+  const look = () => Promise.all([usedBy(pids), usedBy(all), machineTime()]);
+  const [ownBefore, allBefore, before] = await look();
+  const measured = await measure(generator, addresses, kind, clients, seconds);
+  const [ownAfter, allAfter, after] = await look();
+  const { answered, perSecond, p50Milliseconds, p99Milliseconds, clientMicroseconds, refused, lifeSeconds } = measured;
+  const foreign = after.taken - before.taken - (allAfter - allBefore) - lifeSeconds;
+  return {
+    ...{ perSecond, p50Milliseconds, p99Milliseconds, clientMicroseconds, refused },
+    serverMicroseconds: Math.round((1e6 * (ownAfter - ownBefore)) / Math.max(1, answered)),
+    foreignShare: foreign / (after.total - before.total),
+  };
+}
+
+/** Processor time of these processes and their children so far, in seconds. */
+export async function usedBy(pids: readonly number[]): Promise<number> {
+  return (await Promise.all(pids.map(cpuSeconds))).reduce((sum, seconds) => sum + seconds, 0);
+}
+
+/** Of all cores so far, in seconds. What the host has stolen counts as taken. */
+async function machineTime(): Promise<{ total: number; taken: number }> {
+  const ticks = (await readFile("/proc/stat", "utf8")).split(/\s+/, 9).slice(1).map(Number);
+  const total = ticks.reduce((sum, value) => sum + value, 0);
+  const [, , , idle = 0, waiting = 0] = ticks;
+  return { total: total / 100, taken: (total - idle - waiting) / 100 };
+}
+
+/** The median of a figure of one side to that of another, round by round. */
+export function ratioOf({ names, rounds }: Rounds, figure: keyof Figures, of: string, to: string): number {
+  const valueIn = (round: Figures[], name: string): number => round[names.indexOf(name)]?.[figure] ?? Number.NaN;
+  const ratios = rounds.map((round) => valueIn(round, of) / valueIn(round, to));
+  return Number(percentile(ratios, 0.5).toFixed(2));
+}
+
+/** The medians as a table for people. */
+export function describeRounds(all: readonly Rounds[]): string {
+  const line = ([name = "", ...cells]: readonly (string | number)[]): string =>
+    [String(name).padEnd(18), ...cells.map((cell) => String(cell).padStart(11))].join("");
+  const shown = ["perSecond", "p50Milliseconds", "p99Milliseconds", "serverMicroseconds", "clientMicroseconds"] as const;
+  return [
+    line(["", "clients", "per s", "p50 ms", "p99 ms", "server µs", "client µs", "refused"]),
+    ...all.flatMap(({ clients, names, rounds, disturbed, onlyDisturbed }) => [
+      ...names.map((name, side) => {
+        const values = (figure: keyof Figures): number[] => rounds.map((round) => round[side]?.[figure] ?? 0);
+        const refused = values("refused").reduce((sum, count) => sum + count, 0);
+        return line([name, clients, ...shown.map((figure) => percentile(values(figure), 0.5)), refused]);
+      }),
+      onlyDisturbed
+        ? `  all ${disturbed} rounds were disturbed by other programs: these figures say little`
+        : `  medians of ${rounds.length} rounds; ${disturbed} disturbed by other programs are left out`,
+    ]),
+  ].join("\n");
+}
