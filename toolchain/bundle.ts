@@ -24,9 +24,6 @@ const entries = {
   "backup/repository/passphrase-worker.ts": "backup/repository/passphrase-worker.js",
 } as const;
 
-/** The messages of etcd, read at the start of a node that has one. */
-const protocol = "store/etcd/etcd.proto";
-
 /** What a bundle holds. */
 export interface RuntimeBundle {
   directory: string;
@@ -46,7 +43,6 @@ export async function bundleRuntime(directory: string = defaultOutput): Promise<
     for (const input of await bundleFolder(top, files, directory)) inputs.add(input);
   }
   copyStatusPage(join(directory, "status-page"));
-  cpSync(join(source, protocol), join(directory, protocol));
   writeManifest(join(directory, "package.json"));
   writeTypes(join(directory, "index.d.mts"));
   const entry = join(directory, entries["bin/quorumkit-node.ts"]);

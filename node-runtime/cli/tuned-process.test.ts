@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { flagsFor } from "./tuned-process.ts";
 
-const all = ["--no-allocation-site-pretenuring", "--disable-warning=DEP0123"];
+const all = ["--no-allocation-site-pretenuring"];
 const memory = ["--max-semi-space-size=4", "--heap-growing-percent=30", ...all];
 const gateway = [
   "--max-semi-space-size=4",

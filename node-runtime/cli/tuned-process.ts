@@ -54,18 +54,10 @@ const pictureFlags = process.versions.v8.startsWith("13.6.") ? ["--external-memo
  */
 const agingFlags = ["--no-allocation-site-pretenuring"];
 
-/** gRPC names the server to TLS also where that is an IP address; the address is checked all the same. */
-const quietFlags = ["--disable-warning=DEP0123"];
-
 /** The settings for a node whose config files begin as these texts do. */
 export function flagsFor(configs: readonly string[]): readonly string[] {
   const isGateway = configs.some((text) => /^[\s{]*["']?system["']?\s*:\s*["']?ollamamax\b/m.test(text));
-  return [
-    ...youngFlags,
-    ...(isGateway ? [...gatewayFlags, ...pictureFlags] : growthFlags),
-    ...agingFlags,
-    ...quietFlags,
-  ];
+  return [...youngFlags, ...(isGateway ? [...gatewayFlags, ...pictureFlags] : growthFlags), ...agingFlags];
 }
 
 /** What the config files hold; whoever loads them says what is wrong with them. */

@@ -1,9 +1,9 @@
 /** What can be done for a node's own etcd while it runs: looked at, restarted, compacted and freed of a full quota. */
-import { status as grpcStatus } from "@grpc/grpc-js";
 import type { ManagedEtcd } from "../etcd/supervisor.ts";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import { hasAlarm } from "../store/etcd/alarms.ts";
-import { EtcdCallError, type EtcdClient } from "../store/etcd/client.ts";
+import type { EtcdClient } from "../store/etcd/client.ts";
+import { EtcdCallError, status as grpcStatus } from "../store/etcd/grpc/status.ts";
 import { toEntry, toRequestOp, toResult } from "../store/etcd/convert.ts";
 import type { MemberMonitor } from "../store/etcd/monitor.ts";
 import type { Compare, Operation } from "../store/store.ts";

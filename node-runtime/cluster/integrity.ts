@@ -1,7 +1,7 @@
 /** Compares the state of all members: etcd's HashKV at one revision. */
 import type { Logger } from "pino";
 import { hasAlarm } from "../store/etcd/alarms.ts";
-import { EtcdCallError } from "../store/etcd/client.ts";
+import { EtcdCallError } from "../store/etcd/grpc/status.ts";
 import type { Chronicle, EventLog } from "./events/event-log.ts";
 import { type EtcdAdmin, nobodysId } from "./membership/etcd-admin.ts";
 import type { MemberClients } from "./membership/member-clients.ts";

@@ -10,7 +10,6 @@ import { startManagedEtcd } from "../../etcd/managed-etcd.ts";
 import { type EtcdPlan, logDirectory, urlOf } from "../../etcd/plan.ts";
 import { EtcdClient } from "../../store/etcd/client.ts";
 import { openEtcdStore } from "../../store/etcd/etcd-store.ts";
-import type { SnapshotResponse } from "../../store/etcd/generated/messages.ts";
 import { startMemberMonitor } from "../../store/etcd/monitor.ts";
 import type { Store } from "../../store/store.ts";
 
@@ -100,7 +99,7 @@ export function writeSnapshot(client: EtcdClient, path: string): Promise<void> {
 }
 
 async function* blobsOf(client: EtcdClient): AsyncGenerator<Buffer, void> {
-  for await (const part of client.snapshot()) yield (part as SnapshotResponse).blob;
+  for await (const { blob } of client.snapshot()) yield blob;
 }
 
 /** The peer URL is not served to anybody; etcd wants one all the same. */

@@ -1,8 +1,8 @@
 /** etcd as the cluster's own work needs it, so that tests can stand in, and the member list that it last gave. */
-import { status as grpcStatus } from "@grpc/grpc-js";
 import { ConstantBackoff, handleWhen, retry } from "cockatiel";
 import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
-import { EtcdCallError, type EtcdClient } from "../../store/etcd/client.ts";
+import type { EtcdClient } from "../../store/etcd/client.ts";
+import { EtcdCallError, status as grpcStatus } from "../../store/etcd/grpc/status.ts";
 import type { AlarmMember, AlarmResponse, MemberListResponse } from "../../store/etcd/generated/messages.ts";
 import { type Member, type MemberList, membersOf } from "./members.ts";
 

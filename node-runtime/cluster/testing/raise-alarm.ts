@@ -1,9 +1,5 @@
 /** Raises an alarm for a member, by the call that etcd makes itself when its check finds a difference. */
-import { fileURLToPath } from "node:url";
-import * as grpc from "@grpc/grpc-js";
-import { loadSync } from "@grpc/proto-loader";
-
-const proto = fileURLToPath(new URL("../../store/etcd/etcd.proto", import.meta.url));
+import { EtcdClient } from "../../store/etcd/client.ts";
 
 /** @param tls authority, key and certificate, where etcd wants them */
 export async function raiseAlarm(
@@ -12,19 +8,10 @@ export async function raiseAlarm(
   alarm: "CORRUPT" | "NOSPACE",
   tls?: readonly [Buffer, Buffer, Buffer],
 ): Promise<void> {
-  const { etcdserverpb } = grpc.loadPackageDefinition(loadSync(proto, { longs: String, enums: String })) as unknown as {
-    etcdserverpb: { Maintenance: grpc.ServiceClientConstructor };
-  };
-  const credentials = tls === undefined ? grpc.credentials.createInsecure() : grpc.credentials.createSsl(...tls);
-  const client = new etcdserverpb.Maintenance(new URL(engineUrl).host, credentials);
-  const call = client["Alarm"] as (request: object, done: (error: Error | null) => void) => void;
+  const certificates = tls === undefined ? {} : { tls: { ca: tls[0], key: tls[1], cert: tls[2] } };
+  const client = new EtcdClient({ endpoints: [engineUrl], timeoutMilliseconds: 30_000, ...certificates });
   try {
-    await new Promise<void>((resolve, reject) => {
-      call.call(client, { action: "ACTIVATE", memberID: memberId, alarm }, (error) => {
-        if (error === null) resolve();
-        else reject(error);
-      });
-    });
+    await client.raise(memberId, alarm);
   } finally {
     client.close();
   }

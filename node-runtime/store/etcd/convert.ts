@@ -82,14 +82,14 @@ export function toRequestOp(operation: Operation): RequestOp {
   switch (operation.operation) {
     case "put": {
       const { key, value, lease = 0, previous = false } = operation;
-      return { request_put: { key: Buffer.from(key), value: Buffer.from(value), lease, prev_kv: previous } };
+      return { request_put: { key, value, lease, prev_kv: previous } };
     }
     case "get":
-      return { request_range: { key: Buffer.from(operation.key) } };
+      return { request_range: { key: operation.key } };
     case "range":
       return { request_range: toRangeRequest(operation, operation) };
     case "delete":
-      return { request_delete_range: { key: Buffer.from(operation.key), prev_kv: operation.previous ?? false } };
+      return { request_delete_range: { key: operation.key, prev_kv: operation.previous ?? false } };
     case "deleteRange": {
       const interval = selectionInterval(operation);
       // etcd's check of overlaps is not made for empty intervals; reading nothing does as much.
@@ -130,10 +130,10 @@ const comparisons: Readonly<Record<CompareOperator, NonNullable<WireCompare["res
 };
 
 export function toCompare(compare: Compare): WireCompare {
-  const common = { key: Buffer.from(compare.key), result: comparisons[compare.operator] };
+  const common = { key: compare.key, result: comparisons[compare.operator] };
   switch (compare.target) {
     case "value":
-      return { ...common, target: "VALUE", value: Buffer.from(compare.value) };
+      return { ...common, target: "VALUE", value: compare.value };
     case "version":
       return { ...common, target: "VERSION", version: compare.value };
     case "createRevision":

@@ -1,7 +1,6 @@
 /** What a failed call of etcd means for the one who asked. */
-import { status } from "@grpc/grpc-js";
 import { NoQuorumError, StoreError, StoreUnavailableError, type WriteOutcome } from "../errors.ts";
-import { EtcdCallError } from "./client.ts";
+import { EtcdCallError, status } from "./grpc/status.ts";
 
 /**
  * - `lease`: a lease that doesn't exist; nothing was done
@@ -13,7 +12,7 @@ import { EtcdCallError } from "./client.ts";
  */
 type FailureKind = "lease" | "refused" | "unsent" | "unknown";
 
-const lastingCodes: ReadonlySet<status> = new Set([
+const lastingCodes: ReadonlySet<number> = new Set([
   status.INVALID_ARGUMENT,
   status.OUT_OF_RANGE,
   status.FAILED_PRECONDITION,
@@ -31,7 +30,7 @@ export function failureKind(error: unknown, full = false): FailureKind {
   if (code === status.NOT_FOUND && details.includes("lease not found")) return "lease";
   // Refused by etcd's raft node before it was in any log: while leadership is handed over, or without a leader.
   if (details.includes("raft proposal dropped") || details.includes("no leader")) return "unsent";
-  if (code === status.UNAVAILABLE && details.startsWith("No connection established")) return "unsent";
+  if (!error.sent) return "unsent";
   if (lastingCodes.has(code)) return "refused";
   return "unknown";
 }

@@ -1,8 +1,7 @@
 /** Leases of etcd. Those that are kept alive share one stream, opened when it is needed. */
-import type { ServiceError } from "@grpc/grpc-js";
 import { LeaseNotFoundError, StoreClosedError } from "../errors.ts";
 import type { Lease, LeaseId } from "../store.ts";
-import { EtcdCallError, type EtcdClient } from "./client.ts";
+import type { EtcdClient } from "./client.ts";
 import { failureKind, toStoreError, unavailable } from "./failures.ts";
 import type { Leadership } from "./health.ts";
 import type { LeaseKeepAliveResponse } from "./generated/messages.ts";
@@ -91,9 +90,7 @@ export class Leases {
       this.#options.failed(error);
       this.#fail(toStoreError(error));
     };
-    stream.on("error", (error: ServiceError) => {
-      lose(new EtcdCallError("LeaseKeepAlive", error));
-    });
+    stream.on("error", lose);
     stream.on("end", () => {
       lose(unavailable("etcd ended the stream that keeps leases alive", "unknown"));
     });

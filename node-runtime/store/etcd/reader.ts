@@ -169,7 +169,7 @@ export class Reader {
     if (consistency === "linearizable" && this.#options.feed.cache !== null) await this.#options.barrier.pass();
     const { cache } = this.#options.feed;
     if (cache !== null && this.#isShowable(cache.revision)) return cache.get(key);
-    const response = await this.#ask({ key: Buffer.from(key) }, consistency);
+    const response = await this.#ask({ key }, consistency);
     const found = response.kvs[0];
     return found === undefined ? null : toEntry(found);
   }

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";
-import type { ServiceError } from "@grpc/grpc-js";
-import { EtcdCallError, type EtcdClient } from "./client.ts";
+import type { EtcdClient } from "./client.ts";
+import { EtcdCallError } from "./grpc/status.ts";
 import { CompactionProbe } from "./watch-call.ts";
 
 test("who asks for the compacted revision while another learns it is answered too", async () => {
   const compacted = 500;
-  const refusal = new EtcdCallError("Range", { details: "required revision has been compacted" } as ServiceError);
+  const refusal = new EtcdCallError("Range", { code: 11, details: "required revision has been compacted" });
   const reads: (() => void)[] = [];
   const client = {
     range: () =>

@@ -1,6 +1,5 @@
 /** Single watches of etcd: one that follows the keys, and one that finds where the history begins. */
-import type { ServiceError } from "@grpc/grpc-js";
-import { EtcdCallError, type EtcdClient } from "./client.ts";
+import type { EtcdClient } from "./client.ts";
 import { absentKey } from "./convert.ts";
 import { isCompacted, isFutureRevision } from "./failures.ts";
 import type { WatchRequest, WatchResponse } from "./generated/messages.ts";
@@ -39,8 +38,8 @@ export class WatchCall {
     this.#stream.on("data", (response: WatchResponse) => {
       this.#receive(response);
     });
-    this.#stream.on("error", (error: ServiceError) => {
-      this.#lose(new EtcdCallError("Watch", error));
+    this.#stream.on("error", (error) => {
+      this.#lose(error);
     });
     this.#stream.on("end", () => {
       this.#lose(new Error("etcd ended the watch"));

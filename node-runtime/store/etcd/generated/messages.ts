@@ -1,8 +1,8 @@
 // Made from ../etcd.proto by `npm run generate`.
 
 export interface RangeRequest {
-  key?: Uint8Array;
-  range_end?: Uint8Array;
+  key?: Uint8Array | string;
+  range_end?: Uint8Array | string;
   limit?: string | number;
   revision?: string | number;
   sort_order?: "NONE" | "ASCEND" | "DESCEND";
@@ -38,19 +38,19 @@ export interface KeyValue {
 }
 
 export interface TxnRequest {
-  compare?: Compare[];
-  success?: RequestOp[];
-  failure?: RequestOp[];
+  compare?: readonly Compare[];
+  success?: readonly RequestOp[];
+  failure?: readonly RequestOp[];
 }
 
 export interface Compare {
   result?: "EQUAL" | "GREATER" | "LESS" | "NOT_EQUAL";
   target?: "VERSION" | "CREATE" | "MOD" | "VALUE" | "LEASE";
-  key?: Uint8Array;
+  key?: Uint8Array | string;
   version?: string | number;
   create_revision?: string | number;
   mod_revision?: string | number;
-  value?: Uint8Array;
+  value?: Uint8Array | string;
   lease?: string | number;
 }
 
@@ -62,15 +62,15 @@ export interface RequestOp {
 }
 
 export interface PutRequest {
-  key?: Uint8Array;
-  value?: Uint8Array;
+  key?: Uint8Array | string;
+  value?: Uint8Array | string;
   lease?: string | number;
   prev_kv?: boolean;
 }
 
 export interface DeleteRangeRequest {
-  key?: Uint8Array;
-  range_end?: Uint8Array;
+  key?: Uint8Array | string;
+  range_end?: Uint8Array | string;
   prev_kv?: boolean;
 }
 
@@ -81,7 +81,6 @@ export interface TxnResponse {
 }
 
 export interface ResponseOp {
-  response: "response_range" | "response_put" | "response_delete_range" | "response_txn";
   response_range?: RangeResponse;
   response_put?: PutResponse;
   response_delete_range?: DeleteRangeResponse;
@@ -115,8 +114,8 @@ export interface WatchRequest {
 }
 
 export interface WatchCreateRequest {
-  key?: Uint8Array;
-  range_end?: Uint8Array;
+  key?: Uint8Array | string;
+  range_end?: Uint8Array | string;
   start_revision?: string | number;
   progress_notify?: boolean;
   prev_kv?: boolean;
@@ -183,7 +182,7 @@ export interface LeaseKeepAliveResponse {
 }
 
 export interface MemberAddRequest {
-  peerURLs?: string[];
+  peerURLs?: readonly string[];
   isLearner?: boolean;
 }
 
@@ -213,7 +212,7 @@ export interface MemberListResponse {
 
 export interface MemberUpdateRequest {
   ID?: string | number;
-  peerURLs?: string[];
+  peerURLs?: readonly string[];
 }
 
 export interface MemberListRequest {

@@ -1,0 +1,232 @@
+/**
+ * Calls of gRPC, on the HTTP/2 of Node.js. Not by @grpc/grpc-js: its resolvers, balancers and filters, of which nothing is
+ * needed here, cost each call several times what the call costs, and each node their memory.
+ */
+import { type ClientHttp2Session, type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "node:http2";
+import { unescape } from "node:querystring";
+import { Readable } from "node:stream";
+import type { Connection, Passenger } from "./connection.ts";
+import { EtcdCallError, status } from "./status.ts";
+import { type Method, noBytes, Reader, Writer } from "./wire.ts";
+
+/** Before each message: whether it is compressed, which etcd does only when asked, and its length. */
+const prefixBytes = 5;
+
+/** What is called, and where. */
+export interface Target<Request, Response> {
+  readonly connection: Connection;
+  readonly method: Method<Request, Response>;
+  /** A member that has no leader refuses such a call at once, instead of holding it. */
+  readonly needsLeader: boolean;
+}
+
+interface Listener<Response> {
+  message(response: Response): void;
+  /** Told once, and nothing after it. */
+  ended(error: EtcdCallError | undefined): void;
+}
+
+class Call<Request, Response> implements Passenger {
+  readonly #target: Target<Request, Response>;
+  readonly #listener: Listener<Response>;
+  #stream: ClientHttp2Stream | undefined;
+  /** What waits for the connection. */
+  readonly #unsent: [bytes: Buffer, last: boolean][] = [];
+  /** What has come of the next message, and how much is needed to go on. */
+  #parts: Buffer[] = [];
+  #length = 0;
+  #needed = prefixBytes;
+  #verdict: IncomingHttpHeaders = {};
+  #over = false;
+
+  constructor(target: Target<Request, Response>, listener: Listener<Response>) {
+    this.#target = target;
+    this.#listener = listener;
+  }
+
+  /** Gives it to its connection. */
+  start(): void {
+    this.#target.connection.add(this);
+  }
+
+  send(request: Request, last: boolean): void {
+    const writer = new Writer(prefixBytes);
+    this.#target.method.write(writer, request);
+    const bytes = writer.written;
+    bytes[0] = 0;
+    bytes.writeUInt32BE(bytes.length - prefixBytes, 1);
+    this.#write(bytes, last);
+  }
+
+  board(session: ClientHttp2Session): void {
+    const { method, needsLeader } = this.#target;
+    const headers = { ":method": "POST", ":path": method.path, "content-type": "application/grpc", te: "trailers" };
+    // Told to go away before the first call.
+    if (session.closed || session.destroyed) {
+      this.lose("the other side has closed it");
+      return;
+    }
+    const stream = session.request(needsLeader ? { ...headers, hasleader: "true" } : headers);
+    this.#stream = stream;
+    // A call that is refused at once has its status in the headers.
+    const judge = (verdict: IncomingHttpHeaders): void => {
+      this.#verdict = verdict;
+    };
+    const finish = (): void => {
+      this.#finish();
+    };
+    stream.on("response", judge).on("trailers", judge);
+    stream.on("data", (bytes: Buffer) => {
+      this.#receive(bytes);
+    });
+    stream.on("end", finish).on("close", finish).on("error", finish);
+    for (const [bytes, last] of this.#unsent.splice(0)) this.#write(bytes, last);
+  }
+
+  lose(why: string): void {
+    const sent = this.#stream !== undefined;
+    this.fail(status.UNAVAILABLE, `${sent ? "the connection has ended" : "there is no connection"}: ${why}`, sent);
+  }
+
+  /** Ends it from this side; etcd is told to stop. */
+  fail(code: number, details: string, sent = true): void {
+    if (this.#over) return;
+    this.#stream?.close(constants.NGHTTP2_CANCEL);
+    this.#end(new EtcdCallError(this.#target.method.name, { code, details, sent }));
+  }
+
+  pause(): void {
+    this.#stream?.pause();
+  }
+
+  resume(): void {
+    this.#stream?.resume();
+  }
+
+  #write(bytes: Buffer, last: boolean): void {
+    if (this.#stream === undefined) this.#unsent.push([bytes, last]);
+    else if (!this.#stream.writable) return;
+    else if (last) this.#stream.end(bytes);
+    else this.#stream.write(bytes);
+  }
+
+  #receive(part: Buffer): void {
+    this.#parts.push(part);
+    this.#length += part.length;
+    if (this.#length < this.#needed) return;
+    let bytes = this.#parts.length === 1 ? part : Buffer.concat(this.#parts);
+    for (;;) {
+      this.#needed = prefixBytes + (bytes.length < prefixBytes ? 0 : bytes.readUInt32BE(1));
+      if (bytes.length < this.#needed) break;
+      this.#deliver(bytes.subarray(prefixBytes, this.#needed));
+      bytes = bytes.length === this.#needed ? noBytes : bytes.subarray(this.#needed);
+    }
+    this.#parts = bytes.length === 0 ? [] : [bytes];
+    this.#length = bytes.length;
+  }
+
+  #deliver(message: Buffer): void {
+    if (this.#over) return;
+    let response: Response;
+    try {
+      response = this.#target.method.read(new Reader(message), message.length);
+    } catch (error) {
+      this.fail(status.INTERNAL, `the answer can't be read: ${(error as Error).message}`);
+      return;
+    }
+    this.#listener.message(response);
+  }
+
+  #finish(): void {
+    if (this.#over) return;
+    const { "grpc-status": code, "grpc-message": message = "", ":status": answered } = this.#verdict;
+    if (code === undefined && answered !== undefined && Number(answered) !== 200) {
+      this.fail(status.UNAVAILABLE, `the answer is not one of gRPC: it has the status ${answered}`);
+    } else if (code === undefined) this.fail(status.UNAVAILABLE, "the call was cut off");
+    else if (Number(code) !== status.OK) this.fail(Number(code), unescape(String(message)));
+    else if (this.#length > 0) this.fail(status.INTERNAL, "the answer ends within a message");
+    else this.#end(undefined);
+  }
+
+  #end(error: EtcdCallError | undefined): void {
+    this.#over = true;
+    // A stream is let go when both of its sides are at their end.
+    this.#stream?.resume();
+    if (this.#stream?.writable === true) this.#stream.end();
+    this.#target.connection.remove(this);
+    this.#listener.ended(error);
+  }
+}
+
+/** One request, one answer. @throws EtcdCallError */
+export function ask<Request, Response>(
+  target: Target<Request, Response>,
+  request: Request,
+  timeoutMilliseconds: number,
+  signal: AbortSignal | undefined,
+): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    let answer: Response | undefined;
+    const call = new Call(target, {
+      message: (response) => {
+        answer = response;
+      },
+      ended: (error) => {
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", cancel);
+        if (error === undefined && answer !== undefined) resolve(answer);
+        else reject(error ?? new EtcdCallError(target.method.name, { code: status.INTERNAL, details: "no answer" }));
+      },
+    });
+    call.send(request, true);
+    const timer = setTimeout(() => {
+      call.fail(status.DEADLINE_EXCEEDED, `no answer within ${timeoutMilliseconds} ms`);
+    }, timeoutMilliseconds);
+    const cancel = (): void => {
+      call.fail(status.CANCELLED, "it was called off");
+    };
+    if (signal?.aborted === true) {
+      cancel();
+      return;
+    }
+    signal?.addEventListener("abort", cancel);
+    call.start();
+  });
+}
+
+/** Any number of requests and answers. A failure comes as its `error`, an {@link EtcdCallError}. */
+export class Exchange<Request, Response> extends Readable {
+  readonly #call: Call<Request, Response>;
+
+  constructor(target: Target<Request, Response>) {
+    super({ objectMode: true });
+    this.#call = new Call(target, {
+      message: (response) => {
+        if (!this.push(response)) this.#call.pause();
+      },
+      ended: (error) => {
+        if (error === undefined) this.push(null);
+        else this.destroy(error);
+      },
+    });
+    this.#call.start();
+  }
+
+  write(request: Request, last = false): void {
+    this.#call.send(request, last);
+  }
+
+  /** It fails with the code CANCELLED. */
+  cancel(): void {
+    this.#call.fail(status.CANCELLED, "it was called off");
+  }
+
+  override _read(): void {
+    this.#call.resume();
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.cancel();
+    done(error);
+  }
+}

@@ -1,0 +1,34 @@
+/** How a call of gRPC ends. */
+
+/** Those of gRPC's codes that mean something here. */
+export const status = {
+  OK: 0,
+  CANCELLED: 1,
+  INVALID_ARGUMENT: 3,
+  DEADLINE_EXCEEDED: 4,
+  NOT_FOUND: 5,
+  PERMISSION_DENIED: 7,
+  RESOURCE_EXHAUSTED: 8,
+  FAILED_PRECONDITION: 9,
+  OUT_OF_RANGE: 11,
+  INTERNAL: 13,
+  UNAVAILABLE: 14,
+  DATA_LOSS: 15,
+  UNAUTHENTICATED: 16,
+} as const;
+
+/** A call that failed. `code` is gRPC's, `details` what etcd said. */
+export class EtcdCallError extends Error {
+  override readonly name = "EtcdCallError";
+  readonly code: number;
+  readonly details: string;
+  /** False where there was no connection for it: etcd can't have seen it. */
+  readonly sent: boolean;
+
+  constructor(method: string, { code, details, sent = true }: { code: number; details: string; sent?: boolean }) {
+    super(`etcd ${method}: ${details}`);
+    this.code = code;
+    this.details = details;
+    this.sent = sent;
+  }
+}

@@ -1,0 +1,143 @@
+/** The encoding of Protocol Buffers, as far as etcd's messages use it. What reads and writes each message is generated. */
+
+export const noBytes: Buffer = Buffer.alloc(0);
+
+/** Reads the fields of a message, one after the other. */
+export class Reader {
+  position = 0;
+  readonly #bytes: Buffer;
+
+  constructor(bytes: Buffer) {
+    this.#bytes = bytes;
+  }
+
+  /** Exact up to 2^53. @throws RangeError where the message ends before */
+  number(): number {
+    let value = 0;
+    for (let factor = 1; ; factor *= 0x80) {
+      const byte = this.#bytes[this.position];
+      if (byte === undefined) throw new RangeError("a message ends within a number");
+      this.position += 1;
+      if (byte < 0x80) return value + byte * factor;
+      value += (byte - 0x80) * factor;
+    }
+  }
+
+  /** All 64 bits, in decimal: ids use them. */
+  decimal(signed: boolean): string {
+    const start = this.position;
+    const value = this.number();
+    if (value <= Number.MAX_SAFE_INTEGER) return String(value);
+    const digits = this.#bytes.subarray(start, this.position);
+    const whole = digits.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n);
+    return String(signed ? BigInt.asIntN(64, whole) : whole);
+  }
+
+  /** Where the message or the bytes that begin here end. @throws RangeError */
+  end(): number {
+    const end = this.number() + this.position;
+    if (end > this.#bytes.length) throw new RangeError("a message ends within a field");
+    return end;
+  }
+
+  /** No copy. */
+  bytes(): Buffer {
+    const end = this.end();
+    const start = this.position;
+    this.position = end;
+    return this.#bytes.subarray(start, end);
+  }
+
+  /** Passes a field of a later etcd over. @throws RangeError */
+  skip(tag: number): void {
+    const type = tag % 8;
+    if (type === 0) this.number();
+    else if (type === 1) this.position += 8;
+    else if (type === 2) this.position = this.end();
+    else if (type === 5) this.position += 4;
+    else throw new RangeError(`a message has a field of the wire type ${type}`);
+  }
+}
+
+/** Bytes of the longest number. */
+const longest = 10;
+
+/** Writes fields. A tag is the number of a field times 8, plus its wire type. */
+export class Writer {
+  #bytes = Buffer.allocUnsafe(256);
+  #position: number;
+
+  /** @param room bytes that are left free at the beginning */
+  constructor(room: number) {
+    this.#position = room;
+  }
+
+  get written(): Buffer {
+    return this.#bytes.subarray(0, this.#position);
+  }
+
+  /** @param value text is decimal, and may use all 64 bits */
+  integer(tag: number, value: number | string): void {
+    this.#reserve(2 * longest);
+    this.#number(tag);
+    if (typeof value === "number" && value >= 0) {
+      this.#number(value);
+      return;
+    }
+    let rest = BigInt.asUintN(64, BigInt(value));
+    for (; rest >= 0x80n; rest >>= 7n) this.#byte(Number(rest & 0x7fn) + 0x80);
+    this.#byte(Number(rest));
+  }
+
+  /** @param value text is written as UTF-8 */
+  bytes(tag: number, value: Uint8Array | string): void {
+    const length = Buffer.byteLength(value);
+    this.integer(tag, length);
+    this.#reserve(length);
+    if (typeof value === "string") this.#bytes.write(value, this.#position);
+    else this.#bytes.set(value, this.#position);
+    this.#position += length;
+  }
+
+  /** Its length stands before it, and is known afterwards: where that takes more than one byte, it is moved. */
+  message<Message>(tag: number, message: Message, write: (writer: Writer, message: Message) => void): void {
+    this.integer(tag, 0);
+    const start = this.#position;
+    write(this, message);
+    const length = this.#position - start;
+    let further = 0;
+    for (let rest = length; rest >= 0x80; rest = Math.floor(rest / 0x80)) further += 1;
+    this.#reserve(further);
+    if (further > 0) this.#bytes.copyWithin(start + further, start, this.#position);
+    this.#position = start - 1;
+    this.#number(length);
+    this.#position += length;
+  }
+
+  #number(value: number): void {
+    let rest = value;
+    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) this.#byte((rest % 0x80) + 0x80);
+    this.#byte(rest);
+  }
+
+  #byte(value: number): void {
+    this.#bytes[this.#position] = value;
+    this.#position += 1;
+  }
+
+  #reserve(length: number): void {
+    const needed = this.#position + length;
+    if (needed <= this.#bytes.length) return;
+    const larger = Buffer.allocUnsafe(2 * needed);
+    this.#bytes.copy(larger, 0, 0, this.#position);
+    this.#bytes = larger;
+  }
+}
+
+/** A method of a service, with the messages that go and come. */
+export interface Method<Request, Response> {
+  readonly name: string;
+  readonly path: string;
+  readonly write: (writer: Writer, request: Request) => void;
+  readonly read: (reader: Reader, end: number) => Response;
+}
