@@ -56,6 +56,12 @@ function begin(
   });
 }
 
+async function blobsOf(client: EtcdClient): Promise<string[]> {
+  const blobs: string[] = [];
+  for await (const { blob } of client.snapshot()) blobs.push(blob.toString());
+  return blobs;
+}
+
 function failureOf(call: Promise<unknown>): Promise<EtcdCallError> {
   return call.then(
     () => assert.fail("the call was answered"),
@@ -71,8 +77,7 @@ test("messages come whole, however they were cut on their way", async (t) => {
     for (let at = 0; at < 30; at += 3) await new Promise((sent) => stream.write(all.subarray(at, at + 3), sent));
     stream.end(all.subarray(30));
   });
-  const parts = await Array.fromAsync(client.snapshot(), ({ blob }) => blob.toString());
-  assert.deepEqual(parts, texts);
+  assert.deepEqual(await blobsOf(client), texts);
 });
 
 test("a stream that ends without its status, or within a message, has failed", async (t) => {
@@ -82,7 +87,7 @@ test("a stream that ends without its status, or within a message, has failed", a
   ];
   for (const ending of endings) {
     const { client } = await start(t, ending);
-    await assert.rejects(Array.fromAsync(client.snapshot()), /cut off|within a message/);
+    await assert.rejects(blobsOf(client), /cut off|within a message/);
   }
 });
 

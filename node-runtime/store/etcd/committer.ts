@@ -17,6 +17,7 @@ import {
 } from "./batch.ts";
 import type { EtcdClient } from "./client.ts";
 import { failureKind, toStoreError, unavailable } from "./failures.ts";
+import { Gathering } from "./gathering.ts";
 import type { Leadership } from "./health.ts";
 
 /** etcd transactions under way at the same time, as measured: fewer leave the disks idle, more make batches small. */
@@ -68,6 +69,11 @@ export class Committer {
   readonly #inFlight = new FootprintIndex();
   /** Flights that a new one waits for. */
   readonly #flights = new InFlight<Flight>();
+  readonly #gathering = new Gathering(() => {
+    this.#scheduleDispatch();
+  });
+  /** The last batch has left some behind: they have waited enough. */
+  #backlog = false;
   #dispatching: NodeJS.Immediate | undefined;
   #deadlineTimer: NodeJS.Timeout | undefined;
   /** There while nothing is sent, since the leadership moves. */
@@ -144,7 +150,10 @@ export class Committer {
     this.#dispatching = setImmediate(() => {
       this.#dispatching = undefined;
       while (this.#holding === undefined && this.#queue.length > 0 && this.#flights.size < maximumFlights) {
+        const isFull = this.#backlog || this.#queue.length >= this.#options.maximumBatch;
+        if (!isFull && !this.#gathering.isComplete(this.#queue.length)) return;
         const members = this.#takeBatch();
+        this.#backlog = this.#queue.length > 0;
         if (members.length === 0) return;
         void this.#fly(members);
       }
@@ -187,6 +196,7 @@ export class Committer {
     const flight: Flight = { members, abort: new AbortController() };
     const place = this.#flights.add(flight);
     for (const member of members) member.sent = true;
+    this.#gathering.sent();
     const requests = members.map(({ request }) => request);
     const started = performance.now();
     const full = this.#options.leadership.isFull;
@@ -196,7 +206,9 @@ export class Committer {
         signal: flight.abort.signal,
       });
       const results = decodeBatch(requests, response);
-      this.#options.committed(Number(response.header.revision), performance.now() - started);
+      const took = performance.now() - started;
+      this.#options.committed(Number(response.header.revision), took);
+      this.#gathering.answered(this.#unanswered.size, took);
       for (const [index, member] of members.entries()) {
         const result = results[index];
         if (result !== undefined) this.#resolve(member, result);

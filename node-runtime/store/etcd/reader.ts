@@ -7,6 +7,7 @@ import type { EtcdClient } from "./client.ts";
 import { absentKey, toEntry, toRangeEntries, toRangeRequest } from "./convert.ts";
 import { toReadError, unavailable } from "./failures.ts";
 import type { Feed } from "./feed.ts";
+import { Gathering } from "./gathering.ts";
 import type { Leadership } from "./health.ts";
 import type { RangeRequest, RangeResponse } from "./generated/messages.ts";
 
@@ -19,6 +20,7 @@ const retryMilliseconds = 20;
 interface Group {
   readonly passed: PromiseWithResolvers<number>;
   readonly timer: NodeJS.Timeout;
+  reads: number;
   /** Among those that are not passed; undefined once it is. */
   place: Place<Group> | undefined;
 }
@@ -41,6 +43,9 @@ export class ReadBarrier {
   /** Takes the reads that come now. */
   #next: Group | undefined;
   readonly #groups = new InFlight<Group>();
+  readonly #gathering = new Gathering(() => {
+    this.#scheduleStart();
+  });
   #flights = 0;
   #starting: NodeJS.Immediate | undefined;
   readonly #unsubscribe: () => void;
@@ -59,6 +64,7 @@ export class ReadBarrier {
   pass(): Promise<number> {
     this.#options.leadership.check();
     this.#next ??= this.#newGroup();
+    this.#next.reads += 1;
     this.#scheduleStart();
     return this.#next.passed.promise;
   }
@@ -74,6 +80,7 @@ export class ReadBarrier {
       timer: setTimeout(() => {
         this.#fail(group, unavailable("etcd didn't answer in time", "not-applied"));
       }, this.#options.requestTimeoutMilliseconds),
+      reads: 0,
       place: undefined,
     };
     group.place = this.#groups.add(group);
@@ -86,7 +93,7 @@ export class ReadBarrier {
     this.#starting = setImmediate(() => {
       this.#starting = undefined;
       const group = this.#next;
-      if (group === undefined || this.#flights >= maximumFlights) return;
+      if (group === undefined || this.#flights >= maximumFlights || !this.#gathering.isComplete(group.reads)) return;
       this.#next = undefined;
       void this.#run(group);
     });
@@ -111,7 +118,9 @@ export class ReadBarrier {
     try {
       while (group.place !== undefined) {
         try {
+          const started = performance.now();
           const { header } = await client.range({ key: absentKey }, { timeoutMilliseconds });
+          this.#gathering.answered(group.reads + (this.#next?.reads ?? 0), performance.now() - started);
           return Number(header.revision);
         } catch (error) {
           await Promise.all([leadership.look(), pause(retryMilliseconds)]);
