@@ -38,7 +38,7 @@ export class RevisionJoiner {
 }
 
 const maximumRevisions = 1024;
-const maximumBytes = 8 * 1024 * 1024;
+const maximumBytes = 4 * 1024 * 1024;
 
 function bytesOf({ events }: RevisionEvents): number {
   return events.reduce((sum, event) => {
@@ -51,9 +51,7 @@ function bytesOf({ events }: RevisionEvents): number {
 export class RecentRevisions {
   /** Every revision from here on is in it. */
   #first: number;
-  #items: RevisionEvents[] = [];
-  /** Items before this position are dropped already. */
-  #head = 0;
+  #items: { readonly item: RevisionEvents; readonly bytes: number }[] = [];
   #bytes = 0;
 
   constructor(tail: number) {
@@ -61,19 +59,20 @@ export class RecentRevisions {
   }
 
   push(item: RevisionEvents): void {
-    this.#items.push(item);
-    this.#bytes += bytesOf(item);
-    while (this.#items.length - this.#head > maximumRevisions || this.#bytes > maximumBytes) this.#drop();
-    if (this.#head > maximumRevisions) {
-      this.#items = this.#items.slice(this.#head);
-      this.#head = 0;
+    const bytes = bytesOf(item);
+    this.#items.push({ item, bytes });
+    this.#bytes += bytes;
+    while (this.#items.length > maximumRevisions || this.#bytes > maximumBytes) {
+      const oldest = this.#items.shift();
+      if (oldest === undefined) return;
+      this.#bytes -= oldest.bytes;
+      this.#first = oldest.item.revision + 1;
     }
   }
 
   /** Forgets everything, as revisions up to `tail` were missed. */
   reset(tail: number): void {
     this.#items = [];
-    this.#head = 0;
     this.#bytes = 0;
     this.#first = tail + 1;
   }
@@ -81,16 +80,7 @@ export class RecentRevisions {
   /** The revisions from `revision` on; null where older ones are needed than it has. */
   since(revision: number): readonly RevisionEvents[] | null {
     if (revision < this.#first) return null;
-    let position = this.#items.length;
-    while (position > this.#head && (this.#items[position - 1]?.revision ?? 0) >= revision) position -= 1;
-    return this.#items.slice(position);
-  }
-
-  #drop(): void {
-    const item = this.#items[this.#head];
-    if (item === undefined) return;
-    this.#bytes -= bytesOf(item);
-    this.#first = item.revision + 1;
-    this.#head += 1;
+    const last = this.#items.findLastIndex(({ item }) => item.revision < revision);
+    return this.#items.slice(last + 1).map(({ item }) => item);
   }
 }
