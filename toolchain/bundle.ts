@@ -7,6 +7,7 @@ import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFi
 import { dirname, extname, join, relative, sep } from "node:path";
 import process from "node:process";
 import { build } from "esbuild";
+import { leanImports, leanText } from "./lean-imports.ts";
 import { keepPlaces, placesPreamble } from "./places-in-bundle.ts";
 
 const root = join(import.meta.dirname, "..");
@@ -79,11 +80,11 @@ async function bundleFolder(
     minifyWhitespace: true,
     lineLimit: 200,
     legalComments: "external",
-    plugins: [keepPlaces(source)],
+    plugins: [keepPlaces(source, leanText), leanImports],
     banner: { js: placesPreamble(top) },
   });
   return Object.values(metafile.outputs).flatMap(({ inputs }) =>
-    Object.keys(inputs).filter((input) => (inputs[input]?.bytesInOutput ?? 0) > 0),
+    Object.keys(inputs).filter((input) => (inputs[input]?.bytesInOutput ?? 0) > 0 && !input.startsWith("builtin:")),
   );
 }
 

@@ -24,7 +24,7 @@ export function placesPreamble(top: string): string {
 }
 
 /** Puts the places of the modules below `source` into them. */
-export function keepPlaces(source: string): Plugin {
+export function keepPlaces(source: string, read = (path: string) => readFileSync(path, "utf8")): Plugin {
   return {
     name: "keep-places",
     setup(builder) {
@@ -32,7 +32,7 @@ export function keepPlaces(source: string): Plugin {
         const place = relative(source, path).replaceAll(sep, "/");
         if (place.startsWith("..") || place.includes("node_modules/")) return undefined;
         const urlOf = (name: string) => `new URL(${JSON.stringify(name)}, bundleRoot)`;
-        const contents = readFileSync(path, "utf8")
+        const contents = read(path)
           .replaceAll("import.meta.url", `${urlOf(place.replace(/\.ts$/, ".js"))}.href`)
           .replaceAll("import.meta.dirname", `bundlePathOf(${urlOf(dirname(place))})`);
         return { contents, loader: "ts" };
