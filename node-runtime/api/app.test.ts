@@ -115,6 +115,25 @@ test("the status page and the OpenAPI document can be switched off", async (t) =
   assert.equal((await call(off.url, "/api/v1/openapi.json")).status, 404);
 });
 
+test("the files of the status page come with their type and the headers for browsers, and only when they have changed", async (t) => {
+  const { url } = await startTestNode(t);
+  const types = {
+    "/": "text/html",
+    "/main.js": "text/javascript",
+    "/style.css": "text/css",
+    "/favicon.svg": "image/svg+xml",
+  };
+  for (const [path, type] of Object.entries(types)) {
+    const { headers } = await call(url, path);
+    assert.equal(headers.get("content-type")?.split(";")[0], type);
+    assert.match(headers.get("content-security-policy") ?? "", /^default-src 'none';/);
+    const again = (etag: string) => call(url, path, { headers: { "if-none-match": etag } });
+    assert.equal((await again(headers.get("etag") ?? "")).status, 304);
+    assert.equal((await again('"of another release"')).status, 200);
+  }
+  for (const path of ["/answers.d.ts", "/format.test.mjs"]) assert.equal((await call(url, path)).status, 404);
+});
+
 test("label-refusals: a label's name and a body that are too long are told their limits", async (t) => {
   const { url } = await startTestNode(t, { api: { body_limit: "300Ki" } });
   const submit = (more: object) => call(url, "/api/tasks", { method: "POST", body: { type: "report", ...more } });

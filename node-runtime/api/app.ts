@@ -5,7 +5,6 @@ import fastify, {
   type FastifyServerFactory,
   type FastifyServerOptions,
 } from "fastify";
-import helmet from "@fastify/helmet";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import { parseSize } from "@quorumkit/schema";
 import { followSlowRequests } from "../load/slow-requests.ts";
@@ -21,6 +20,7 @@ import {
 import { takeJson, takeJsonFromCurl } from "../http/json-body.ts";
 import { ApiProblem } from "../http/problem.ts";
 import { requestIdOf, requestLog } from "../http/request.ts";
+import { registerSecurityHeaders } from "../http/security-headers.ts";
 import { followProxies, TrustedProxies } from "../http/trusted-proxies.ts";
 import { registerForwardGuard } from "../p2p/forwarding.ts";
 import { isCopied } from "../regions/copied.ts";
@@ -67,6 +67,9 @@ const scopes: readonly (readonly AddRoutes[])[] = [
   [workloadRoutes],
 ];
 
+/** Fastify's types know only the factories of its own compilers. */
+const zodCompilers = { buildValidator: () => validatorCompiler, buildSerializer: () => serializerCompiler } as object;
+
 /** Builds the app. `serverFactory` makes its HTTP or HTTPS server; without it fastify makes a plain one. */
 export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFactory): Promise<FastifyInstance> {
   const { api } = deps.config.current;
@@ -88,14 +91,14 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
     // Requests on kept connections are still answered while the server closes, and then the connection ends.
     return503OnClosing: false,
     clientErrorHandler: answerClientError,
+    // Given here and not set afterwards, or fastify loads its own compilers first.
+    schemaController: { compilersFactory: zodCompilers },
     routerOptions: { maxParamLength: 16_384, ignoreTrailingSlash: false },
     frameworkErrors: (error, request, reply) => {
       void sendProblem(toProblem(error), request, reply);
     },
   };
   const app: FastifyInstance = fastify(options);
-  app.setValidatorCompiler(validatorCompiler);
-  app.setSerializerCompiler(serializerCompiler);
   takeJson(app);
   followRoutes(app);
   registerErrorHandlers(app);
@@ -104,8 +107,8 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   registerEntrance(app, deps);
   followSlowRequests(app, deps.slowRequests);
   registerForwardGuard(app);
-  await registerPressure(app, deps.pressure);
-  await app.register(helmet, { contentSecurityPolicy: contentPolicy, strictTransportSecurity: api.tls.enabled });
+  registerPressure(app, deps.pressure ?? (() => deps.loop.lateMilliseconds));
+  registerSecurityHeaders(app, api.tls.enabled);
   await registerOpenApi(app, deps);
   for (const scopeRoutes of scopes) {
     await app.register((scope, _options, done) => {
@@ -132,18 +135,3 @@ function workloadRoutes(app: FastifyInstance, deps: AppDeps): void {
     app.all(`${prefix}/*`, { schema: { hide: true } }, refuse);
   }
 }
-
-/** The status page is one page of this node: its own scripts and styles, its own API, and nothing from elsewhere. */
-const contentPolicy = {
-  useDefaults: false,
-  directives: {
-    defaultSrc: ["'none'"],
-    scriptSrc: ["'self'"],
-    styleSrc: ["'self'"],
-    imgSrc: ["'self'", "data:"],
-    connectSrc: ["'self'"],
-    baseUri: ["'none'"],
-    formAction: ["'self'"],
-    frameAncestors: ["'none'"],
-  },
-};

@@ -56,7 +56,7 @@ export interface AppDeps {
   configFile: ConfigFiles | undefined;
   log: Logger;
   state: NodeState;
-  loop: Pick<EventLoopMonitor, "delay" | "stuck">;
+  loop: Pick<EventLoopMonitor, "delay" | "lateMilliseconds" | "stuck">;
   /** Says instead of the loop itself how late it is, in milliseconds, where new requests are turned away for that. */
   pressure?: (() => number) | undefined;
   /** Raft's term; on a lone node, the number of its starts on this data. */

@@ -37,7 +37,7 @@ async function nodeWith(
   const store = new Proxy({} as Store, {
     get: (_target, name) => (name === "limits" ? storeLimits : name === "status" ? status : undefined),
   });
-  const app = await buildApp({ ...node.deps, loop });
+  const app = await buildApp({ ...node.deps, loop: { ...loop, lateMilliseconds: 0 } });
   const get = async (path: string) => {
     const answer = await app.inject(path);
     return { status: answer.statusCode, body: JSON.parse(answer.body) as { reasons: string[]; status?: string } };

@@ -1,30 +1,40 @@
 /** The status page at `/`: static files, which ask the API for everything that they show. */
+import { hash } from "node:crypto";
 import { readdirSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import fastifyStatic from "@fastify/static";
 import type { FastifyInstance } from "fastify";
 import type { AppDeps } from "./deps.ts";
 import { ApiProblem } from "../http/problem.ts";
 
 const directory = fileURLToPath(new URL("../status-page", import.meta.url));
-const served = /\.(?:html|css|js|mjs|svg|png|ico|woff2|json|txt)$/;
+
+/** What is served. A library for files would know all types, and cost each node more than a megabyte. */
+const types: Readonly<Record<string, string>> = {
+  ".html": "text/html; charset=utf-8",
+  ".css": "text/css; charset=utf-8",
+  ".js": "text/javascript; charset=utf-8",
+  ".svg": "image/svg+xml",
+};
 
 /** Adds one route for each file, so that an unknown path stays unknown. */
 export function statusPageRoutes(app: FastifyInstance, { config }: AppDeps): void {
-  void app.register(fastifyStatic, { root: directory, serve: false });
-  const files = readdirSync(directory, { recursive: true, encoding: "utf8" }).filter(
-    (name) => served.test(name) && !/\.test\.|(?:^|\/)\./.test(name),
-  );
-  const route = (path: string, file: string): void => {
-    app.get(path, { config: { always: true, access: "public" }, schema: { hide: true } }, ({ method }, reply) => {
+  const route = (path: string, file: string, type: string): void => {
+    app.get(path, { config: { always: true, access: "public" }, schema: { hide: true } }, async (request, reply) => {
       // The command `ollama` knocks so before anything else.
-      if (!config.current.api.statusPage && method === "HEAD" && path === "/") return reply.send();
+      if (!config.current.api.statusPage && request.method === "HEAD" && path === "/") return reply.send();
       if (!config.current.api.statusPage) throw new ApiProblem("not-found", "api.status_page is off");
-      return reply.header("cache-control", "no-cache").sendFile(file);
+      const content = await readFile(join(directory, file));
+      const etag = `"${hash("sha256", content, "base64url")}"`;
+      void reply.headers({ "cache-control": "no-cache", etag });
+      return request.headers["if-none-match"]?.includes(etag) ? reply.code(304).send() : reply.type(type).send(content);
     });
   };
-  for (const file of files) {
-    if (file === "index.html") route("/", file);
-    route(`/${file}`, file);
+  for (const file of readdirSync(directory)) {
+    const type = types[extname(file)];
+    if (type === undefined || file.startsWith(".")) continue;
+    if (file === "index.html") route("/", file, type);
+    route(`/${file}`, file, type);
   }
 }

@@ -1,4 +1,5 @@
 /** `start`: runs the node until it is told to stop. */
+import { flushCompileCache } from "node:module";
 import { resolve } from "node:path";
 import type { Logger } from "pino";
 import { reasonOf } from "../config/file.ts";
@@ -63,6 +64,8 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
     }
     throw error;
   }
+  // Until it is written, the compiled code of all that was loaded lies in memory a second time.
+  flushCompileCache();
   const failed = await Promise.race([stopRequested, failure, node.hopeless]);
   if (failed !== undefined) node.log.fatal({ err: failed }, "the node failed and stops");
   await watching?.close();

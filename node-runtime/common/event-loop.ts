@@ -8,6 +8,7 @@ export interface LoopDelay {
 }
 
 const resolutionMilliseconds = 20;
+const lookMilliseconds = 1_000;
 const windowMilliseconds = 5_000;
 
 /** From this mean delay over a window on, the loop counts as stuck: probes time out sooner than that. */
@@ -17,17 +18,27 @@ export class EventLoopMonitor {
   readonly #histogram = monitorEventLoopDelay({ resolution: resolutionMilliseconds });
   readonly #timer: NodeJS.Timeout;
   #latest: LoopDelay = { meanMilliseconds: 0, maximumMilliseconds: 0 };
+  #late = 0;
+  #windowBegan = performance.now();
+  #lookedAt = performance.now();
+  /** Turns that the histogram had counted then. */
+  #turns = 0;
 
   constructor() {
     this.#histogram.enable();
     this.#timer = setInterval(() => {
-      this.#read();
-    }, windowMilliseconds);
+      this.#look();
+    }, lookMilliseconds);
     this.#timer.unref();
   }
 
   get delay(): LoopDelay {
     return this.#latest;
+  }
+
+  /** The mean delay of the latest second. */
+  get lateMilliseconds(): number {
+    return this.#late;
   }
 
   get stuck(): boolean {
@@ -39,7 +50,17 @@ export class EventLoopMonitor {
     this.#histogram.disable();
   }
 
-  #read(): void {
+  #look(): void {
+    const now = performance.now();
+    const turns = this.#histogram.count;
+    this.#late = Math.max(0, (now - this.#lookedAt) / Math.max(1, turns - this.#turns) - resolutionMilliseconds);
+    [this.#lookedAt, this.#turns] = [now, turns];
+    if (now - this.#windowBegan < windowMilliseconds - lookMilliseconds / 2) return;
+    this.#closeWindow();
+    [this.#windowBegan, this.#turns] = [now, 0];
+  }
+
+  #closeWindow(): void {
     const { mean, max } = this.#histogram;
     // The histogram's values hold its own resolution.
     const late = (nanoseconds: number): number =>

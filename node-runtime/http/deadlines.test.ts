@@ -66,7 +66,7 @@ test("while the event loop can't keep up new requests get 503, probes do not", a
   t.after(() => app.close());
   registerErrorHandlers(app);
   let delay = 1_000;
-  await registerPressure(app, () => delay);
+  registerPressure(app, () => delay);
   app.get("/work", () => ({}));
   app.get("/probe", { config: { always: true } }, () => ({}));
   assert.equal((await app.inject("/work")).statusCode, 200);

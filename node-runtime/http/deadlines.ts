@@ -2,7 +2,6 @@
  * The time limit of requests. One look a second over those that are in flight costs the hot path next to nothing, where
  * a timer for each request costs several microseconds and keeps what it holds alive.
  */
-import underPressure from "@fastify/under-pressure";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { InFlight, type Place } from "../common/in-flight.ts";
 import { onShutOut } from "./access/open-requests.ts";
@@ -94,14 +93,11 @@ const maximumDelay = 1_000;
 /**
  * Answers 503 while the node can't keep up, so that what it has taken on is finished. Routes with `config.always` are
  * answered in any case.
- * @param delay how late the event loop is, in milliseconds; by default its mean of the latest second
+ * @param delay how late the event loop is, in milliseconds
  */
-export async function registerPressure(app: FastifyInstance, delay?: () => number): Promise<void> {
-  // Without limits the plug-in only measures.
-  await app.register(underPressure);
-  const measure = delay ?? (() => app.memoryUsage().eventLoopDelay);
+export function registerPressure(app: FastifyInstance, delay: () => number): void {
   app.addHook("onRequest", (request, _reply, done) => {
-    const accepted = request.routeOptions.config.always === true || measure() <= maximumDelay;
+    const accepted = delay() <= maximumDelay || request.routeOptions.config.always === true;
     if (accepted) done();
     else done(new ApiProblem("overloaded", "the node can't keep up; try again", { headers: { "retry-after": "2" } }));
   });

@@ -36,6 +36,8 @@ declare module "fastify" {
     peers?: boolean;
     /** Whether that signature leaves the body out, which is streamed on and has its digest in the path. */
     unsignedBody?: boolean;
+    /** Without the headers for browsers: only programs read these answers, and many of them. */
+    bare?: boolean;
     /** Members of the body that the route gets as the JSON text that came. */
     keepsText?: readonly string[];
   }

@@ -115,9 +115,8 @@ const guarded = Symbol("closes the admin routes to forwarded requests");
 export function registerForwardGuard(app: FastifyInstance): void {
   app.decorate(guarded, true);
   app.addHook("onRequest", (request, _reply, done) => {
-    const { url, config } = request.routeOptions;
-    const forwarded = request.headers[forwardedHeader] !== undefined;
-    if (forwarded && url !== undefined && accessOf(url, config.access) === "admin") {
+    const route = request.headers[forwardedHeader] === undefined ? undefined : request.routeOptions;
+    if (route?.url !== undefined && accessOf(route.url, route.config.access) === "admin") {
       done(new ApiProblem("forbidden", "admin requests are not forwarded; send this to the node itself"));
     } else {
       done();

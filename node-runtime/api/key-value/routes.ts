@@ -90,7 +90,7 @@ function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
         querystring: readQuery,
         response: { 200: entryAnswer, 304: z.undefined().describe("Not modified"), ...problemAnswers(400, 404, 503) },
       },
-      helmet: false,
+      config: { bare: true },
     },
     async (request, reply) => {
       const key = keyOf(request, store);
@@ -132,7 +132,7 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
   app.put(
     "/api/v1/kv/*",
     {
-      config: { quota: "documents" },
+      config: { quota: "documents", bare: true },
       schema: {
         tags,
         summary: "Write a key",
@@ -142,7 +142,6 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         querystring: writeQuery,
         response: { 200: writeAnswer, ...problemAnswers(400, 409, 412, 413, 415, 429, 503) },
       },
-      helmet: false,
     },
     async (request, reply) => {
       const key = keyOf(request, store);

@@ -53,8 +53,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
           ...problemAnswers(400, 410, 503),
         },
       },
-      helmet: false,
-      config: { stream: true },
+      config: { stream: true, bare: true },
     },
     async (request, reply) => {
       requireOwnKeys(request.holderLimits, request.query.prefix);

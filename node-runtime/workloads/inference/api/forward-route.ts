@@ -36,7 +36,7 @@ const forwarded: Readonly<Record<string, { method: BackendRequest["method"]; wor
 };
 const blobPath = /^\/api\/blobs\/sha256[:-][0-9a-f]{64}$/;
 
-const config = { access: "admin", peers: true, untimed: true, waits: true, audited: false } as const;
+const config = { bare: true, access: "admin", peers: true, untimed: true, waits: true, audited: false } as const;
 
 /** Adds the route in a scope of its own: its answers are problem documents, and its bodies bytes. */
 export function forwardRoute(app: FastifyInstance, parts: ApiParts): void {
@@ -46,7 +46,6 @@ export function forwardRoute(app: FastifyInstance, parts: ApiParts): void {
     url: `${forwardBase}/:name/forward/*`,
     schema: { hide: true },
     config,
-    helmet: false,
     exposeHeadRoute: false,
     handler: (request, reply) => {
       forward(parts, request, reply);
@@ -57,7 +56,7 @@ export function forwardRoute(app: FastifyInstance, parts: ApiParts): void {
 /** Adds the route for blobs in a scope of its own: they go on as they come. */
 export function uploadRoute(app: FastifyInstance, parts: ApiParts): void {
   takeStreams(app);
-  const options = { schema: { hide: true }, config: { ...config, unsignedBody: true }, helmet: false as const };
+  const options = { schema: { hide: true }, config: { ...config, unsignedBody: true } };
   app.post<{ Params: { "*": string } }>(`${forwardBase}/:name/upload/*`, options, (request, reply) => {
     if (!blobPath.test(`/${request.params["*"]}`)) throw new ApiProblem("not-found", "only blobs are uploaded");
     allowSlowBody(request.raw);

@@ -21,9 +21,7 @@ export function routeOptions(
 ) {
   return {
     schema: { tags: [name], summary, ...(description === undefined ? {} : { description }) },
-    config: { access: "data" as const, permission, ...(untimed ? { untimed, waits: true } : {}) },
-    // These answers are read by programs; each header of a page would cost every token's way.
-    helmet: false as const,
+    config: { access: "data" as const, permission, bare: true, ...(untimed ? { untimed, waits: true } : {}) },
   };
 }
 
@@ -76,8 +74,7 @@ export function otherMethods(app: FastifyInstance, path: string, taken: readonly
     method: allMethods.filter((method) => !taken.includes(method)),
     url: path,
     schema: { hide: true },
-    config: { access: "public" },
-    helmet: false,
+    config: { access: "public", bare: true },
     exposeHeadRoute: false,
     handler: (request, reply) => {
       const allow = taken.join(", ");
