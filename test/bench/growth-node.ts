@@ -3,7 +3,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { askJson, type Question } from "../support/ask.ts";
 import { makeCluster, makePlace, type NodePlace, spawnNode } from "../support/running-cluster.ts";
-import { sampleValue } from "./fill.ts";
+import { sampleValue } from "./measure.ts";
 
 export const engines = ["embedded", "etcd"] as const;
 

@@ -21,16 +21,16 @@ test("many go when all are back, or a moment after the answer", (t) => {
   const { gathering, told } = start(t);
   gathering.answered(20, 100);
   assert.deepEqual([gathering.isComplete(19), gathering.isComplete(20)], [false, true]);
-  t.mock.timers.tick(3);
+  t.mock.timers.tick(9);
   assert.deepEqual([gathering.isComplete(19), told()], [false, 0]);
   t.mock.timers.tick(1);
   assert.deepEqual([gathering.isComplete(1), told()], [true, 1]);
 });
 
-test("nobody waits longer than a call takes", (t) => {
+test("where calls are quick, so is the wait", (t) => {
   const { gathering } = start(t);
   gathering.answered(20, 1);
-  t.mock.timers.tick(1);
+  t.mock.timers.tick(2);
   assert.equal(gathering.isComplete(1), true);
 });
 
@@ -38,7 +38,7 @@ test("a slow call doesn't hold up those behind it", (t) => {
   const { gathering, told } = start(t);
   gathering.answered(20, 100);
   gathering.sent();
-  t.mock.timers.tick(9);
+  t.mock.timers.tick(19);
   assert.equal(gathering.isComplete(5), false);
   t.mock.timers.tick(1);
   assert.deepEqual([gathering.isComplete(5), told()], [true, 1]);

@@ -6,9 +6,9 @@
 /** Fewer than these never wait: there is little to save, and their latency is all that counts. */
 const fewest = 8;
 /** Milliseconds that are waited after an answer, at most. */
-const returnMilliseconds = 4;
+const returnMilliseconds = 10;
 /** A call that takes longer, since members are far apart or a disk is slow, holds the next one up no more. */
-const flightMilliseconds = 10;
+const flightMilliseconds = 20;
 
 export class Gathering {
   readonly #goOn: () => void;
@@ -29,12 +29,12 @@ export class Gathering {
   }
 
   /**
-   * A call is back. Nobody waits longer than it has taken.
+   * A call is back. Nobody waits more than twice as long as it has taken.
    * @param crowd the requests that it answers, and all others that are open
    */
   answered(crowd: number, milliseconds: number): void {
     this.#expected = crowd < fewest ? 0 : crowd;
-    this.#waitFor(Math.min(milliseconds, returnMilliseconds));
+    this.#waitFor(Math.min(2 * milliseconds, returnMilliseconds));
   }
 
   /** Whether so many go now. */
