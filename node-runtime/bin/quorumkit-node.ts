@@ -6,11 +6,11 @@ if (major < 24) {
   process.stderr.write(`quorumkit-node: needs Node.js 24 or later, this is ${process.version}\n`);
   process.exitCode = 1;
 } else {
+  const { becomeTunedProcess, keepCompiledCode, keepTicksFast } = await import("../cli/tuned-process.ts");
   if (args[0] === "start") {
-    const { becomeTunedProcess } = await import("../cli/tuned-process.ts");
     becomeTunedProcess(args);
+    keepTicksFast();
   }
-  const { keepCompiledCode } = await import("../cli/tuned-process.ts");
   keepCompiledCode();
   const { main } = await import("../cli/main.ts");
   process.exitCode = await main(args);

@@ -3,6 +3,7 @@
  * much short-lived garbage; left alone, V8 and malloc take several times the memory that the node needs (measured: 380 MB
  * against 150 MB, at the same rates).
  */
+import { executionAsyncResource } from "node:async_hooks";
 import { readFileSync } from "node:fs";
 import { enableCompileCache } from "node:module";
 import { homedir } from "node:os";
@@ -35,6 +36,9 @@ const youngFlags = ["--max-semi-space-size=4"];
 /** The old generation is collected when it has grown by so much. */
 const growthFlags = ["--heap-growing-percent=30"];
 
+/** Without the middle one of V8's three compilers: malloc never gives back what it works in (measured: 10 to 20 MB less). */
+const compilerFlags = ["--no-maglev"];
+
 /**
  * A gateway has room for the pictures of its requests, which count as growth, since a full collection holds up all other
  * requests (measured with 20 MB a second for 20 s: one collection instead of 21, for 17 MB more).
@@ -54,10 +58,27 @@ const pictureFlags = process.versions.v8.startsWith("13.6.") ? ["--external-memo
  */
 const agingFlags = ["--no-allocation-site-pretenuring"];
 
+/** Each thread of glibc takes memory of its own otherwise, and seldom gives it back. */
+const gatewayMalloc = { MALLOC_ARENA_MAX: "2" };
+
+/** Said, the threshold stays: glibc would raise it with the first large block, and keep all later ones when they are freed. */
+const tightMalloc = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: String(128 * 1024) };
+
 /** The settings for a node whose config files begin as these texts do. */
-export function flagsFor(configs: readonly string[]): readonly string[] {
+export function settingsFor(configs: readonly string[]): { flags: string[]; environment: Record<string, string> } {
   const isGateway = configs.some((text) => /^[\s{]*["']?system["']?\s*:\s*["']?ollamamax\b/m.test(text));
-  return [...youngFlags, ...(isGateway ? [...gatewayFlags, ...pictureFlags] : growthFlags), ...agingFlags];
+  const own = isGateway ? [...gatewayFlags, ...pictureFlags] : [...growthFlags, ...compilerFlags];
+  return { flags: [...youngFlags, ...own, ...agingFlags], environment: isGateway ? gatewayMalloc : tightMalloc };
+}
+
+const keptTicks: object[] = [];
+
+/**
+ * A full collection at a moment without any tick forgets the shape of the objects that `process.nextTick` makes, and from then on
+ * V8 builds each of them the slow way (measured: 5 % of the main thread under reads). So one of them stays.
+ */
+export function keepTicksFast(): void {
+  process.nextTick(() => keptTicks.push(executionAsyncResource()));
 }
 
 /** What the config files hold; whoever loads them says what is wrong with them. */
@@ -84,16 +105,12 @@ export function becomeTunedProcess(args: readonly string[]): void {
   if (process.execve === undefined || process.platform === "win32" || script === undefined) return;
   if (/semi-space-size/.test(chosen)) return;
   const compiled = compileCacheFolder();
-  process.execve(
-    process.execPath,
-    [process.execPath, ...process.execArgv, ...flagsFor(configTexts(args)), script, ...args],
-    {
-      ...definedOf(process.env),
-      // Each thread of glibc takes memory of its own otherwise, and seldom gives it back.
-      MALLOC_ARENA_MAX: process.env["MALLOC_ARENA_MAX"] ?? "2",
-      ...(compiled === undefined ? {} : { NODE_COMPILE_CACHE: compiled }),
-    },
-  );
+  const { flags, environment } = settingsFor(configTexts(args));
+  process.execve(process.execPath, [process.execPath, ...process.execArgv, ...flags, script, ...args], {
+    ...environment,
+    ...definedOf(process.env),
+    ...(compiled === undefined ? {} : { NODE_COMPILE_CACHE: compiled }),
+  });
 }
 
 function definedOf(environment: NodeJS.ProcessEnv): Record<string, string> {
