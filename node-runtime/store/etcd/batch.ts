@@ -160,7 +160,7 @@ function some<Item>(items: Iterable<Item>, holds: (item: Item) => boolean): bool
 
 /** A multiset of keys. */
 class KeyCounts {
-  readonly #counts = new Map<string, number>();
+  #counts = new Map<string, number>();
 
   add(key: string): void {
     this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1);
@@ -170,6 +170,8 @@ class KeyCounts {
     const count = this.#counts.get(key) ?? 0;
     if (count > 1) this.#counts.set(key, count - 1);
     else this.#counts.delete(key);
+    // A Map that has grown old makes each of its next tables among the old objects; see InFlight.
+    if (this.#counts.size === 0) this.#counts = new Map();
   }
 
   has(key: string): boolean {

@@ -5,6 +5,7 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "node:http2";
 import { unescape } from "node:querystring";
 import { Readable } from "node:stream";
+import type { Place } from "../../../common/in-flight.ts";
 import type { Connection, Passenger } from "./connection.ts";
 import { EtcdCallError, status } from "./status.ts";
 import { type Method, noBytes, Reader, Writer } from "./wire.ts";
@@ -27,8 +28,10 @@ interface Listener<Response> {
 }
 
 class Call<Request, Response> implements Passenger {
+  place: Place<Passenger> | undefined;
   readonly #target: Target<Request, Response>;
-  readonly #listener: Listener<Response>;
+  /** Let go at the end: a stream lives until a full collection, and so would all that was asked and answered. */
+  #listener: Listener<Response> | undefined;
   #stream: ClientHttp2Stream | undefined;
   /** What waits for the connection. */
   readonly #unsent: [bytes: Buffer, last: boolean][] = [];
@@ -37,11 +40,14 @@ class Call<Request, Response> implements Passenger {
   #length = 0;
   #needed = prefixBytes;
   #verdict: IncomingHttpHeaders = {};
-  #over = false;
 
   constructor(target: Target<Request, Response>, listener: Listener<Response>) {
     this.#target = target;
     this.#listener = listener;
+  }
+
+  get #over(): boolean {
+    return this.#listener === undefined;
   }
 
   /** Gives it to its connection. */
@@ -59,6 +65,7 @@ class Call<Request, Response> implements Passenger {
   }
 
   board(session: ClientHttp2Session): void {
+    if (this.#over) return;
     const { method, needsLeader } = this.#target;
     const headers = { ":method": "POST", ":path": method.path, "content-type": "application/grpc", te: "trailers" };
     // Told to go away before the first call.
@@ -134,7 +141,7 @@ class Call<Request, Response> implements Passenger {
       this.fail(status.INTERNAL, `the answer can't be read: ${(error as Error).message}`);
       return;
     }
-    this.#listener.message(response);
+    this.#listener?.message(response);
   }
 
   #finish(): void {
@@ -149,12 +156,13 @@ class Call<Request, Response> implements Passenger {
   }
 
   #end(error: EtcdCallError | undefined): void {
-    this.#over = true;
+    const listener = this.#listener;
+    this.#listener = undefined;
     // A stream is let go when both of its sides are at their end.
     this.#stream?.resume();
     if (this.#stream?.writable === true) this.#stream.end();
     this.#target.connection.remove(this);
-    this.#listener.ended(error);
+    listener?.ended(error);
   }
 }
 

@@ -1,5 +1,6 @@
 /** One HTTP/2 connection to an endpoint: made, watched by pings, and ended when it is needed no more. */
 import { type ClientHttp2Session, connect } from "node:http2";
+import { InFlight, type Place } from "../../../common/in-flight.ts";
 
 /** Certificates in PEM. Without a key and a certificate the client shows none. */
 export interface EtcdTls {
@@ -10,6 +11,8 @@ export interface EtcdTls {
 
 /** A call, as its connection sees it. */
 export interface Passenger {
+  /** Set by the connection. */
+  place: Place<Passenger> | undefined;
   /** The connection stands; before this nothing of the call has left. */
   board(session: ClientHttp2Session): void;
   lose(why: string): void;
@@ -27,7 +30,7 @@ const mostCalls = 2 ** 29;
 
 export class Connection {
   readonly #session: ClientHttp2Session;
-  readonly #calls = new Set<Passenger>();
+  readonly #calls = new InFlight<Passenger>();
   #timer: NodeJS.Timeout;
   #made = 0;
   #ready = false;
@@ -55,7 +58,7 @@ export class Connection {
       this.#ready = true;
       session.setLocalWindowSize(4 * windowBytes);
       this.#pingLater();
-      for (const call of this.#calls) call.board(session);
+      for (const call of this.#calls.items) call.board(session);
     });
   }
 
@@ -69,16 +72,18 @@ export class Connection {
       call.lose("it was closed");
       return;
     }
-    this.#calls.add(call);
+    call.place = this.#calls.add(call);
     if (this.#calls.size === 1) this.#session.ref();
-    if (this.#ready) call.board(this.#session);
     this.#made += 1;
     if (this.#made >= mostCalls) this.#retired = true;
+    if (this.#ready) call.board(this.#session);
   }
 
   /** Without calls it doesn't keep the process alive. */
-  remove(call: Passenger): void {
-    if (!this.#calls.delete(call) || this.#calls.size > 0) return;
+  remove({ place }: Passenger): void {
+    if (place === undefined) return;
+    this.#calls.remove(place);
+    if (this.#calls.size > 0) return;
     if (this.#retired) this.drop("it is not needed");
     else this.#session.unref();
   }
@@ -93,9 +98,7 @@ export class Connection {
   drop(why: string): void {
     this.#retired = true;
     clearTimeout(this.#timer);
-    const calls = [...this.#calls];
-    this.#calls.clear();
-    for (const call of calls) call.lose(why);
+    for (const call of this.#calls.items) call.lose(why);
     this.#session.destroy();
   }
 
