@@ -97,10 +97,12 @@ class EmbeddedStore implements Store {
     this.#tidy();
   }
 
-  get(key: string, _options?: ReadOptions): Promise<Entry | null> {
+  /** Every read is up to date. A stale one mostly follows another, and doesn't wait for the end of a turn again. */
+  get(key: string, { consistency }: ReadOptions = {}): Promise<Entry | null> {
     return this.#run(() => {
       checkKey("key", key, this.limits);
-      return this.#parts.reader.get(key);
+      const { reader } = this.#parts;
+      return consistency === "stale" ? reader.get(key) : reader.getWithOthers(key);
     });
   }
 

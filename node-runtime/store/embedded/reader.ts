@@ -27,6 +27,7 @@ export class Reader {
   readonly #history: StatementSync;
   readonly #begin: StatementSync;
   readonly #end: StatementSync;
+  #asked: { readonly key: string; readonly answer: PromiseWithResolvers<Entry | null> }[] = [];
 
   constructor(database: DatabaseSync) {
     this.#database = database;
@@ -41,6 +42,17 @@ export class Reader {
 
   get(key: string): Entry | null {
     return readable(() => this.#queries.get(key));
+  }
+
+  /** Reads at the end of this turn of the event loop, with all others of it: they take one lock, and are answered in one go. */
+  getWithOthers(key: string): Promise<Entry | null> {
+    const answer = Promise.withResolvers<Entry | null>();
+    if (this.#asked.push({ key, answer }) === 1) {
+      setImmediate(() => {
+        this.#answerAll();
+      });
+    }
+    return answer.promise;
   }
 
   range(interval: KeyInterval, shape: RangeShape): RangeResult {
@@ -65,7 +77,21 @@ export class Reader {
   }
 
   close(): void {
+    this.#answerAll();
     this.#database.close();
+  }
+
+  #answerAll(): void {
+    const asked = this.#asked.splice(0);
+    const read = (): void => {
+      for (const { key, answer } of asked) answer.resolve(this.get(key));
+    };
+    try {
+      if (asked.length > 1) this.#snapshot(read);
+      else read();
+    } catch (error) {
+      for (const { answer } of asked) answer.reject(error);
+    }
   }
 
   /** All reads of `read` see one revision. */
