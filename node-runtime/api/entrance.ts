@@ -109,9 +109,9 @@ export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
       // Unknown paths share one series: their number has no bound.
       const route = url ?? "(unknown)";
       const { statusCode } = reply.raw;
-      meter.answered(request.method, route, statusCode, stream || untimed ? undefined : reply.elapsedTime);
-      const says = !stream && !untimed && config.waits !== true;
-      if (config.saysNo !== true) load.answered(statusCode, says ? reply.elapsedTime : undefined);
+      const took = stream || untimed ? undefined : reply.elapsedTime;
+      meter.answered(request.method, route, statusCode, took);
+      if (config.saysNo !== true) load.answered(statusCode, config.waits === true ? undefined : took);
       deps.audit.answered(request, route, config, statusCode);
     });
     let admitted: Promise<void> | undefined;

@@ -1,20 +1,28 @@
 /** Counts and times requests, by the pattern of their route. */
 import { nodeMetrics } from "@quorumkit/schema";
-import type { CounterOf, CounterSeries, HistogramOf, HistogramSeries, LabelOf, Metrics } from "./metrics.ts";
+import type { HistogramOf, HistogramSeries, LabelOf, Metrics } from "./metrics.ts";
 
 interface Series {
-  requests: CounterSeries;
-  duration: HistogramSeries;
+  readonly labels: Readonly<Record<"method" | "route" | "status", string>>;
+  readonly status: number;
+  readonly duration: HistogramSeries;
+  /** Since the last scrape: counting in prom-client builds the name of the series each time. */
+  requests: number;
 }
 
 export class RequestMeter {
-  readonly #requests: CounterOf<LabelOf<typeof nodeMetrics.requests>>;
   readonly #duration: HistogramOf<LabelOf<typeof nodeMetrics.requestDuration>>;
-  readonly #series = new Map<string, Series>();
+  /** By route. */
+  readonly #series = new Map<string, Series[]>();
   #inFlight = 0;
 
   constructor(metrics: Metrics) {
-    this.#requests = metrics.counter(nodeMetrics.requests);
+    metrics.counter(nodeMetrics.requests, (counter) => {
+      for (const series of [...this.#series.values()].flat()) {
+        counter.inc(series.labels, series.requests);
+        series.requests = 0;
+      }
+    });
     this.#duration = metrics.histogram(nodeMetrics.requestDuration);
     metrics.gauge(nodeMetrics.requestsInFlight, (gauge) => {
       gauge.set(this.#inFlight);
@@ -40,14 +48,14 @@ export class RequestMeter {
    * @param milliseconds undefined for streams, whose length says nothing about the node
    */
   answered(method: string, route: string, status: number, milliseconds: number | undefined): void {
-    const key = `${method} ${status} ${route}`;
-    let series = this.#series.get(key);
+    const known = this.#series.get(route) ?? [];
+    let series = known.find((one) => one.status === status && one.labels.method === method);
     if (series === undefined) {
       const labels = { method, route, status: String(status) };
-      series = { requests: this.#requests.labels(labels), duration: this.#duration.labels(labels) };
-      this.#series.set(key, series);
+      series = { labels, status, duration: this.#duration.labels(labels), requests: 0 };
+      this.#series.set(route, [...known, series]);
     }
-    series.requests.inc();
+    series.requests += 1;
     if (milliseconds !== undefined) series.duration.observe(milliseconds / 1000);
   }
 }

@@ -53,7 +53,12 @@ export async function measureCluster(seconds: number, kills: number, command: st
     const compared = await besidePlainEtcd(members, seconds);
     const times: number[] = [];
     for (let kill = 0; kill < kills; kill += 1) times.push(await killLeader(members));
-    const failover = { kills, p50: percentile(times, 0.5), p95: percentile(times, 0.95), longest: Math.max(0, ...times) };
+    const failover = {
+      kills,
+      p50: percentile(times, 0.5),
+      p95: percentile(times, 0.95),
+      longest: Math.max(0, ...times),
+    };
     return { ...compared, failover, aims };
   } finally {
     for (const { node } of members) node.process.kill("SIGTERM");

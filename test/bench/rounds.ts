@@ -112,7 +112,13 @@ export function ratioOf({ names, rounds }: Rounds, figure: keyof Figures, of: st
 export function describeRounds(all: readonly Rounds[]): string {
   const line = ([name = "", ...cells]: readonly (string | number)[]): string =>
     [String(name).padEnd(18), ...cells.map((cell) => String(cell).padStart(11))].join("");
-  const shown = ["perSecond", "p50Milliseconds", "p99Milliseconds", "serverMicroseconds", "clientMicroseconds"] as const;
+  const shown = [
+    "perSecond",
+    "p50Milliseconds",
+    "p99Milliseconds",
+    "serverMicroseconds",
+    "clientMicroseconds",
+  ] as const;
   return [
     line(["", "clients", "per s", "p50 ms", "p99 ms", "server µs", "client µs", "refused"]),
     ...all.flatMap(({ clients, names, rounds, disturbed, onlyDisturbed }) => [

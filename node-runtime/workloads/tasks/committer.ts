@@ -252,11 +252,11 @@ export function selectBatch<Item extends { readonly change: Change }>(
   return batch;
 }
 
-/** The transaction of a batch. Where a compare fails, `else` reads every compared key. */
 function submits({ records }: Change): boolean {
   return records.some(({ from, to }) => from === null && to !== null);
 }
 
+/** The transaction of a batch. Where a compare fails, `else` reads every compared key. */
 function batchTransaction(changes: readonly Change[], extra: readonly Guard[], own: readonly Operation[]): TxnRequest {
   const guards = new Map<string, Guard>();
   for (const guard of [...extra, ...changes.flatMap((change) => change.guards)]) guards.set(guardName(guard), guard);
