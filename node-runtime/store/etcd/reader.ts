@@ -9,6 +9,7 @@ import { toReadError, unavailable } from "./failures.ts";
 import type { Feed } from "./feed.ts";
 import { Gathering } from "./gathering.ts";
 import type { Leadership } from "./health.ts";
+import { Pages } from "./pages.ts";
 import type { RangeRequest, RangeResponse } from "./generated/messages.ts";
 
 /** Barriers on their way to etcd at the same time: with one, the reads that come meanwhile all share the next. */
@@ -167,6 +168,7 @@ interface ReaderOptions {
 /** Reads from the cache where there is one, else from etcd. */
 export class Reader {
   readonly #options: ReaderOptions;
+  readonly #pages = new Pages();
   /** The latest revision that a stale read has shown. */
   #shown = 0;
 
@@ -187,8 +189,11 @@ export class Reader {
     if (consistency === "linearizable" && this.#options.feed.cache !== null) await this.#options.barrier.pass();
     const { cache } = this.#options.feed;
     if (cache !== null && this.#isShowable(cache.revision)) return cache.range(selectionInterval(selection), shape);
-    const response = await this.#ask(toRangeRequest(selection, shape), consistency);
-    return { ...toRangeEntries(response), revision: Number(response.header.revision) };
+    return this.#pages.read(selectionInterval(selection), shape, async ({ start, end }, asked) => {
+      const response = await this.#ask(toRangeRequest(end === null ? { start } : { start, end }, asked), consistency);
+      const page = { ...toRangeEntries(response), revision: Number(response.header.revision) };
+      return { page, count: Number(response.count) };
+    });
   }
 
   close(error: Error): void {

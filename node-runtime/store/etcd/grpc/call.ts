@@ -148,7 +148,7 @@ class Call<Request, Response> implements Passenger {
     if (this.#over) return;
     const { "grpc-status": code, "grpc-message": message = "", ":status": answered } = this.#verdict;
     if (code === undefined && answered !== undefined && Number(answered) !== 200) {
-      this.fail(status.UNAVAILABLE, `the answer is not one of gRPC: it has the status ${answered}`);
+      this.fail(status.UNAVAILABLE, `the answer is not one of gRPC: it has the status ${String(answered)}`);
     } else if (code === undefined) this.fail(status.UNAVAILABLE, "the call was cut off");
     else if (Number(code) !== status.OK) this.fail(Number(code), unescape(String(message)));
     else if (this.#length > 0) this.fail(status.INTERNAL, "the answer ends within a message");

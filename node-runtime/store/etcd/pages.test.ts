@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { KeyInterval } from "../keys.ts";
+import type { RangeShape } from "../store.ts";
+import { Cache } from "./cache.ts";
+import { Pages } from "./pages.ts";
+
+const all = { start: "t/", end: "t0" };
+const keyOf = (index: number): string => `t/${String(index).padStart(6, "0")}`;
+const entryOf = (key: string) => ({ key, value: key, createRevision: 1, modRevision: 1, version: 1, lease: null });
+
+/** Stands for etcd, and counts the keys that it would go through. */
+function start(size: number) {
+  const state = new Cache(
+    1,
+    Array.from({ length: size }, (_, index) => entryOf(keyOf(index))),
+  );
+  const pages = new Pages();
+  let passed = 0;
+  const read = (interval: KeyInterval, shape: RangeShape) => {
+    const count = state.range(interval, {}).entries.length;
+    passed += count;
+    return Promise.resolve({ page: state.range(interval, shape), count });
+  };
+  return {
+    put: (index: number) =>
+      state.apply(state.revision + 1, [{ type: "put", entry: entryOf(keyOf(index)), previous: null }]),
+    remove: (index: number) =>
+      state.apply(state.revision + 1, [{ type: "delete", key: keyOf(index), modRevision: 1, previous: null }]),
+    /** Asserts that the page is right. @returns the keys that were gone through for it */
+    cost: async (shape: RangeShape): Promise<number> => {
+      passed = 0;
+      assert.deepEqual(await pages.read(all, shape, read), state.range(all, shape));
+      return passed;
+    },
+  };
+}
+
+test("the latest keys of a large range cost a page from the third time on, also while it grows", async () => {
+  const { put, cost } = start(5_000);
+  const latest = { limit: 12, order: "descending" } as const;
+  assert.deepEqual([await cost(latest), await cost(latest), await cost(latest)], [5_000, 5_000, 28]);
+  for (let index = 5_000; index < 8_000; index += 1) put(index);
+  assert.deepEqual([await cost(latest), await cost(latest), await cost(latest)], [3_028, 8_000, 28]);
+});
+
+test("the head of a queue is right while it is worked off to its end, and seldom costs the whole queue", async () => {
+  const { put, remove, cost } = start(3_000);
+  const head = { limit: 10, keysOnly: true };
+  const costs: number[] = [];
+  for (let index = 0; index < 3_000; index += 1) {
+    remove(index);
+    // A task of a higher priority comes first.
+    if (index === 100) put(0);
+    if (index % 10 === 9) costs.push(await cost(head));
+  }
+  assert.equal(costs.slice(0, 90).filter((keys) => keys > 300).length, 5);
+});
+
+test("a small range is asked for as it is", async () => {
+  const { cost } = start(100);
+  for (const shape of [{ limit: 5 }, { limit: 5 }, { limit: 5 }, {}]) assert.equal(await cost(shape), 100);
+});
