@@ -3,37 +3,39 @@ import { readdir, readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { askJson, type Question } from "../support/ask.ts";
 import { makeCluster, makePlace, type NodePlace, spawnNode } from "../support/running-cluster.ts";
+import { familyOf } from "./inference/processes.ts";
 import { sampleValue } from "./measure.ts";
 
-export const engines = ["embedded", "etcd"] as const;
+export const engines = ["embedded", "etcd", "etcd without cache"] as const;
 
 export type Engine = (typeof engines)[number];
 
 /** Room for the largest size, and claims that outlast the measurement. */
 const tasks = { max_queued: 1_000_000, heartbeat_timeout: "1h" };
 
-/** All sizes are read from memory. With the default the largest alone would be read from etcd, which is another way. */
-export const cacheSize = "1Gi";
+/** All sizes of a table are read in the same way: with the default the largest alone would be read from etcd. */
+const cacheSizes = { etcd: "1Gi", "etcd without cache": "0B" };
 
 export interface GrowthNode {
   readonly url: string;
   /** @throws where the answer is a refusal */
   readonly ask: <Body>(path: string, question?: Question) => Promise<Body>;
-  /** What all its threads have had so far; without its etcd. */
+  /** What all its threads and those of its etcd have had so far. */
   readonly processorMicroseconds: () => Promise<number>;
   readonly stop: () => Promise<void>;
 }
 
-export async function startNode(engine: Engine): Promise<GrowthNode> {
+export async function startNode(engine: Engine, command: string): Promise<GrowthNode> {
   const { place, remove } = await placeFor(engine);
-  const node = await spawnNode(place).catch(async (error: unknown) => {
+  const node = await spawnNode({ ...place, command }).catch(async (error: unknown) => {
     await remove();
     throw error;
   });
+  const family = await familyOf(node.process.pid ?? 0);
   return {
     url: place.url,
     ask: async <Body>(path: string, question?: Question) => (await ask(place.url + path, question)) as Body,
-    processorMicroseconds: () => processorMicroseconds(node.process.pid ?? 0),
+    processorMicroseconds: () => processorMicroseconds(family),
     stop: async () => {
       node.process.kill("SIGTERM");
       await node.ended;
@@ -47,7 +49,7 @@ async function placeFor(engine: Engine): Promise<{ place: NodePlace; remove: () 
     const place = await makePlace({ tasks });
     return { place, remove: place.remove };
   }
-  const { members, remove } = await makeCluster(1, { tasks, consensus: { cache_size: cacheSize } });
+  const { members, remove } = await makeCluster(1, { tasks, consensus: { cache_size: cacheSizes[engine] } });
   return { place: members[0] as NodePlace, remove };
 }
 
@@ -62,10 +64,14 @@ async function ask(url: string, question: Question = {}): Promise<unknown> {
 }
 
 /** schedstat counts nanoseconds, where stat counts hundredths of a second. */
-async function processorMicroseconds(pid: number): Promise<number> {
-  const threads = await readdir(`/proc/${pid}/task`);
-  const stats = await Promise.all(threads.map((id) => readFile(`/proc/${pid}/task/${id}/schedstat`, "utf8")));
-  return stats.reduce((sum, stat) => sum + Number.parseInt(stat) / 1000, 0);
+async function processorMicroseconds(pids: readonly number[]): Promise<number> {
+  let sum = 0;
+  for (const pid of pids) {
+    const threads = await readdir(`/proc/${pid}/task`);
+    const stats = await Promise.all(threads.map((id) => readFile(`/proc/${pid}/task/${id}/schedstat`, "utf8")));
+    for (const stat of stats) sum += Number.parseInt(stat) / 1000;
+  }
+  return sum;
 }
 
 /** Does work so many times, some at once. */

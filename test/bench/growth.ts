@@ -3,7 +3,7 @@
  * and are asked in turn, one request at a time, so that whatever else the machine does hits all of them alike.
  */
 import { type Call, fill, withWorkers, writes } from "./growth-calls.ts";
-import { cacheSize, type Engine, engines, type GrowthNode, repeat, startNode } from "./growth-node.ts";
+import { type Engine, engines, type GrowthNode, repeat, startNode } from "./growth-node.ts";
 import { percentile } from "./measure.ts";
 
 /** Waiting tasks, keys, and records of the operations log; and the workers that wait at that node in the end. */
@@ -27,7 +27,7 @@ const warmUp = { rounds: 15, atOnce: 8 } as const;
 
 interface Line {
   call: string;
-  /** The node's processor time for one request at each size: the median of the rounds. */
+  /** Processor time of the node and its etcd for one request at each size: the median of the rounds. */
   microseconds: number[];
   /** The largest size to the smallest. */
   ratio: number;
@@ -51,9 +51,10 @@ interface Subject {
   calls: readonly Call[];
 }
 
-export async function measureGrowth(): Promise<GrowthReport> {
+/** @param command the node's program */
+export async function measureGrowth(command: string): Promise<GrowthReport> {
   const tables: Table[] = [];
-  for (const engine of engines) tables.push(...(await measureEngine(engine)));
+  for (const engine of engines) tables.push(...(await measureEngine(engine, command)));
   const problems = tables.flatMap(({ engine, of, sizes, lines }) =>
     lines
       .filter(grows)
@@ -62,10 +63,10 @@ export async function measureGrowth(): Promise<GrowthReport> {
   return { tables, problems };
 }
 
-async function measureEngine(engine: Engine): Promise<Table[]> {
+async function measureEngine(engine: Engine, command: string): Promise<Table[]> {
   const started: { node: GrowthNode; size: number; workers: number }[] = [];
   try {
-    for (const step of steps) started.push({ node: await startNode(engine), ...step });
+    for (const step of steps) started.push({ node: await startNode(engine, command), ...step });
     const reading = await Promise.all(started.map(async ({ node, size }) => ({ node, calls: await fill(node, size) })));
     // Reads come first: writes lengthen the operations log.
     const lines = await compare(reading);
@@ -123,12 +124,11 @@ function grows({ ratio }: Line): boolean {
 }
 
 export function describeGrowth({ tables, problems }: GrowthReport): string {
-  const names = { embedded: "a lone node", etcd: `a node with etcd (consensus.cache_size ${cacheSize})` };
   const row = (name: string, cells: readonly (string | number)[]) =>
     name.padEnd(26) + cells.map((cell) => String(cell).padStart(9)).join("");
   return [
     ...tables.flatMap(({ engine, of, sizes, lines }) => [
-      `${names[engine]}, µs of its processor time for one request:`,
+      `${engine}: µs of processor time for one request`,
       row(of, [...sizes, "ratio"]),
       ...lines.map(({ call, microseconds, ratio }) => row(call, [...microseconds, ratio.toFixed(2)])),
       "",

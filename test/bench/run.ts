@@ -57,7 +57,7 @@ if (values.only === undefined || values.only === "cluster") {
 }
 if (values.only === undefined || values.only === "growth") {
   process.env["QUORUMKIT_ETCD"] ??= await provideEtcd();
-  const growth = await measureGrowth();
+  const growth = await measureGrowth(program);
   report["growth"] = growth;
   if (growth.problems.length > 0) process.exitCode = 1;
   if (!values.json) process.stdout.write(`${describeGrowth(growth)}\n`);
