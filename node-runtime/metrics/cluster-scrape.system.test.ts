@@ -85,7 +85,8 @@ test("a cluster gives every metric of the registry, and tells of clocks, healing
   // Nothing is missing, and nothing else is there.
   const declared = new Map(
     listMetrics("coordinator")
-      .filter(({ from }) => from === "node")
+      // Only a cluster with regions tells of them.
+      .filter(({ from, name }) => from === "node" && !name.startsWith("coordinator_region_"))
       .map(({ name, definition }) => [name, definition]),
   );
   // etcd measures the way to its peers twice a minute.

@@ -26,6 +26,7 @@ import {
 } from "../../node-runtime/backup/repository/test-support.ts";
 import { freePorts } from "../support/ports.ts";
 import { temporaryFolder } from "../support/temporary.ts";
+import { freeze } from "../support/freeze.ts";
 import { until } from "../support/until.ts";
 import { startBuckets, type Credentials, type RunningBuckets } from "../support/versitygw.ts";
 
@@ -220,7 +221,7 @@ test("a service that hangs fails what is under way, and is used again when it an
   const { bucket = "", ...storage } = settings("hangs").storage;
   const place = new PatientPlace(openBucket({ ...storage, bucket }, "hangs"), 1_000);
   await place.put("full/before.data", only(Buffer.from("content")));
-  process.kill(buckets.pid, "SIGSTOP");
+  await freeze(buckets.pid);
   try {
     const { code, message } = await refusal(() => place.put("full/x.data", only(Buffer.from("content"))));
     assert.equal(code, "backup-storage-unavailable");

@@ -1,9 +1,10 @@
 /** Real etcd clusters for tests: processes of this machine, with ports and directories of their own. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freeze } from "../../../../test/support/freeze.ts";
 import { freePorts } from "../../../../test/support/ports.ts";
 import { EtcdClient } from "../client.ts";
 import { eventually } from "./eventually.ts";
@@ -77,17 +78,9 @@ export class TestMember {
     }
   }
 
-  /** Stops all its threads: the one that takes the signal may wait for the processor while the others go on. */
   async freeze(): Promise<void> {
-    const child = this.#process;
-    if (child?.pid === undefined) throw new Error(`member ${this.name} does not run`);
-    child.kill("SIGSTOP");
-    const tasks = `/proc/${child.pid}/task`;
-    await eventually("every thread is stopped", async () => {
-      const threads = await readdir(tasks);
-      const states = await Promise.all(threads.map((thread) => readFile(`${tasks}/${thread}/stat`, "utf8")));
-      return states.every((state) => /\) T /.test(state));
-    });
+    if (this.pid === undefined) throw new Error(`member ${this.name} does not run`);
+    await freeze(this.pid);
   }
 
   thaw(): void {

@@ -1,0 +1,13 @@
+import { readdir, readFile } from "node:fs/promises";
+import { until } from "./until.ts";
+
+/** Stops all threads of a process: the one that takes the signal may wait for the processor while the others go on. */
+export async function freeze(pid: number): Promise<void> {
+  process.kill(pid, "SIGSTOP");
+  const tasks = `/proc/${pid}/task`;
+  await until("every thread is stopped", 30_000, async () => {
+    const threads = await readdir(tasks);
+    const states = await Promise.all(threads.map((thread) => readFile(`${tasks}/${thread}/stat`, "utf8")));
+    return states.every((state) => /\) T /.test(state)) ? true : undefined;
+  });
+}
