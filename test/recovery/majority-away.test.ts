@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { quickHealing } from "../fault-tolerance/unwell-cluster.ts";
+import { until } from "../support/until.ts";
 import { RecoveryCluster } from "./place.ts";
 
 /** Who votes, by the ids that etcd gave them: one that was replaced has another. */
@@ -42,7 +43,10 @@ test("of five nodes one dies after the other: all stay voters, the third ends th
   const voters = await votersOf(running, "node-1");
   for (const id of ["node-5", "node-4"]) {
     await running.kill(id);
-    await running.write("node-1", `without-${id}`, "1");
+    // Where it has led, a write before the next election goes to nobody.
+    await until("a write is acknowledged", 30_000, () =>
+      running.write("node-1", `without-${id}`, "1").then(() => true),
+    );
   }
   assert.deepEqual(await votersOf(running, "node-1"), voters);
   await running.kill("node-3");
