@@ -25,7 +25,7 @@ const homes = new Map(
 
 /**
  * The text of a module for the bundle. Through the schema's index a node would build the options of all targets and the import of
- * other formats, since commands need them; through zod's `z` it would hold the messages of sixty languages.
+ * other formats, since commands need them; through zod's `z` it would hold its messages in all languages.
  */
 export function leanText(path: string): string {
   return readFileSync(path, "utf8")

@@ -1,5 +1,5 @@
 /**
- * A call of etcd costs nearly the same for one request and for fifty. Left alone, clients fall into groups that take turns,
+ * Most of what a call of etcd costs is the same for one request and for twenty. Left alone, clients fall into groups that take turns,
  * each with a call of its own. So where there are many, the next call waits a moment for those who were just answered.
  */
 

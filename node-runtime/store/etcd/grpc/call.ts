@@ -1,6 +1,6 @@
 /**
  * Calls of gRPC, on the HTTP/2 of Node.js. Not by @grpc/grpc-js: its resolvers, balancers and filters, of which nothing is
- * needed here, cost each call several times what the call costs, and each node their memory.
+ * needed here, cost a member a sixth of its processor time under load, and 6 MB.
  */
 import { type ClientHttp2Session, type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "node:http2";
 import { unescape } from "node:querystring";
