@@ -9,7 +9,8 @@ export async function raiseAlarm(
   tls?: readonly [Buffer, Buffer, Buffer],
 ): Promise<void> {
   const certificates = tls === undefined ? {} : { tls: { ca: tls[0], key: tls[1], cert: tls[2] } };
-  const client = new EtcdClient({ endpoints: [engineUrl], timeoutMilliseconds: 30_000, ...certificates });
+  const url = tls === undefined ? engineUrl : engineUrl.replace(/^http:/, "https:");
+  const client = new EtcdClient({ endpoints: [url], timeoutMilliseconds: 30_000, ...certificates });
   try {
     await client.raise(memberId, alarm);
   } finally {
