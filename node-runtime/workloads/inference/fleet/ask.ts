@@ -171,11 +171,12 @@ export class Probes {
   }
 
   async #probe(backend: LiveBackend): Promise<void> {
-    if (!backend.beginProbe()) {
-      // The clock may be a little behind the timer, or another probe is under way.
-      if (backend.breaker === "open") this.follow(backend);
+    // The clock may be a little behind the timer. Asked first: between two looks it can catch up, and no probe would ever come.
+    if (backend.breaker === "open") {
+      this.follow(backend);
       return;
     }
+    if (!backend.beginProbe()) return;
     let answered: boolean;
     try {
       answered = await this.#options.ask(backend, this.#stop.signal);
