@@ -12,6 +12,7 @@ import {
 } from "../errors.ts";
 import { LatencyRecorder } from "../latency.ts";
 import {
+  type Changes,
   type CommittedState,
   type FromWorker,
   type OpenedState,
@@ -40,7 +41,7 @@ interface Waiting {
 
 interface CommitterEvents {
   /** After each commit, before its requests are answered. */
-  committed(state: CommittedState, roots: readonly string[]): void;
+  committed(state: CommittedState, changes: Changes): void;
   /** Writing works again after a failure; what was thought to be known may have changed. */
   recovered(state: OpenedState): void;
   healthChanged(healthy: boolean, error: StoreFailure | null): void;
@@ -178,7 +179,7 @@ export class Committer {
         this.#inFlight = [];
         if (message.commitMilliseconds !== null) this.latency.record(message.commitMilliseconds);
         const answers = JSON.parse(message.answers) as WriteAnswer[];
-        this.#events.committed(message.state, message.roots);
+        this.#events.committed(message.state, message.changes);
         batch.forEach((waiting, index) => {
           const answer = answers[index];
           if (answer !== undefined) waiting.resolve(answer);

@@ -34,7 +34,7 @@ import { computeChecksum, Reader, type Snapshot, writeSnapshot } from "./reader.
 import { openForReading } from "./schema.ts";
 import { usedShare } from "./space.ts";
 import { WatchHub } from "./watch.ts";
-import type { Additions, CommittedState } from "./write-thread.ts";
+import type { Additions, Changes, CommittedState } from "./write-thread.ts";
 
 interface EmbeddedParts {
   readonly file: string;
@@ -78,9 +78,9 @@ class EmbeddedStore implements Store {
   }
 
   /** Called after each commit, before its writers are answered. */
-  committed(state: CommittedState, roots?: readonly string[]): void {
+  committed(state: CommittedState, changes?: Changes): void {
     this.#state = state;
-    this.#parts.hub.advance(state.revision, roots);
+    this.#parts.hub.advance(state.revision, changes);
     this.#judgeRoom();
     if (state.untidy) this.#tidy();
   }
@@ -296,8 +296,8 @@ export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<
     const committer: Committer = new Committer(
       () => ({ file, quickCheckLimitBytes, historyLimit, additions, maximumBytes: limit.bytes }),
       {
-        committed: (state, roots) => {
-          store.committed(state, roots);
+        committed: (state, changes) => {
+          store.committed(state, changes);
         },
         recovered: (state) => {
           leases.load(state);

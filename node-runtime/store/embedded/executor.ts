@@ -5,7 +5,15 @@ import { compareKeys, selectionInterval } from "../keys.ts";
 import type { Compare, CompareOperator, Entry, LeaseId, Operation, OperationResult, TxnRequest } from "../store.ts";
 import { deleteEvent, encodeEvents, putEvent, Queries, type StoredEvent } from "./queries.ts";
 import type { Space } from "./space.ts";
-import type { Additions, CommittedState, OpenedState, StoreState, WriteAnswer, WriteRequest } from "./write-thread.ts";
+import type {
+  Additions,
+  Changes,
+  CommittedState,
+  OpenedState,
+  StoreState,
+  WriteAnswer,
+  WriteRequest,
+} from "./write-thread.ts";
 
 function orderHolds(order: number, operator: CompareOperator): boolean {
   switch (operator) {
@@ -51,7 +59,31 @@ export class BatchFailure extends Error {
 interface BatchResult {
   readonly answers: readonly WriteAnswer[];
   readonly commitMilliseconds: number | null;
-  readonly roots: readonly string[];
+  readonly changes: Changes;
+}
+
+/** Longer events aren't sent along with the answers: often nobody watches them. */
+const mostSentCharacters = 100_000;
+
+/** What the running batch has done so far. */
+class Batch {
+  written = false;
+  readonly #roots = new Set<string>();
+  readonly #texts: string[] = [];
+  #characters = 0;
+
+  /** @param text the events as the history keeps them */
+  add(events: readonly StoredEvent[], text: string): void {
+    this.written = true;
+    for (const [, key] of events) this.#roots.add(key.slice(0, key.indexOf("/") + 1));
+    this.#characters += text.length;
+    if (this.#characters <= mostSentCharacters) this.#texts.push(text);
+  }
+
+  get changes(): Changes {
+    const events = this.#characters <= mostSentCharacters ? `[${this.#texts.join(",")}]` : null;
+    return { roots: [...this.#roots], events };
+  }
 }
 
 export class Executor {
@@ -68,7 +100,7 @@ export class Executor {
   /** Events of the transaction that is running. */
   #events: StoredEvent[] = [];
   /** The running batch; `written` once it has changed anything, so that its commit goes to disk. */
-  #batch = { written: false, roots: new Set<string>() };
+  #batch = new Batch();
 
   constructor(database: DatabaseSync, space: Space, additions: Additions) {
     this.#space = space;
@@ -98,7 +130,7 @@ export class Executor {
   /** @throws BatchFailure when the batch as a whole could not be committed */
   run(requests: readonly WriteRequest[]): BatchResult {
     const stateBefore = this.#state;
-    this.#batch = { written: false, roots: new Set() };
+    this.#batch = new Batch();
     let outcome: WriteOutcome = "not-applied";
     try {
       this.#database.exec("BEGIN IMMEDIATE");
@@ -114,7 +146,7 @@ export class Executor {
       if (this.#batch.written) outcome = "unknown";
       this.#database.exec("COMMIT");
       const commitMilliseconds = this.#batch.written ? performance.now() - started : null;
-      return { answers, commitMilliseconds, roots: [...this.#batch.roots] };
+      return { answers, commitMilliseconds, changes: this.#batch.changes };
     } catch (error) {
       this.#state = stateBefore;
       this.#events = [];
@@ -227,10 +259,9 @@ export class Executor {
     const events = encodeEvents(this.#events);
     this.#remember.run(revision, events);
     this.#space.remembered(events);
-    for (const [, key] of this.#events) this.#batch.roots.add(key.slice(0, key.indexOf("/") + 1));
+    this.#batch.add(this.#events, events);
     this.#events = [];
     this.#state = { ...this.#state, revision };
-    this.#batch.written = true;
   }
 
   #grant(ttlMilliseconds: number): WriteAnswer {

@@ -98,6 +98,11 @@ export type StoredEvent =
     ]
   | readonly [type: "delete", key: string, previous: PreviousRow];
 
+export interface StoredRevision {
+  readonly revision: number;
+  readonly events: readonly StoredEvent[];
+}
+
 function previousRow(entry: Entry): PreviousRow {
   return [entry.value, entry.createRevision, entry.modRevision, entry.version, entry.lease];
 }
@@ -122,6 +127,12 @@ export function encodeEvents(events: readonly StoredEvent[]): string {
 
 export function decodeEvents(text: string): readonly StoredEvent[] {
   return JSON.parse(text) as readonly StoredEvent[];
+}
+
+/** @param text a list of the events of revisions that follow each other, up to `last` */
+export function decodeRevisions(text: string, last: number): StoredRevision[] {
+  const list = JSON.parse(text) as (readonly StoredEvent[])[];
+  return list.map((events, index) => ({ revision: last - list.length + 1 + index, events }));
 }
 
 export function toWatchEvent(stored: StoredEvent, revision: number, withPrevious: boolean): WatchEvent {

@@ -8,14 +8,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { InvalidRequestError } from "../errors.ts";
 import type { KeyInterval } from "../keys.ts";
 import type { Checksum, Entry, RangeResult, RangeShape } from "../store.ts";
-import { decodeEvents, Queries, type StoredEvent } from "./queries.ts";
+import { decodeEvents, Queries, type StoredRevision } from "./queries.ts";
 import { openForReading, readable } from "./schema.ts";
 import type { StoreState } from "./write-thread.ts";
-
-export interface StoredRevision {
-  readonly revision: number;
-  readonly events: readonly StoredEvent[];
-}
 
 /**
  * The read connection, on the main thread. SQLite shows a commit to it only after the log was synced, and an answer to

@@ -1,10 +1,11 @@
-/** Hands the events of each commit to the watches. Reads the history table only where a watch may be concerned. */
+/** Hands the events of each commit to the watches. They are decoded, or read from the history, only where one may be concerned. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { RevisionCompactedError, StoreClosedError } from "../errors.ts";
 import type { WatchBatch, WatchOptions } from "../store.ts";
 import { Watcher as StoreWatcher } from "../watcher.ts";
-import { toWatchEvent, type StoredEvent } from "./queries.ts";
-import type { Reader, StoredRevision } from "./reader.ts";
+import { decodeRevisions, type StoredEvent, type StoredRevision, toWatchEvent } from "./queries.ts";
+import type { Reader } from "./reader.ts";
+import type { Changes } from "./write-thread.ts";
 
 /** Revisions read from the history in one go. */
 const historyStep = 256;
@@ -46,9 +47,10 @@ export class WatchHub {
     this.#progressInterval.unref();
   }
 
-  /** Revisions up to this one are committed. @param roots what the keys that they changed begin with, where that is known */
-  advance(revision: number, roots?: readonly string[]): void {
-    if (roots?.some((root) => this.#concerns(root)) === false) this.#passed(revision);
+  /** Revisions up to this one are committed. @param changes those of the last commit, where no other has come since the call before */
+  advance(revision: number, changes?: Changes): void {
+    if (changes?.roots.some((root) => this.#concerns(root)) === false) this.#passed(revision);
+    else if (typeof changes?.events === "string") this.#show(decodeRevisions(changes.events, revision), revision);
     try {
       while (this.#tail < revision && this.#following.size > 0) this.#followStep(revision);
     } catch {
@@ -66,10 +68,14 @@ export class WatchHub {
 
   #followStep(revision: number): void {
     const { revisions } = this.#reader.history(this.#tail + 1, revision, historyStep);
+    this.#show(revisions, revisions.at(-1)?.revision ?? revision);
+  }
+
+  #show(revisions: readonly StoredRevision[], last: number): void {
     for (const stored of revisions) {
       for (const watcher of this.#following) watcher.look(stored);
     }
-    this.#passed(revisions.at(-1)?.revision ?? revision);
+    this.#passed(last);
   }
 
   #passed(revision: number): void {

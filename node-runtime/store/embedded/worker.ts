@@ -79,9 +79,9 @@ class WriteThread {
     }
     const wasShrinking = this.#space.shrinking;
     try {
-      const { answers, commitMilliseconds, roots } = this.#executor.run(JSON.parse(requests) as WriteRequest[]);
+      const { answers, commitMilliseconds, changes } = this.#executor.run(JSON.parse(requests) as WriteRequest[]);
       const state = this.#executor.state;
-      this.#send({ kind: "committed", answers: JSON.stringify(answers), state, commitMilliseconds, roots });
+      this.#send({ kind: "committed", answers: JSON.stringify(answers), state, commitMilliseconds, changes });
     } catch (error) {
       this.#broken = failure(error);
       this.#send(this.#broken);

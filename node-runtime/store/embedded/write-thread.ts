@@ -47,6 +47,14 @@ export interface SpaceState {
 
 export type CommittedState = StoreState & SpaceState;
 
+/** What a commit has changed, for the watches. */
+export interface Changes {
+  /** Each changed key begins with one of these: up to its first slash, empty where it has none. */
+  readonly roots: readonly string[];
+  /** The events of its revisions as a list in JSON, which saves reading them from the history; null where they are long. */
+  readonly events: string | null;
+}
+
 /** What a full store refuses, by prefixes of keys. All else goes on: it is needed to get out again. */
 export interface Additions {
   /** No key is made here. */
@@ -83,8 +91,7 @@ export type FromWorker =
       readonly kind: "committed";
       readonly answers: string;
       readonly state: CommittedState;
-      /** Each changed key begins with one of these: up to its first slash, empty where it has none. */
-      readonly roots: readonly string[];
+      readonly changes: Changes;
       /** Time of the COMMIT (write and fsync); null when nothing had to be written. */
       readonly commitMilliseconds: number | null;
     }
