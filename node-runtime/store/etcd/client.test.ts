@@ -154,6 +154,18 @@ test("after reconnecting, a call under way is still answered, and its connection
   await closed;
 });
 
+test("closing also fails a call on a connection that another has replaced", async (t) => {
+  const came = Promise.withResolvers<undefined>();
+  const { client } = await start(t, () => {
+    came.resolve(undefined);
+  });
+  const earlier = failureOf(client.status());
+  await came.promise;
+  client.reconnect();
+  client.close();
+  assert.equal((await earlier).code, status.UNAVAILABLE);
+});
+
 test("a connection whose pings go unanswered fails its streams", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const came = Promise.withResolvers<undefined>();

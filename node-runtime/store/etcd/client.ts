@@ -50,6 +50,8 @@ export class EtcdClient {
   readonly #streams = new Set<{ cancel(): void }>();
   /** By endpoint; made with the first call, and again when one has ended. */
   readonly #connections = new Map<string, Connection>();
+  /** Also those that only finish their calls. */
+  readonly #open = new Set<Connection>();
   #endpoints: readonly string[];
   #tls: EtcdTls | undefined;
   #current = 0;
@@ -188,7 +190,7 @@ export class EtcdClient {
   /** Calls that are under way fail. */
   close(): void {
     this.#closed = true;
-    for (const connection of this.#connections.values()) connection.drop("the client was closed");
+    for (const connection of this.#open) connection.drop("the client was closed");
   }
 
   #target<Request, Response>(method: Method<Request, Response>, needsLeader: boolean): Target<Request, Response> {
@@ -196,7 +198,8 @@ export class EtcdClient {
     if (endpoint === undefined) throw new Error("an etcd client needs at least one endpoint");
     let connection = this.#connections.get(endpoint);
     if (connection === undefined || (!connection.usable && !this.#closed)) {
-      connection = new Connection(endpoint, this.#tls);
+      connection = new Connection(endpoint, this.#tls, (ended) => this.#open.delete(ended));
+      this.#open.add(connection);
       this.#connections.set(endpoint, connection);
     }
     if (this.#closed) connection.drop("the client was closed");

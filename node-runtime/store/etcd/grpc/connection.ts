@@ -36,7 +36,7 @@ export class Connection {
   #ready = false;
   #retired = false;
 
-  constructor(endpoint: string, tls: EtcdTls | undefined) {
+  constructor(endpoint: string, tls: EtcdTls | undefined, onEnd: (connection: Connection) => void) {
     const session = connect(endpoint, {
       ...tls,
       settings: { enablePush: false, initialWindowSize: windowBytes },
@@ -51,6 +51,7 @@ export class Connection {
     });
     session.on("close", () => {
       this.drop("the other side has closed it");
+      onEnd(this);
     });
     // Not "connect": a certificate is refused only after that.
     session.once("remoteSettings", () => {
