@@ -1,6 +1,6 @@
-/** Keeps what a node never uses out of its memory: three kinds of imports would bring it along. */
+/** Keeps what a node never uses out of its memory: four kinds of imports would bring it along. */
 import { readFileSync } from "node:fs";
-import http from "node:http";
+import { isBuiltin } from "node:module";
 import { join } from "node:path";
 import type { Plugin } from "esbuild";
 
@@ -44,16 +44,29 @@ export const leanImports: Plugin = {
   name: "lean-imports",
   setup(builder) {
     builder.onLoad({ filter: /\.ts$/ }, ({ path }) => ({ contents: leanText(path), loader: "ts" }));
-    // Importing node:http reads all its members, and three of them load the whole of fetch. Here each is read where it is used.
-    builder.onResolve({ filter: /^(node:)?http$/ }, ({ kind }) =>
-      kind === "import-statement" ? { path: "http", namespace: "builtin" } : undefined,
+    // Fastify asks for its own compilers of schemas only where it is given none; their text is a fifth of the program's.
+    builder.onResolve({ filter: /^@fastify\/(ajv|fast-json-stringify)-compiler$/ }, ({ path }) => ({
+      path,
+      namespace: "left-out",
+    }));
+    builder.onLoad({ filter: /./, namespace: "left-out" }, ({ path }) => ({
+      contents: `throw new Error("${path} is not in the bundle: give fastify the compilers of zod");`,
+    }));
+    // Importing a module of Node.js reads all its members, and some load much: those of node:http the whole of fetch, those
+    // of node:tls all root certificates. Here only those are read that are used.
+    builder.onResolve({ filter: /^(node:)?[a-z0-9_/]+$/ }, ({ path, kind }) =>
+      kind === "import-statement" && isBuiltin(path)
+        ? { path: path.replace(/^(node:)?/, "node:"), namespace: "builtin" }
+        : undefined,
     );
-    builder.onLoad({ filter: /./, namespace: "builtin" }, () => ({
+    builder.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => ({
       contents: [
-        'const http = process.getBuiltinModule("node:http");',
-        "const member = (name) => http[name];",
-        "export default http;",
-        ...Object.keys(http).map((name) => `export const ${name} = /* @__PURE__ */ member("${name}");`),
+        `const whole = /* @__PURE__ */ process.getBuiltinModule("${path}");`,
+        "const member = (name) => whole[name];",
+        "export default whole;",
+        ...Object.keys(process.getBuiltinModule(path) ?? {}).map(
+          (name) => `const ${name}$ = /* @__PURE__ */ member("${name}"); export { ${name}$ as ${name} };`,
+        ),
       ].join("\n"),
     }));
   },
