@@ -93,7 +93,10 @@ export function plain(text: string): string {
 }
 
 /** `orders-2` before `orders-10`. */
-export const byNumber = new Intl.Collator("en", { numeric: true }).compare;
+export function byNumber(left: string, right: string): number {
+  // No collator is made beforehand: it would bring 3 MB of ICU into the memory of each node.
+  return left.localeCompare(right, "en", { numeric: true });
+}
 
 /** `1 model`, `3 models`. */
 export function count(number: number, what: string): string {

@@ -2,9 +2,20 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { settingsFor } from "./tuned-process.ts";
 
-const flags = (...own: string[]) => ["--max-semi-space-size=4", ...own, "--no-allocation-site-pretenuring"];
+const flags = (...own: string[]) => [
+  "--max-semi-space-size=4",
+  ...own,
+  "--expose-gc",
+  "--no-allocation-site-pretenuring",
+];
 const memory = {
-  flags: flags("--heap-growing-percent=30", "--no-maglev"),
+  flags: flags(
+    "--heap-growing-percent=30",
+    "--no-maglev",
+    "--no-sparkplug",
+    "--incremental-marking-hard-trigger=33",
+    "--no-short-builtin-calls",
+  ),
   environment: { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: "131072" },
 };
 const gateway = {

@@ -36,8 +36,23 @@ const youngFlags = ["--max-semi-space-size=4"];
 /** The old generation is collected when it has grown by so much. */
 const growthFlags = ["--heap-growing-percent=30"];
 
-/** Without the middle one of V8's three compilers: malloc never gives back what it works in (measured: 10 to 20 MB less). */
-const compilerFlags = ["--no-maglev"];
+/**
+ * Only the last of V8's three compilers: malloc never gives back what Maglev works in (measured: 10 to 20 MB less), and
+ * Sparkplug's code for all that runs at the start leaves its pages behind (3 MB).
+ */
+const compilerFlags = ["--no-maglev", "--no-sparkplug"];
+
+/** A V8 that doesn't know a flag doesn't start, so rare ones are for the one that they were tried with. */
+const rare = (...flags: string[]): string[] => (process.versions.v8.startsWith("13.6.") ? flags : []);
+
+/**
+ * Marking begins after a third of the growth, which V8 would not let be less than 8 MB (measured: 5 MB less), and V8's own
+ * functions are mapped once instead of twice (2 MB).
+ */
+const tightFlags = rare("--incremental-marking-hard-trigger=33", "--no-short-builtin-calls");
+
+/** For the thread that guards the event loop. */
+const guardFlags = ["--expose-gc"];
 
 /**
  * A gateway has room for the pictures of its requests, which count as growth, since a full collection holds up all other
@@ -45,11 +60,8 @@ const compilerFlags = ["--no-maglev"];
  */
 const gatewayFlags = ["--heap-growing-percent=100"];
 
-/**
- * Else V8 collects everything after each large picture that has passed (measured with 20 MB a second: 5 times instead of 23).
- * A V8 that doesn't know a flag doesn't start, so this is for the one that it was tried with.
- */
-const pictureFlags = process.versions.v8.startsWith("13.6.") ? ["--external-memory-accounted-in-global-limit"] : [];
+/** Else V8 collects everything after each large picture that has passed (measured with 20 MB a second: 5 times instead of 23). */
+const pictureFlags = rare("--external-memory-accounted-in-global-limit");
 
 /**
  * V8 makes objects of a kind that has lived long in the old generation at once. Here that is what waited for a commit: from
@@ -67,8 +79,11 @@ const tightMalloc = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: String(128 
 /** The settings for a node whose config files begin as these texts do. */
 export function settingsFor(configs: readonly string[]): { flags: string[]; environment: Record<string, string> } {
   const isGateway = configs.some((text) => /^[\s{]*["']?system["']?\s*:\s*["']?ollamamax\b/m.test(text));
-  const own = isGateway ? [...gatewayFlags, ...pictureFlags] : [...growthFlags, ...compilerFlags];
-  return { flags: [...youngFlags, ...own, ...agingFlags], environment: isGateway ? gatewayMalloc : tightMalloc };
+  const own = isGateway ? [...gatewayFlags, ...pictureFlags] : [...growthFlags, ...compilerFlags, ...tightFlags];
+  return {
+    flags: [...youngFlags, ...own, ...guardFlags, ...agingFlags],
+    environment: isGateway ? gatewayMalloc : tightMalloc,
+  };
 }
 
 const keptTicks: object[] = [];

@@ -1,12 +1,14 @@
 /** The thread that sees whether the event loop of its process still turns. */
 import { write } from "node:fs";
-import { setFlagsFromString } from "node:v8";
 import { workerData } from "node:worker_threads";
 import type { LoopGuardData } from "./loop-guard.ts";
 
 const { beats, beatMilliseconds, limitMilliseconds } = workerData as LoopGuardData;
 let seen = -1;
 let still = 0;
+
+// This thread makes too little garbage for V8 ever to clear up after its start (measured: 4 MB).
+globalThis.gc?.({ type: "major", execution: "sync", flavor: "last-resort" });
 
 // Beats are counted and not time: while a machine is suspended this thread stands still, too.
 setInterval(() => {
@@ -23,7 +25,7 @@ setInterval(() => {
 function end(): void {
   process.kill(process.pid, "SIGKILL");
   // The first process of a container ignores what comes from within, but for a trap of the processor.
-  setFlagsFromString("--allow-natives-syntax");
+  process.getBuiltinModule("node:v8").setFlagsFromString("--allow-natives-syntax");
   // eslint-disable-next-line @typescript-eslint/no-implied-eval, @typescript-eslint/no-unsafe-call
   new Function("%SystemBreak()")();
 }

@@ -56,6 +56,9 @@ const comebackFraction = 0.75;
 /** Where nobody knows how much everything takes, it is tried this often. */
 const comebackMilliseconds = 300_000;
 
+/** Of the latest revisions. A cache that comes back needs all that came while it was loaded. */
+const recentBytes = { withCache: 1024 * 1024, withoutCache: 4 * 1024 * 1024 };
+
 export interface FeedOptions {
   readonly client: EtcdClient;
   readonly leadership: Leadership;
@@ -172,7 +175,7 @@ export class Feed {
     const known = cache !== null && revision > cache.revision ? cache.apply(revision, events) : events;
     if (cache === null) this.#countBytes(known);
     const item = { revision, events: known };
-    this.recent.push(item);
+    this.recent.push(item, cache === null ? recentBytes.withoutCache : recentBytes.withCache);
     this.#advance(revision);
     this.#listener?.publish(item);
   }

@@ -13,7 +13,7 @@ test("the latest revisions are kept, by their number and by their size", () => {
     ["x".repeat(1_000_000), 20, 17],
   ] as const) {
     const recent = new RecentRevisions(0);
-    for (let revision = 1; revision <= last; revision += 1) recent.push(written(revision, value));
+    for (let revision = 1; revision <= last; revision += 1) recent.push(written(revision, value), 4 * 1024 * 1024);
     const since = (revision: number) => recent.since(revision)?.map((item) => item.revision);
     assert.equal(since(first - 1), undefined);
     assert.equal(since(first)?.length, last - first + 1);

@@ -38,7 +38,6 @@ export class RevisionJoiner {
 }
 
 const maximumRevisions = 1024;
-const maximumBytes = 4 * 1024 * 1024;
 
 function bytesOf({ events }: RevisionEvents): number {
   return events.reduce((sum, event) => {
@@ -58,7 +57,8 @@ export class RecentRevisions {
     this.#first = tail + 1;
   }
 
-  push(item: RevisionEvents): void {
+  /** @param maximumBytes of all that are kept from now on */
+  push(item: RevisionEvents, maximumBytes: number): void {
     const bytes = bytesOf(item);
     this.#items.push({ item, bytes });
     this.#bytes += bytes;
