@@ -41,7 +41,17 @@ test("the latest keys of a large range cost a page from the third time on, also 
   const latest = { limit: 12, order: "descending" } as const;
   assert.deepEqual([await cost(latest), await cost(latest), await cost(latest)], [5_000, 5_000, 28]);
   for (let index = 5_000; index < 8_000; index += 1) put(index);
-  assert.deepEqual([await cost(latest), await cost(latest), await cost(latest)], [3_028, 8_000, 28]);
+  assert.deepEqual([await cost(latest), await cost(latest), await cost(latest)], [3_028, 3_028, 28]);
+});
+
+test("the latest keys are right where those that they were looked for among have gone", async () => {
+  const { put, remove, cost } = start(500);
+  const latest = { limit: 12, order: "descending" } as const;
+  for (let time = 0; time < 3; time += 1) await cost(latest);
+  for (let index = 500; index < 600; index += 1) put(index);
+  await cost(latest);
+  for (let index = 400; index < 595; index += 1) remove(index);
+  assert.deepEqual([await cost(latest), await cost(latest)], [5 + 405, 28]);
 });
 
 test("the head of a queue is right while it is worked off to its end, and seldom costs the whole queue", async () => {

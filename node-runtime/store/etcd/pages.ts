@@ -10,40 +10,52 @@ import type { RangeResult, RangeShape } from "../store.ts";
 /** Reads a range, and tells how many keys it has in all. */
 type Read = (interval: KeyInterval, shape: RangeShape) => Promise<{ page: RangeResult; count: number }>;
 
-/** From so many keys on a range is large. */
-const manyKeys = 2_048;
+/** Pages of so many keys are asked for as they are. */
+const longPage = 1_024;
 /** Large ranges that are remembered; a walk through many pages brings a new one with each. */
 const mostRanges = 256;
 
+/** The part of a large range in which its page is looked for. */
+interface Near {
+  readonly interval: KeyInterval;
+  /** It is large itself: the next read narrows it. */
+  readonly large: boolean;
+}
+
+/** From how many keys on a range is large, and how many are taken in behind the page. Both are few where etcd reads values. */
+function sizesFor(limit: number, { order, keysOnly = false }: RangeShape): { many: number; ahead: number } {
+  if (order === "descending") return { many: 2 * limit + 32, ahead: 16 };
+  return { many: 2 * longPage, ahead: keysOnly ? 256 : Math.max(16, limit) };
+}
+
 export class Pages {
-  /** The part of each large range that is looked at; null until it is asked for a second time. */
-  readonly #near = new Map<string, KeyInterval | null>();
+  readonly #near = new Map<string, Near>();
 
   async read(interval: KeyInterval, shape: RangeShape, read: Read): Promise<RangeResult> {
-    const { limit, order, keysOnly = false } = shape;
-    if (limit === undefined || limit >= manyKeys / 2) return (await read(interval, shape)).page;
+    const { limit, order } = shape;
+    if (limit === undefined || limit >= longPage) return (await read(interval, shape)).page;
+    const { many, ahead } = sizesFor(limit, shape);
     const name = JSON.stringify([interval.start, interval.end, order, limit]);
     const near = this.#near.get(name);
-    if (near === undefined) {
-      const { page, count } = await read(interval, shape);
-      if (count >= manyKeys) this.#remember(name, null);
-      return page;
+    if (near?.large !== true) {
+      const asked = near?.interval ?? interval;
+      const { page, count } = await read(asked, shape);
+      if (count >= many) this.#remember(name, { interval: asked, large: true });
+      if (near === undefined || page.more) return page;
     }
-    if (near !== null) {
-      const { page, count } = await read(near, shape);
-      if (count >= manyKeys) this.#remember(name, null);
-      if (page.more) return page;
-    }
-    // Values may be large: of them less is read ahead.
-    const { page, count } = await read(interval, { ...shape, limit: limit + (keysOnly ? 256 : Math.max(16, limit)) });
+    const longer = { ...shape, limit: limit + ahead };
+    const within = near.large ? await read(near.interval, longer) : undefined;
+    const { page, count } = within?.page.more === true ? within : await read(interval, longer);
     const last = page.entries.at(-1)?.key;
-    if (last === undefined || count < manyKeys) this.#near.delete(name);
-    else
-      this.#remember(name, order === "descending" ? { ...interval, start: last } : { ...interval, end: `${last}\0` });
+    if (last === undefined || count < many) this.#near.delete(name);
+    else {
+      const narrowed = order === "descending" ? { ...interval, start: last } : { ...interval, end: `${last}\0` };
+      this.#remember(name, { interval: narrowed, large: false });
+    }
     return { ...page, entries: page.entries.slice(0, limit), more: page.more || page.entries.length > limit };
   }
 
-  #remember(name: string, near: KeyInterval | null): void {
+  #remember(name: string, near: Near): void {
     if (this.#near.size >= mostRanges && !this.#near.has(name)) this.#near.clear();
     this.#near.set(name, near);
   }
