@@ -117,10 +117,6 @@ export class Cache {
     return this.#revision;
   }
 
-  get size(): number {
-    return this.#entries.size;
-  }
-
   get bytes(): number {
     return this.#bytes;
   }

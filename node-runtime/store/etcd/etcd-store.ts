@@ -29,7 +29,6 @@ import {
 } from "../validate.ts";
 import type { EtcdClient } from "./client.ts";
 import { Committer } from "./committer.ts";
-import { everything } from "./convert.ts";
 import { failureKind, isCompacted, isFutureRevision, noAnswer, toReadError, toStoreError } from "./failures.ts";
 import { Feed, type FeedOptions } from "./feed.ts";
 import { Leadership, type StoreFailure, StoreHealth } from "./health.ts";
@@ -157,12 +156,12 @@ export class EtcdStore implements Store {
       const { current } = monitor;
       if (current === undefined) throw noAnswer();
       await within(feed.reach(health.acknowledged), statusPatienceMilliseconds).catch(() => undefined);
-      const [keys, compactRevision] = await Promise.all([this.#countKeys(), this.#ask(probe.compactRevision())]);
+      const compactRevision = await this.#ask(probe.compactRevision());
       return {
         engine: "etcd",
         revision: Math.max(feed.tail, health.acknowledged),
         compactRevision,
-        keys,
+        keys: feed.keys,
         sizeBytes: current.sizeBytes,
         walBytes: null,
         healthy: health.healthy,
@@ -186,13 +185,6 @@ export class EtcdStore implements Store {
     reader.close(new StoreClosedError());
     feed.close();
     health.close();
-  }
-
-  async #countKeys(): Promise<number> {
-    const { cache } = this.#parts.feed;
-    if (cache !== null) return cache.size;
-    const request = { ...everything, count_only: true, serializable: true };
-    return Number((await this.#ask(this.#parts.client.range(request, this.#timeout()))).count);
   }
 
   #timeout(): { timeoutMilliseconds: number } {

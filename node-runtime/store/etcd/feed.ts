@@ -3,7 +3,7 @@ import { StoreClosedError } from "../errors.ts";
 import type { Entry, WatchEvent } from "../store.ts";
 import { Cache, entryBytes } from "./cache.ts";
 import type { EtcdClient } from "./client.ts";
-import { absentKey, everything, toEntry } from "./convert.ts";
+import { everything, toEntry } from "./convert.ts";
 import type { Leadership } from "./health.ts";
 import { RecentRevisions, type RevisionEvents } from "./revisions.ts";
 import { Backoff, WatchCall } from "./watch-call.ts";
@@ -16,13 +16,14 @@ const maximumPageKeys = 4096;
 /** All keys at one revision; null entries where they take more than was allowed. */
 interface Loaded {
   readonly revision: number;
+  readonly keys: number;
   readonly entries: readonly Entry[] | null;
 }
 
-/** The endpoint's own revision. Works without a leader. @throws EtcdCallError */
-async function endpointRevision(client: EtcdClient): Promise<number> {
-  const { header } = await client.range({ key: absentKey, serializable: true });
-  return Number(header.revision);
+/** Only counts the keys of the endpoint. Works without a leader. @throws EtcdCallError */
+async function countAll(client: EtcdClient): Promise<Loaded> {
+  const { header, count } = await client.range({ ...everything, count_only: true, serializable: true });
+  return { revision: Number(header.revision), keys: Number(count), entries: null };
 }
 
 /**
@@ -30,22 +31,23 @@ async function endpointRevision(client: EtcdClient): Promise<number> {
  * @throws EtcdCallError, also when the revision is compacted meanwhile: begin again then
  */
 async function loadAll(client: EtcdClient, maximumBytes: number): Promise<Loaded> {
-  if (maximumBytes === 0) return { revision: await endpointRevision(client), entries: null };
+  if (maximumBytes === 0) return countAll(client);
   const entries: Entry[] = [];
   let revision = 0;
+  let keys = 0;
   let bytes = 0;
   let limit = firstPageKeys;
   for (let key = everything.key; ;) {
     const page = await client.range({ key, range_end: everything.range_end, limit, revision, serializable: true });
-    if (revision === 0) revision = Number(page.header.revision);
+    if (revision === 0) [revision, keys] = [Number(page.header.revision), Number(page.count)];
     for (const kv of page.kvs) {
       const entry = toEntry(kv);
       bytes += entryBytes(entry);
       entries.push(entry);
     }
-    if (bytes > maximumBytes) return { revision, entries: null };
+    if (bytes > maximumBytes) return { revision, keys, entries: null };
     const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return { revision, entries };
+    if (!page.more || last === undefined) return { revision, keys, entries };
     limit = Math.max(1, Math.min(maximumPageKeys, Math.round((pageBytes * entries.length) / bytes)));
     key = Buffer.concat([last.key, Buffer.from([0])]);
   }
@@ -81,6 +83,7 @@ export class Feed {
   /** Without a cache: bytes of everything, if known. */
   #bytes: number | null = null;
   #tail: number;
+  #keys: number;
   #call: WatchCall | undefined;
   #retry: NodeJS.Timeout | undefined;
   #comeback: NodeJS.Timeout | undefined;
@@ -92,10 +95,11 @@ export class Feed {
   #closed = false;
   readonly #unsubscribe: () => void;
 
-  private constructor(options: FeedOptions, { revision, entries }: Loaded) {
+  private constructor(options: FeedOptions, { revision, keys, entries }: Loaded) {
     this.#options = options;
     this.#cache = entries === null ? null : new Cache(revision, entries);
     this.#tail = revision;
+    this.#keys = keys;
     this.recent = new RecentRevisions(revision);
     this.#unsubscribe = options.leadership.subscribe({
       changed: () => {
@@ -118,6 +122,11 @@ export class Feed {
   /** Every revision up to here was published. */
   get tail(): number {
     return this.#tail;
+  }
+
+  /** Live keys at the tail. Counted here: etcd would go through all of them for each probe. */
+  get keys(): number {
+    return this.#keys;
   }
 
   /** One listener is told of what comes from now on. */
@@ -171,6 +180,10 @@ export class Feed {
 
   #publish({ revision, events }: RevisionEvents): void {
     if (revision <= this.#tail) return;
+    for (const event of events) {
+      if (event.type === "delete") this.#keys -= 1;
+      else if (event.entry.version === 1) this.#keys += 1;
+    }
     const cache = this.#cache;
     const known = cache !== null && revision > cache.revision ? cache.apply(revision, events) : events;
     if (cache === null) this.#countBytes(known);
@@ -248,6 +261,7 @@ export class Feed {
     if (loaded === null) return;
     this.#cache = loaded.entries === null ? null : new Cache(loaded.revision, loaded.entries);
     this.#bytes = null;
+    this.#keys = loaded.keys;
     this.recent.reset(loaded.revision);
     this.#listener?.missed(loaded.revision);
     this.#advance(loaded.revision);
@@ -261,10 +275,7 @@ export class Feed {
     for (;;) {
       if (this.#isClosed()) return null;
       try {
-        const loaded =
-          this.#cache === null
-            ? { revision: await endpointRevision(client), entries: null }
-            : await loadAll(client, cacheBytes);
+        const loaded = await loadAll(client, this.#cache === null ? 0 : cacheBytes);
         // Another endpoint may be behind what was served already.
         if (loaded.revision >= this.#tail) return this.#isClosed() ? null : loaded;
       } catch (error) {

@@ -116,7 +116,10 @@ for (const cacheBytes of [64 * 1024 * 1024, 0]) {
       const again = await startWatch(opened.store, { prefix: "r/", fromRevision: last });
       assert.deepEqual(revisionsOf(await again.through(last + 1)), [last, last + 1]);
       await again.close();
-      assert.equal((await opened.store.status()).compactRevision, last);
+      assert.partialDeepStrictEqual(await opened.store.status(), {
+        compactRevision: last,
+        keys: wanted.entries.length,
+      });
     },
   );
 }
