@@ -9,6 +9,7 @@ import type { EtcdBinary } from "./binary.ts";
 import { EtcdError } from "./errors.ts";
 import { metricsSocket } from "./metrics.ts";
 import type { EtcdPlan } from "./plan.ts";
+import { withTimerSlack } from "./timer-slack.ts";
 
 /**
  * Starts it with nothing of the node's environment but the path, in a group of its own: a terminal's Ctrl+C is for the node,
@@ -23,7 +24,7 @@ export async function spawnEtcd(
   const command = [...launcher, path, "--config-file", plan.configFile];
   const env = { PATH: process.env["PATH"] ?? "" };
   try {
-    return await startProcess(command, { cwd: plan.dataDirectory, detached: true, env, take });
+    return await withTimerSlack(() => startProcess(command, { cwd: plan.dataDirectory, detached: true, env, take }));
   } catch (error) {
     throw new EtcdError("etcd-missing", (error as Error).message, { cause: error });
   }
