@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { jsonNull } from "../../common/json-text.ts";
 import type { TasksWorkload } from "./index.ts";
 import type { LocatedTask } from "./layout.ts";
+import type { Ledger } from "./ledger.ts";
 import { indexKeys, makeNode, openTestStore, recount } from "./test-support.ts";
 
 const start = 1_700_000_000_000;
@@ -159,4 +161,23 @@ describe("the sweep", () => {
     const [again] = await tasks.dispatcher.claim({ workerId: "worker-2", types: [], limit: 1, wait: 10_000 });
     assert.equal(again?.task.attempts, 2);
   });
+
+  for (const [what, count, retention, isLeft] of [
+    ["finished tasks", 5, { max_finished_tasks: 2 }, ({ counts }: Ledger) => counts.cancelled === 2],
+    ["operations", 1_100, { max_operations: 1_000 }, ({ log }: Ledger) => log.firstKept > 0],
+  ] as const) {
+    it(`removes too many ${what} by itself, though nothing is due`, async (test) => {
+      const { tasks } = await setUp(test, { retention });
+      const submitted = await Promise.all(
+        Array.from({ length: count }, () => tasks.service.submit({ type: "build" }, "test")),
+      );
+      await Promise.all(
+        submitted.slice(0, 5).map(({ located }) => tasks.service.cancel(located.task.id, undefined, "test")),
+      );
+      await tasks.start();
+      test.after(() => tasks.stop());
+      while (tasks.sweeper.status().lastSweep === null) await delay(5);
+      assert.ok(isLeft(await tasks.ledgers.sum()));
+    });
+  }
 });

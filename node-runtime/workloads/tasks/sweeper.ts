@@ -17,7 +17,7 @@ import {
   stateChanges,
   timeOfDueKey,
 } from "./layout.ts";
-import type { LedgerReader } from "./ledger.ts";
+import { keptRecords, type Ledger, type LedgerReader } from "./ledger.ts";
 import type { LogTrimmer } from "./operations-log.ts";
 import type { TaskSettings } from "./settings.ts";
 import { finalStatuses, isFinal, type FinalStatus } from "./task.ts";
@@ -117,9 +117,8 @@ export class Sweeper {
     const begun = now();
     let next = begun + settings().sweepInterval;
     try {
-      await this.sweep();
+      const due = await this.#sweepIfNeeded();
       this.#lastError = null;
-      const due = await this.#nextDue();
       // What was due before and still is, another node is working on.
       if (due > begun) next = Math.min(next, due);
     } catch (error) {
@@ -129,6 +128,21 @@ export class Sweeper {
     this.#lastSweep = now();
     this.#sweeping = null;
     if (!this.#stopped) this.#sleepUntil(Math.min(next, this.#wakeAt));
+  }
+
+  /** Mostly there is nothing to do, and reads that go together cost a cluster one round. @returns when the next thing is due */
+  async #sweepIfNeeded(): Promise<number> {
+    const { ledgers, settings, now } = this.#parts;
+    const [due, ledger] = await Promise.all([this.#nextDue(), ledgers.sum()]);
+    const hasTooMuch = this.#excessOf(ledger) > 0 || keptRecords(ledger.log) > settings().retention.maxOperations;
+    if (due > now() && !hasTooMuch) return due;
+    await this.sweep();
+    return this.#nextDue();
+  }
+
+  /** Finished tasks above the limit. */
+  #excessOf({ counts }: Ledger): number {
+    return counts.completed + counts.failed + counts.cancelled - this.#parts.settings().retention.maxFinishedTasks;
   }
 
   /** Works on some of what is due. @returns whether it did any of it */
@@ -195,9 +209,8 @@ export class Sweeper {
 
   /** Removes some of the oldest finished tasks above the limit. @returns whether there are more, and some were removed */
   async #removeExcess(): Promise<boolean> {
-    const { ledgers, settings, store, reader, writer } = this.#parts;
-    const { counts } = await ledgers.sum();
-    const excess = counts.completed + counts.failed + counts.cancelled - settings().retention.maxFinishedTasks;
+    const { ledgers, store, reader, writer } = this.#parts;
+    const excess = this.#excessOf(await ledgers.sum());
     if (excess <= 0) return false;
     const limit = Math.min(excess, keysPerStep);
     const oldest = await Promise.all(
