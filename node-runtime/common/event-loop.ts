@@ -56,16 +56,19 @@ export class EventLoopMonitor {
     this.#late = Math.max(0, (now - this.#lookedAt) / Math.max(1, turns - this.#turns) - resolutionMilliseconds);
     [this.#lookedAt, this.#turns] = [now, turns];
     if (now - this.#windowBegan < windowMilliseconds - lookMilliseconds / 2) return;
-    this.#closeWindow();
+    this.#closeWindow(now - this.#windowBegan);
     [this.#windowBegan, this.#turns] = [now, 0];
   }
 
-  #closeWindow(): void {
-    const { mean, max } = this.#histogram;
-    // The histogram's values hold its own resolution.
-    const late = (nanoseconds: number): number =>
-      Number.isFinite(nanoseconds) ? Math.max(0, nanoseconds / 1e6 - resolutionMilliseconds) : 0;
-    this.#latest = { meanMilliseconds: late(mean), maximumMilliseconds: late(max) };
+  #closeWindow(milliseconds: number): void {
+    const { count, mean, max } = this.#histogram;
+    // The histogram has neither the turn that it was reset in nor this one, and either may be the one that stood still.
+    const unseen = milliseconds - (count === 0 ? 0 : (count * mean) / 1e6) - resolutionMilliseconds;
+    const late = (turn: number): number => Math.max(0, turn - resolutionMilliseconds);
+    this.#latest = {
+      meanMilliseconds: late(milliseconds / (count + 1)),
+      maximumMilliseconds: late(Math.max(max / 1e6, unseen)),
+    };
     this.#histogram.reset();
   }
 }

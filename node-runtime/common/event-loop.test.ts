@@ -1,0 +1,14 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EventLoopMonitor } from "./event-loop.ts";
+
+test("a stall is seen also where the look comes before the histogram has it", (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  const monitor = new EventLoopMonitor();
+  now += 5_500;
+  t.mock.timers.tick(1_000);
+  monitor.stop();
+  assert.deepEqual(monitor.delay, { meanMilliseconds: 5_480, maximumMilliseconds: 5_460 });
+});
