@@ -32,6 +32,12 @@ export interface StateChange {
   readonly changes: readonly { readonly key: string; readonly value: string | null }[];
 }
 
+/** A {@link StateChange} on its way into a backup. */
+export interface SeenChange extends Omit<StateChange, "changes"> {
+  /** `["key","value"],["gone",null]`; empty where it changes nothing of the state. */
+  readonly json: string;
+}
+
 /** Where images and changes come from: the open store of a node. */
 export interface StateSource {
   /** @throws StoreError */
@@ -40,7 +46,7 @@ export interface StateSource {
    * Every change from a revision on, as it happens, in pages by ascending revisions. Iterating ends with the signal.
    * @throws RevisionCompactedError (by the iterator) when the history doesn't reach back that far
    */
-  changes(fromRevision: number, signal: AbortSignal): AsyncIterable<readonly StateChange[]>;
+  changes(fromRevision: number, signal: AbortSignal): AsyncIterable<readonly SeenChange[]>;
 }
 
 /** Whose state it is. */

@@ -170,9 +170,9 @@ export type WatchEvent =
  * `revision`); or, with no events, progress: everything up to `revision` has been delivered, so a later watch may start
  * from `revision + 1`.
  */
-export interface WatchBatch {
+export interface WatchBatch<Event = WatchEvent> {
   readonly revision: number;
-  readonly events: readonly WatchEvent[];
+  readonly events: readonly Event[];
 }
 
 export interface Lease {

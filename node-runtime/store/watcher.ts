@@ -5,13 +5,13 @@ import type { WatchBatch, WatchEvent, WatchOptions } from "./store.ts";
 /** A watch whose consumer is this many batches behind is no longer fed, and reads the history itself later. */
 const maximumPending = 256;
 
-export class Watcher {
+export class Watcher<Shown = WatchEvent> {
   readonly options: WatchOptions;
   /** The next revision that has not been looked at; below it everything is delivered or pending. */
   cursor = 0;
   /** Revision of the latest batch put out. */
   reported = 0;
-  readonly #pending: { revision: number; readonly events: WatchEvent[] }[] = [];
+  readonly #pending: { revision: number; readonly events: Shown[] }[] = [];
   /** Revisions that wait; with `joined` they share one batch. */
   #waiting = 0;
   /** Whether a key is one of those that are watched. */
@@ -47,20 +47,20 @@ export class Watcher {
   }
 
   /** What the consumer gets next; undefined while nothing waits. */
-  take(): WatchBatch | undefined {
+  take(): WatchBatch<Shown> | undefined {
     const batch = this.#pending.shift();
     this.#waiting = this.#pending.length;
     return batch;
   }
 
   /** Where what a revision has to tell goes: a batch for itself, or with `joined` that of all which waits already. */
-  #batchFor(revision: number): WatchEvent[] {
+  #batchFor(revision: number): Shown[] {
     const [waiting] = this.#pending;
     if (this.options.joined === true && waiting !== undefined) {
       waiting.revision = revision;
       return waiting.events;
     }
-    const events: WatchEvent[] = [];
+    const events: Shown[] = [];
     this.#pending.push({ revision, events });
     return events;
   }
@@ -88,11 +88,11 @@ export class Watcher {
     revision: number,
     events: readonly Event[],
     keyOf: (event: Event) => string,
-    shown: (event: Event, revision: number, withPrevious: boolean) => WatchEvent,
+    shown: (event: Event, revision: number, withPrevious: boolean) => Shown,
   ): void {
     if (revision < this.cursor) return;
     this.cursor = revision + 1;
-    let batch: WatchEvent[] | undefined;
+    let batch: Shown[] | undefined;
     for (const event of events) {
       if (!this.#matches(keyOf(event))) continue;
       batch ??= this.#batchFor(revision);

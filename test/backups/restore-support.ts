@@ -109,11 +109,10 @@ async function writeImage(folder: BackupFolder, image: StateImage, maker = maker
   }
 }
 
-const noStore = {
-  watch: () => {
-    throw new Error("nothing is watched here");
-  },
+const notWatched = (): never => {
+  throw new Error("nothing is watched here");
 };
+const noStore = { watch: notWatched, revisions: notWatched };
 
 /** A disk of memory, of a size as mount(8) writes it, that is gone with the test. Needs root. */
 export async function smallDisk(t: Pick<TestContext, "after">, size: string): Promise<string> {

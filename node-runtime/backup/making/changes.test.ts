@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Entry, WatchBatch, WatchEvent } from "../../store/store.ts";
-import { isExcluded, stateChanges } from "./changes.ts";
+import { decodeChange, encodeChange } from "../repository/lines.ts";
+import { isExcluded, stateChanges, watchEvents } from "./changes.ts";
 
 function entry(key: string, value: string, more: Partial<Entry> = {}): Entry {
   return { key, value, createRevision: 1, modRevision: 1, version: 1, lease: null, ...more };
@@ -11,16 +12,18 @@ function put(key: string, value: string, more: Partial<Entry> = {}, previous: En
   return { type: "put", entry: entry(key, value, more), previous };
 }
 
+/** What a backup holds of these batches, page by page. */
+async function pagesOf(batches: WatchBatch[], now = () => 0) {
+  const pages = [];
+  for await (const page of stateChanges(ReadableStream.from(batches), watchEvents, now)) {
+    pages.push(page.map((change) => decodeChange(encodeChange(change))));
+  }
+  return pages;
+}
+
 /** What the events of revision 1 change. */
 async function changesOf(events: WatchEvent[]) {
-  const store = {
-    async *watch() {
-      yield await Promise.resolve({ revision: 1, events });
-    },
-  };
-  const found = [];
-  const { signal } = new AbortController();
-  for await (const page of stateChanges({ store, fromRevision: 1, signal, now: () => 0 })) found.push(...page);
+  const found = (await pagesOf([{ revision: 1, events }])).flat();
   assert.equal(found.length, 1);
   return found[0]?.changes;
 }
@@ -61,16 +64,7 @@ test("times never go back", async () => {
     { revision: 20, events: [] },
   ];
   const clock = [5_000, 6_000, 4_000, 7_000];
-  const store = {
-    async *watch() {
-      for (const batch of batches) yield await Promise.resolve(batch);
-    },
-  };
-  const found = [];
-  const { signal } = new AbortController();
-  for await (const page of stateChanges({ store, fromRevision: 10, signal, now: () => clock.shift() ?? 0 })) {
-    found.push(...page);
-  }
+  const found = (await pagesOf(batches, () => clock.shift() ?? 0)).flat();
   assert.deepEqual(found, [
     { revision: 9, at: 5_000, changes: [] },
     { revision: 11, at: 6_000, changes: [{ key: "kv/a", value: "1" }] },
@@ -82,15 +76,11 @@ test("times never go back", async () => {
 test("a batch of several revisions is taken apart", async () => {
   const first = put("kv/a", "1", { modRevision: 11 });
   const events = [first, put("kv/b", "2", { modRevision: 11 }), put("kv/a", "3", { modRevision: 13 })];
-  const store = {
-    async *watch() {
-      yield await Promise.resolve({ revision: 13, events });
-      yield { revision: 15, events: [put("node/x", "1", { modRevision: 14 })] };
-    },
-  };
-  const pages = [];
-  const { signal } = new AbortController();
-  for await (const page of stateChanges({ store, fromRevision: 10, signal, now: () => 5_000 })) pages.push(page);
+  const batches = [
+    { revision: 13, events },
+    { revision: 15, events: [put("node/x", "1", { modRevision: 14 })] },
+  ];
+  const pages = await pagesOf(batches, () => 5_000);
   const [a, b, c] = ["1", "2", "3"].map((value, index) => ({ key: index === 1 ? "kv/b" : "kv/a", value }));
   assert.deepEqual(pages, [
     [

@@ -1,9 +1,10 @@
 /** Every change of the state that backups hold, out of a watch of the store. */
 import { identityKey } from "../../cluster/claim.ts";
 import { admittedPrefix, leadershipIntentKey, nodesPrefix, rejoinsPrefix, rosterKey } from "../../cluster/keys.ts";
-import type { Store, WatchBatch, WatchEvent } from "../../store/store.ts";
+import type { WatchBatch, WatchEvent } from "../../store/store.ts";
 import { keyOf, revisionOf } from "../../store/watcher.ts";
-import type { StateChange } from "../types.ts";
+import { encodeKeyChange } from "../repository/lines.ts";
+import type { SeenChange } from "../types.ts";
 
 /** Keys that belong to the machines of one cluster, and mean nothing (or harm) in another. */
 const prefixes = [
@@ -23,58 +24,66 @@ export function isExcluded(key: string): boolean {
   return keys.includes(key) || prefixes.some((prefix) => key.startsWith(prefix));
 }
 
-interface ChangesOptions {
-  store: Pick<Store, "watch">;
-  fromRevision: number;
-  signal: AbortSignal;
-  /** Milliseconds since the epoch. */
-  now: () => number;
+/** How the events of a watch are read. */
+export interface EventReader<Event> {
+  revisionOf: (event: Event) => number;
+  /** As a {@link SeenChange} has it. */
+  jsonOf: (event: Event) => string;
 }
 
+/** For a watch that gives previous values. */
+export const watchEvents: EventReader<WatchEvent> = { revisionOf, jsonOf };
+
 /**
- * Pages of one item for each revision from `fromRevision` on, also for those that change nothing of the state, and now
+ * Pages of one item for each revision of a watch of all keys, also for those that change nothing of the state, and now
  * and then one without changes that tells how far the store is. Times never go back.
+ * @param now milliseconds since the epoch
  * @throws RevisionCompactedError
  */
-export async function* stateChanges({
-  store,
-  fromRevision,
-  signal,
-  now,
-}: ChangesOptions): AsyncGenerator<readonly StateChange[], void> {
+export async function* stateChanges<Event>(
+  watch: AsyncIterable<WatchBatch<Event>>,
+  reader: EventReader<Event>,
+  now: () => number,
+): AsyncGenerator<readonly SeenChange[], void> {
   let at = 0;
-  for await (const batch of store.watch({ prefix: "", fromRevision, previousValue: true, joined: true, signal })) {
+  for await (const batch of watch) {
     at = Math.max(at, now());
-    yield pageOf(batch, at);
+    yield pageOf(batch, reader, at);
   }
 }
 
 /** The revisions of a batch, the last one also where it has no events. */
-function pageOf({ revision: last, events }: WatchBatch, at: number): StateChange[] {
-  const page: { revision: number; at: number; changes: Change[] }[] = [];
+function pageOf<Event>(
+  { revision: last, events }: WatchBatch<Event>,
+  reader: EventReader<Event>,
+  at: number,
+): SeenChange[] {
+  const page: { revision: number; at: number; json: string }[] = [];
   let latest: (typeof page)[number] | undefined;
   for (const event of events) {
-    const revision = revisionOf(event);
-    const change = changeOf(event);
+    const revision = reader.revisionOf(event);
+    const json = reader.jsonOf(event);
     if (latest?.revision !== revision) {
-      latest = { revision, at, changes: change === undefined ? [] : [change] };
+      latest = { revision, at, json };
       page.push(latest);
-    } else if (change !== undefined) {
-      latest.changes.push(change);
+    } else {
+      latest.json = joined(latest.json, json);
     }
   }
-  if (latest?.revision !== last) page.push({ revision: last, at, changes: [] });
+  if (latest?.revision !== last) page.push({ revision: last, at, json: "" });
   return page;
 }
 
-type Change = StateChange["changes"][number];
+/** Two lists of changes as one; either may be empty. */
+export function joined(first: string, second: string): string {
+  return first === "" || second === "" ? first + second : `${first},${second}`;
+}
 
-/** Undefined where it changes nothing of the state. */
-function changeOf(event: WatchEvent): Change | undefined {
+function jsonOf(event: WatchEvent): string {
   const key = keyOf(event);
-  if (isExcluded(key)) return undefined;
+  if (isExcluded(key)) return "";
   const value = event.type === "put" && event.entry.lease === null ? event.entry.value : null;
-  return value === null && !canHaveBeenState(event) ? undefined : { key, value };
+  return value === null && !canHaveBeenState(event) ? "" : encodeKeyChange(key, value);
 }
 
 /** Whether the key can have been in the state before. Where nobody knows any more, the answer is yes. */

@@ -2,7 +2,7 @@
 import { Loop } from "../../common/loop.ts";
 import { RevisionCompactedError } from "../../store/errors.ts";
 import { EncodedChanges } from "../repository/lines.ts";
-import type { BackupMaker, BackupRecord, BackupRepository, DeltaContent, StateChange, StateSource } from "../types.ts";
+import type { BackupMaker, BackupRecord, BackupRepository, DeltaContent, SeenChange, StateSource } from "../types.ts";
 import { retried, type RetryRules } from "./failures.ts";
 
 /** Changes that are not in the storage yet, and how far they reach. */
@@ -35,11 +35,11 @@ class ChangeBuffer {
   }
 
   /** Takes what the watch gives; what is there already is left out. */
-  add(change: StateChange): void {
+  add(change: SeenChange): void {
     const { revision, at } = change;
     if (revision <= this.#seen.revision) return;
     this.#seen = { revision, at };
-    if (change.changes.length === 0) return;
+    if (change.json === "") return;
     this.#open.add(change);
     this.#lastAt = at;
   }

@@ -9,6 +9,7 @@ import type { BackupError } from "../errors.ts";
 import type { StateChange } from "../types.ts";
 import { cipherOf, gunzip, gzip, isEncrypted, newKey } from "./cipher.ts";
 import {
+  asSeen,
   decodeChange,
   decodeEntry,
   encodeChange,
@@ -95,8 +96,8 @@ test("lines hold entries and changes as they were", async () => {
       { key: "b", value: null },
     ],
   };
-  assert.equal(encodeChange(change), '[7,1700000000000,[["a","1"],["b",null]]]');
-  assert.deepEqual(decodeChange(encodeChange(change)), change);
+  assert.equal(encodeChange(asSeen(change)), '[7,1700000000000,[["a","1"],["b",null]]]');
+  assert.deepEqual(decodeChange(encodeChange(asSeen(change))), change);
   for (const line of ['["a"]', '["a",1]', '{"a":"b"}', "", '["a","b","c"]'])
     assert.throws(() => decodeEntry(line), line);
   for (const line of ["[0,1,[]]", '[1,1,[["a",2]]]', "[1,1]"]) assert.throws(() => decodeChange(line), line);
@@ -211,7 +212,7 @@ test("gives back every change, whatever its characters and length", () => {
           changes.length,
           changes[0]?.revision ?? 0,
           changes.at(-1)?.revision ?? 0,
-          Buffer.byteLength(changes.map((change) => `${encodeChange(change)}\n`).join("")),
+          Buffer.byteLength(changes.map((change) => `${encodeChange(asSeen(change))}\n`).join("")),
         ],
       );
     }),
@@ -230,7 +231,7 @@ test("revisions only grow", () => {
   for (const revision of [7, 6]) {
     assert.throws(
       () => {
-        encoded.add(changeOf(revision, "b"));
+        encoded.add(asSeen(changeOf(revision, "b")));
       },
       new RangeError(`revision ${revision} is out of order: it comes after 7`),
     );
@@ -246,7 +247,7 @@ test("trimmed, it holds no more memory than its lines take, and goes on", () => 
     encoded.blocks.map(({ buffer }) => buffer.byteLength),
     [encoded.bytes],
   );
-  for (const change of changes.slice(2)) encoded.add(change);
+  for (const change of changes.slice(2)) encoded.add(asSeen(change));
   assert.deepEqual(linesOf(encoded).map(decodeChange), changes);
 });
 
@@ -258,7 +259,7 @@ test("released, it can't be read any more, and the next one takes its blocks", (
   assert.equal(spare.length, 3, "not the one of a long line, which is of another size");
   assert.throws(() => first.blocks, new Error("the changes up to revision 5 were released"));
   const next = new EncodedChanges(spare);
-  for (const change of changesOf("b")) next.add(change);
+  for (const change of changesOf("b")) next.add(asSeen(change));
   assert.deepEqual(linesOf(next).map(decodeChange), changesOf("b"));
   assert.ok(next.blocks.every(({ buffer }) => memory.includes(buffer)));
   assert.deepEqual(spare, []);

@@ -1,7 +1,7 @@
 /** What is in a backup: one line of JSON for each entry or change, UTF-8. */
 import type { Hash } from "node:crypto";
 import { z } from "zod";
-import type { StateChange, StateEntry } from "../types.ts";
+import type { SeenChange, StateChange, StateEntry } from "../types.ts";
 
 /** Lines are handed on in blocks of about this size: each costs one turn through gzip and encryption. */
 const blockBytes = 64 * 1024;
@@ -24,8 +24,17 @@ export function encodeEntry({ key, value }: StateEntry): string {
 }
 
 /** A backup of changes: `[revision,time in ms,[["key","value"],["gone",null]]]`, without the end of the line. */
-export function encodeChange({ revision, at, changes }: StateChange): string {
-  return JSON.stringify([revision, at, changes.map(({ key, value }) => [key, value])]);
+export function encodeChange({ revision, at, json }: SeenChange): string {
+  return `[${revision},${at},[${json}]]`;
+}
+
+/** What became of one key, as a {@link SeenChange} has it. */
+export function encodeKeyChange(key: string, value: string | null): string {
+  return JSON.stringify([key, value]);
+}
+
+export function asSeen({ revision, at, changes }: StateChange): SeenChange {
+  return { revision, at, json: changes.map(({ key, value }) => encodeKeyChange(key, value)).join(",") };
 }
 
 /** @throws Error where it is no such line */
@@ -116,12 +125,12 @@ export class EncodedChanges {
 
   static of(changes: Iterable<StateChange>): EncodedChanges {
     const encoded = new EncodedChanges();
-    for (const change of changes) encoded.add(change);
+    for (const change of changes) encoded.add(asSeen(change));
     return encoded;
   }
 
   /** @throws RangeError where its revision is not after that of the one before */
-  add(change: StateChange): void {
+  add(change: SeenChange): void {
     const { revision } = change;
     if (revision <= this.#last)
       throw new RangeError(`revision ${revision} is out of order: it comes after ${this.#last}`);

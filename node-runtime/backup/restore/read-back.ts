@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { ExponentialBackoff, handleWhenResult, retry } from "cockatiel";
-import { decodeEvents } from "../../store/embedded/queries.ts";
+import { decodeEvents } from "../../store/embedded/history.ts";
 import { openForReading } from "../../store/embedded/schema.ts";
 import { EtcdClient } from "../../store/etcd/client.ts";
 import { toRangeRequest } from "../../store/etcd/convert.ts";

@@ -28,6 +28,7 @@ import {
   storeLimits,
 } from "../validate.ts";
 import { Committer, type StoreFailure } from "./committer.ts";
+import type { StoredRevision } from "./history.ts";
 import { LeaseClock } from "./lease.ts";
 import { type DirectoryLock, lockDirectory } from "./lock.ts";
 import { computeChecksum, Reader, type Snapshot, writeSnapshot } from "./reader.ts";
@@ -128,6 +129,13 @@ class EmbeddedStore implements Store {
     else checkSelection("", options, this.limits);
     if (options.fromRevision !== undefined) checkPositiveInteger("fromRevision", options.fromRevision);
     return this.#parts.hub.watch(options);
+  }
+
+  /** A watch of everything that gives the rows of the history as they are; for backups. */
+  revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevision>> {
+    this.#assertOpen();
+    checkPositiveInteger("fromRevision", fromRevision);
+    return this.#parts.hub.revisions(fromRevision, signal);
   }
 
   grantLease(ttlMilliseconds: number): Promise<Lease> {

@@ -3,7 +3,8 @@ import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { WriteOutcome } from "../errors.ts";
 import { compareKeys, selectionInterval } from "../keys.ts";
 import type { Compare, CompareOperator, Entry, LeaseId, Operation, OperationResult, TxnRequest } from "../store.ts";
-import { deleteEvent, encodeEvents, putEvent, Queries, type StoredEvent } from "./queries.ts";
+import { deleteEvent, encodeEvents, putEvent, type StoredEvent } from "./history.ts";
+import { Queries } from "./queries.ts";
 import type { Space } from "./space.ts";
 import type {
   Additions,
@@ -81,7 +82,7 @@ class Batch {
   }
 
   get changes(): Changes {
-    const events = this.#characters <= mostSentCharacters ? `[${this.#texts.join(",")}]` : null;
+    const events = this.#characters <= mostSentCharacters ? this.#texts.join("\n") : null;
     return { roots: [...this.#roots], events };
   }
 }

@@ -8,7 +8,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { InvalidRequestError } from "../errors.ts";
 import type { KeyInterval } from "../keys.ts";
 import type { Checksum, Entry, RangeResult, RangeShape } from "../store.ts";
-import { decodeEvents, Queries, type StoredRevision } from "./queries.ts";
+import { StoredRevision } from "./history.ts";
+import { Queries } from "./queries.ts";
 import { openForReading, readable } from "./schema.ts";
 import type { StoreState } from "./write-thread.ts";
 
@@ -66,7 +67,7 @@ export class Reader {
     return this.#snapshot(() => {
       const { compactRevision } = this.#queries.state();
       const rows = this.#history.all(first, last, limit) as unknown as [number, string][];
-      const revisions = rows.map(([revision, events]) => ({ revision, events: decodeEvents(events) }));
+      const revisions = rows.map(([revision, events]) => new StoredRevision(revision, events));
       return { revisions, compactRevision };
     });
   }

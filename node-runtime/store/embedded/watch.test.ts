@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { StoredRevision } from "./history.ts";
 import type { Reader } from "./reader.ts";
 import { WatchHub } from "./watch.ts";
+
+const put = (key: string) => JSON.stringify([["put", key, "", 1, 1, null, null]]);
 
 test("the history is read only for commits that can concern a watch and come without their events", async (t) => {
   const read: number[] = [];
@@ -11,7 +14,7 @@ test("the history is read only for commits that can concern a watch and come wit
       read.push(revision);
       return {
         compactRevision: 0,
-        revisions: [{ revision, events: [["put", "tasks/queue/a", "", 1, 1, null, null]] }],
+        revisions: [new StoredRevision(revision, put("tasks/queue/a"))],
       };
     },
   };
@@ -21,14 +24,13 @@ test("the history is read only for commits that can concern a watch and come wit
   });
   const watch = hub.watch({ prefix: "tasks/queue/" })[Symbol.asyncIterator]();
   await watch.next();
-  const put = (key: string) => [["put", key, "", 1, 1, null, null]];
   hub.advance(2, { roots: ["kv/"], events: "not decoded" });
   hub.advance(3, { roots: ["kv/", "tasks/"], events: null });
   hub.advance(4, { roots: ["cluster/"], events: null });
   hub.advance(5);
   hub.advance(8, {
     roots: ["tasks/"],
-    events: JSON.stringify(["queue/b", "done/a", "queue/c"].map((key) => put(`tasks/${key}`))),
+    events: ["queue/b", "done/a", "queue/c"].map((key) => put(`tasks/${key}`)).join("\n"),
   });
   assert.deepEqual(read, [3, 5]);
   for (const [revision, key] of [
@@ -40,4 +42,22 @@ test("the history is read only for commits that can concern a watch and come wit
     const entry = { key: `tasks/queue/${key}`, modRevision: revision };
     assert.partialDeepStrictEqual((await watch.next()).value, { revision, events: [{ entry }] });
   }
+});
+
+test("rows aren't decoded for a watch of revisions, nor for those beside it that they don't concern", async (t) => {
+  const reader: Pick<Reader, "state"> = { state: () => ({ revision: 1, compactRevision: 0, keys: 0 }) };
+  const hub = new WatchHub(reader as Reader, 1, 60_000);
+  t.after(() => {
+    hub.close();
+  });
+  const decoded = t.mock.getter(StoredRevision.prototype, "events");
+  const tasks = hub.watch({ prefix: "tasks/" })[Symbol.asyncIterator]();
+  const all = hub.revisions(2, t.signal)[Symbol.asyncIterator]();
+  await Promise.all([tasks.next(), all.next()]);
+  hub.advance(3, { roots: ["kv/"], events: `${put("kv/a")}\n${put("kv/b")}` });
+  assert.equal(decoded.mock.callCount(), 0);
+  hub.advance(4, { roots: ["tasks/"], events: put("tasks/a") });
+  assert.partialDeepStrictEqual((await tasks.next()).value, { revision: 4, events: [{ entry: { key: "tasks/a" } }] });
+  const events = [2, 3, 4].map((revision) => ({ revision }));
+  assert.partialDeepStrictEqual((await all.next()).value, { revision: 4, events });
 });

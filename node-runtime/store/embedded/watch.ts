@@ -1,9 +1,9 @@
 /** Hands the events of each commit to the watches. They are decoded, or read from the history, only where one may be concerned. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { RevisionCompactedError, StoreClosedError } from "../errors.ts";
-import type { WatchBatch, WatchOptions } from "../store.ts";
+import type { WatchBatch, WatchEvent, WatchOptions } from "../store.ts";
 import { Watcher as StoreWatcher } from "../watcher.ts";
-import { decodeRevisions, type StoredEvent, type StoredRevision, toWatchEvent } from "./queries.ts";
+import { type StoredEvent, StoredRevision, toWatchEvent } from "./history.ts";
 import type { Reader } from "./reader.ts";
 import type { Changes } from "./write-thread.ts";
 
@@ -11,10 +11,8 @@ import type { Changes } from "./write-thread.ts";
 const historyStep = 256;
 
 /** One watch: follows the hub while it keeps up, and reads the history where it does not. */
-class Watcher extends StoreWatcher {
-  look({ revision, events }: StoredRevision): void {
-    this.lookAt(revision, events, keyOf, toWatchEvent);
-  }
+abstract class Watcher<Shown = unknown> extends StoreWatcher<Shown> {
+  abstract look(stored: StoredRevision): void;
 
   /** Whether keys that begin like this can be among those that are watched. */
   concerns(root: string): boolean {
@@ -22,6 +20,27 @@ class Watcher extends StoreWatcher {
     if ("key" in options) return options.key.startsWith(root);
     return !("prefix" in options) || options.prefix.startsWith(root) || root.startsWith(options.prefix);
   }
+}
+
+class EventWatcher extends Watcher<WatchEvent> {
+  look({ revision, events }: StoredRevision): void {
+    this.lookAt(revision, events, keyOf, toWatchEvent);
+  }
+}
+
+/** Of all keys; its events are whole revisions, not decoded. */
+class RevisionWatcher extends Watcher<StoredRevision> {
+  look(stored: StoredRevision): void {
+    this.lookAt(stored.revision, [stored], anyKey, asItIs);
+  }
+}
+
+const anyKey = (): string => "";
+const asItIs = (stored: StoredRevision): StoredRevision => stored;
+
+/** @param lines rows of revisions that follow each other, up to `last` */
+function revisionsOf(lines: string, last: number): StoredRevision[] {
+  return lines.split("\n").map((text, index, { length }) => new StoredRevision(last - length + 1 + index, text));
 }
 
 function keyOf([, key]: StoredEvent): string {
@@ -49,10 +68,14 @@ export class WatchHub {
 
   /** Revisions up to this one are committed. @param changes those of the last commit, where no other has come since the call before */
   advance(revision: number, changes?: Changes): void {
-    if (changes?.roots.some((root) => this.#concerns(root)) === false) this.#passed(revision);
-    else if (typeof changes?.events === "string") this.#show(decodeRevisions(changes.events, revision), revision);
+    const concerned = [...this.#following].filter(
+      (watcher) => changes?.roots.some((root) => watcher.concerns(root)) ?? true,
+    );
     try {
-      while (this.#tail < revision && this.#following.size > 0) this.#followStep(revision);
+      if (concerned.length === 0) this.#passed(revision);
+      else if (typeof changes?.events === "string")
+        this.#show(concerned, revisionsOf(changes.events, revision), revision);
+      while (this.#tail < revision && this.#following.size > 0) this.#followStep(concerned, revision);
     } catch {
       // The commit stands. Each watch reads the history for itself, and gets the error if it is still there.
       for (const watcher of this.#following) watcher.wake();
@@ -61,19 +84,15 @@ export class WatchHub {
     this.#tail = Math.max(this.#tail, revision);
   }
 
-  #concerns(root: string): boolean {
-    for (const watcher of this.#following) if (watcher.concerns(root)) return true;
-    return false;
-  }
-
-  #followStep(revision: number): void {
+  #followStep(concerned: readonly Watcher[], revision: number): void {
     const { revisions } = this.#reader.history(this.#tail + 1, revision, historyStep);
-    this.#show(revisions, revisions.at(-1)?.revision ?? revision);
+    const following = concerned.filter((watcher) => this.#following.has(watcher));
+    this.#show(following, revisions, revisions.at(-1)?.revision ?? revision);
   }
 
-  #show(revisions: readonly StoredRevision[], last: number): void {
+  #show(watchers: readonly Watcher[], revisions: readonly StoredRevision[], last: number): void {
     for (const stored of revisions) {
-      for (const watcher of this.#following) watcher.look(stored);
+      for (const watcher of watchers) watcher.look(stored);
     }
     this.#passed(last);
   }
@@ -88,9 +107,15 @@ export class WatchHub {
 
   watch(options: WatchOptions): AsyncIterable<WatchBatch> {
     const current = this.#reader.state();
-    const watcher = new Watcher(options);
+    const watcher = new EventWatcher(options);
     watcher.begin(options.fromRevision ?? current.revision + 1);
     return this.#iterate(watcher, options.signal);
+  }
+
+  revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevision>> {
+    const watcher = new RevisionWatcher({ prefix: "", joined: true });
+    watcher.begin(fromRevision);
+    return this.#iterate(watcher, signal);
   }
 
   close(): void {
@@ -99,7 +124,10 @@ export class WatchHub {
     for (const watcher of this.#iterated) watcher.wake();
   }
 
-  async *#iterate(watcher: Watcher, signal: AbortSignal | undefined): AsyncGenerator<WatchBatch, void> {
+  async *#iterate<Shown>(
+    watcher: Watcher<Shown>,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<WatchBatch<Shown>, void> {
     const onAbort = (): void => {
       watcher.wake();
     };

@@ -51,7 +51,7 @@ export type CommittedState = StoreState & SpaceState;
 export interface Changes {
   /** Each changed key begins with one of these: up to its first slash, empty where it has none. */
   readonly roots: readonly string[];
-  /** The events of its revisions as a list in JSON, which saves reading them from the history; null where they are long. */
+  /** Its rows of the history, a line each, which saves reading them there; null where they are long. */
   readonly events: string | null;
 }
 

@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { StoreUnavailableError } from "../errors.ts";
+import type { Entry } from "../store.ts";
+import { deleteEvent, encodeEvents, putEvent, type StoredEvent, StoredRevision } from "./history.ts";
+
+const entry = (key: string, value: string): Entry => ({
+  key,
+  value,
+  createRevision: 1,
+  modRevision: 2,
+  version: 2,
+  lease: null,
+});
+const rowOf = (...events: StoredEvent[]) => new StoredRevision(2, encodeEvents(events));
+
+test("the only put of a revision is cut out of its row", () => {
+  const value = '{"a":["b",1],"c":"\\ é\u{1f600}\n\u0001"}';
+  for (const previous of [null, entry("kv/a", '[["x"],["y"]]')]) {
+    const expected = { key: "kv/a", json: JSON.stringify(["kv/a", value]) };
+    assert.deepEqual(rowOf(putEvent(entry("kv/a", value), previous)).onlyPut, expected);
+  }
+});
+
+test("what is cut out is what decoding gives, whatever keys and values look like", () => {
+  const pieces = [
+    '"',
+    "\\",
+    ",",
+    "[",
+    "]",
+    "1",
+    "null",
+    '",1,1,null,',
+    '],["put","',
+    "\n",
+    "\u2028",
+    "\ud800",
+    "é",
+    "a",
+  ];
+  const text = fc.array(fc.constantFrom(...pieces), { maxLength: 6 }).map((parts) => parts.join(""));
+  const anyEntry = fc
+    .tuple(fc.oneof(fc.constant("kv/a"), text), text, fc.option(fc.constant("7"), { freq: 2 }))
+    .map(([key, value, lease]) => ({ ...entry(key, value), lease }));
+  const event = fc.oneof(
+    fc.tuple(anyEntry, fc.option(anyEntry)).map(([now, before]) => putEvent(now, before)),
+    anyEntry.map(deleteEvent),
+  );
+  let cut = 0;
+  fc.assert(
+    fc.property(fc.array(event, { minLength: 1, maxLength: 2 }), (events) => {
+      const { onlyPut } = rowOf(...events);
+      if (onlyPut === undefined) return;
+      cut += 1;
+      const [[type, key, value, , , lease] = [], ...others] = events;
+      assert.deepEqual([type, lease, others], ["put", null, []]);
+      assert.deepEqual(onlyPut, { key, json: JSON.stringify([key, value]) });
+    }),
+    { numRuns: 3_000, seed: 1 },
+  );
+  assert.ok(cut > 100, `${cut} were cut out`);
+});
+
+test("a damaged value isn't passed on", () => {
+  for (const value of ["\0", "\\x", "\\u12", '"']) {
+    const row = new StoredRevision(2, `[["put","kv/a","${value}",1,1,null,null]]`);
+    assert.equal(row.onlyPut, undefined);
+    assert.throws(() => row.events, StoreUnavailableError);
+  }
+});

@@ -1,0 +1,96 @@
+/** The JSON in which the history keeps the events of a revision. */
+import type { Entry, WatchEvent } from "../store.ts";
+import { readable } from "./schema.ts";
+
+type PreviousRow = readonly [
+  value: string,
+  createRevision: number,
+  modRevision: number,
+  version: number,
+  lease: string | null,
+];
+
+export type StoredEvent =
+  | readonly [
+      type: "put",
+      key: string,
+      value: string,
+      createRevision: number,
+      version: number,
+      lease: string | null,
+      previous: PreviousRow | null,
+    ]
+  | readonly [type: "delete", key: string, previous: PreviousRow];
+
+function previousRow(entry: Entry): PreviousRow {
+  return [entry.value, entry.createRevision, entry.modRevision, entry.version, entry.lease];
+}
+
+function previousEntry(key: string, row: PreviousRow): Entry {
+  const [value, createRevision, modRevision, version, lease] = row;
+  return { key, value, createRevision, modRevision, version, lease };
+}
+
+export function putEvent(entry: Entry, previous: Entry | null): StoredEvent {
+  const { key, value, createRevision, version, lease } = entry;
+  return ["put", key, value, createRevision, version, lease, previous === null ? null : previousRow(previous)];
+}
+
+export function deleteEvent(previous: Entry): StoredEvent {
+  return ["delete", previous.key, previousRow(previous)];
+}
+
+export function encodeEvents(events: readonly StoredEvent[]): string {
+  return JSON.stringify(events);
+}
+
+export function decodeEvents(text: string): readonly StoredEvent[] {
+  return JSON.parse(text) as readonly StoredEvent[];
+}
+
+/** The start of a put without a lease, up to its previous entry. Only keys without escapes; the value is valid JSON. */
+const plainPut =
+  // eslint-disable-next-line no-control-regex -- JSON has them only as escapes
+  /^\[\["put",("([^"\\\0-\x1f]*)","[^"\\\0-\x1f]*(?:\\(?:["\\bfnrt]|u[\da-f]{4})[^"\\\0-\x1f]*)*"),\d+,\d+,null,/;
+/** The expression needs stack for each escape. */
+const longestPlainPut = 100_000;
+
+/** A row of the history. Its events are decoded when they are asked for. */
+export class StoredRevision {
+  readonly revision: number;
+  readonly #text: string;
+  #events: readonly StoredEvent[] | undefined;
+
+  constructor(revision: number, text: string) {
+    this.revision = revision;
+    this.#text = text;
+  }
+
+  /** @throws StoreError where the row is damaged */
+  get events(): readonly StoredEvent[] {
+    this.#events ??= readable(() => decodeEvents(this.#text));
+    return this.#events;
+  }
+
+  /**
+   * For the usual revision, one put without a lease: its key, and `["key","value"]` as JSON, cut out of the row.
+   * Undefined for all others, and for a few of these.
+   */
+  get onlyPut(): { key: string; json: string } | undefined {
+    if (this.#text.length > longestPlainPut) return undefined;
+    const match = plainPut.exec(this.#text);
+    // A second event would begin so.
+    if (match === null || this.#text.includes('],["', match[0].length)) return undefined;
+    return { key: match[2] ?? "", json: `[${match[1] ?? ""}]` };
+  }
+}
+
+export function toWatchEvent(stored: StoredEvent, revision: number, withPrevious: boolean): WatchEvent {
+  if (stored[0] === "put") {
+    const [type, key, value, createRevision, version, lease, row] = stored;
+    const entry: Entry = { key, value, createRevision, modRevision: revision, version, lease };
+    return { type, entry, previous: withPrevious && row !== null ? previousEntry(key, row) : null };
+  }
+  const [type, key, row] = stored;
+  return { type, key, modRevision: revision, previous: withPrevious ? previousEntry(key, row) : null };
+}
