@@ -1,8 +1,30 @@
-/** What a lone node is measured against: fastify with one route that has its answer ready. `node bare-fastify.ts <port>`. */
+/**
+ * What nodes are measured against: fastify with one route that has its answer ready. `node bare-fastify.ts <port> [etcd]`.
+ * With the URL of an etcd each answer waits for the store's read barrier: the least that a linearizable read can cost.
+ */
 import fastify from "fastify";
 import { sampleValue } from "./measure.ts";
 
+const [port, endpoint] = process.argv.slice(2);
 const app = fastify();
-app.get("/api/v1/kv/*", (_request, reply) => reply.type("application/json").send(sampleValue));
-await app.listen({ host: "127.0.0.1", port: Number(process.argv[2]) });
+if (endpoint === undefined) {
+  app.get("/api/v1/kv/*", (_request, reply) => reply.type("application/json").send(sampleValue));
+} else {
+  const store = await openStore(endpoint);
+  app.get("/api/v1/kv/*", async (_request, reply) => {
+    await store.get("absent");
+    return reply.type("application/json").send(sampleValue);
+  });
+}
+await app.listen({ host: "127.0.0.1", port: Number(port) });
 process.stdout.write("ready\n");
+
+async function openStore(url: string) {
+  const { EtcdClient } = await import("../../node-runtime/store/etcd/client.ts");
+  const { openEtcdStore } = await import("../../node-runtime/store/etcd/etcd-store.ts");
+  const { startMemberMonitor } = await import("../../node-runtime/store/etcd/monitor.ts");
+  const client = new EtcdClient({ endpoints: [url], timeoutMilliseconds: 5_000 });
+  // The node beside it looks at this etcd already.
+  const monitor = startMemberMonitor(client, { intervalMilliseconds: 3_600_000 });
+  return openEtcdStore({ client, monitor, cacheBytes: 2 ** 26, maximumBatch: 1, requestTimeoutMilliseconds: 5_000 });
+}

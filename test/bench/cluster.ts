@@ -9,6 +9,7 @@ import {
   startMembers,
 } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
+import { type BareServer, startBareServer } from "./bare-server.ts";
 import { fillRaw, fillThroughApi } from "./fill.ts";
 import { childrenOf, percentile, rssOf, type Kind } from "./measure.ts";
 import { describeRounds, inTurn, manyClients, ratioOf, type Rounds, type Side, usedBy, warmUp } from "./rounds.ts";
@@ -34,6 +35,8 @@ interface Member {
 export interface ClusterReport {
   loads: Rounds[];
   ratio: Record<Kind, { rate: number; cost: number }>;
+  /** The cost of reads where bare fastify is in the place of the nodes. */
+  least_read_cost: number;
   /** Percent of one core that three take without any client. */
   rest: { members: number; plain: number };
   /** From the kill of the leader until a write is acknowledged again, milliseconds. */
@@ -102,11 +105,33 @@ async function besidePlainEtcd(
     return {
       loads,
       ratio: { write: ratio("write"), read: ratio("read") },
+      least_read_cost: await leastReadCost(members, { ...plain, name: "plain", kind: "read" }, seconds),
       rest: { members: ofMembers, plain: ofPlain },
       rss_megabytes: rss,
     };
   } finally {
     await etcd.stop();
+  }
+}
+
+/** What is left of a linearizable read without anything of the node but its barrier, on the members' own etcd. */
+async function leastReadCost(members: readonly Member[], plain: Side, seconds: number): Promise<number> {
+  const servers: BareServer[] = [];
+  try {
+    for (const { place } of members) servers.push(await startBareServer(place.engineUrl));
+    const engines = await Promise.all(members.map(({ node }) => childrenOf(node.process.pid ?? 0)));
+    const pids = [...servers.map(({ pid }) => pid), ...engines.flat()];
+    const bare: Side = {
+      name: "bare",
+      generator: "load.ts",
+      kind: "read",
+      addresses: servers.map(({ url }) => url),
+      pids,
+    };
+    await warmUp([bare]);
+    return ratioOf(await inTurn([plain, bare], manyClients, seconds, 5), "serverMicroseconds", bare.name, plain.name);
+  } finally {
+    for (const server of servers) server.stop();
   }
 }
 
@@ -186,6 +211,7 @@ export function describeCluster(report: ClusterReport): string {
       (kind) =>
         `${kind}s: ${ratio[kind].rate} times the rate of plain etcd (aim ${aims[kind].rate}), for ${ratio[kind].cost} of its servers' processor time (aim ${aims[kind].cost})`,
     ),
+    `reads with bare fastify in the place of the nodes: ${report.least_read_cost} of that processor time`,
     `at rest: ${rest.members} % of a core, plain etcd ${rest.plain} %`,
     `leader killed ${failover.kills} times: writes again after ${failover.p50} ms at the median, ${failover.p95} ms at p95, ${failover.longest} ms at most (aim p95 < ${aims.failoverMilliseconds} ms)`,
     `resident memory: nodes ${rss.node.join(", ")} MB (aim ${aims.rssMegabytes} MB), their etcd ${rss.etcd.join(", ")} MB`,

@@ -1,9 +1,6 @@
 /** What one node with the embedded engine does, beside bare fastify in the same run. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { fileURLToPath } from "node:url";
-import { freePorts } from "../support/ports.ts";
 import { makePlace, spawnNode, type NodePlace } from "../support/running-cluster.ts";
+import { startBareServer } from "./bare-server.ts";
 import { fillThroughApi } from "./fill.ts";
 import { type Kind, percentile, rssOf } from "./measure.ts";
 import { describeRounds, inTurn, manyClients, ratioOf, type Rounds, type Side, warmUp } from "./rounds.ts";
@@ -24,10 +21,8 @@ export interface LoneNodeReport {
 /** Measures starts, load and memory. @param command the node's program */
 export async function measureLoneNode(seconds: number, command: string): Promise<LoneNodeReport> {
   const place = { ...(await makePlace()), command };
-  const [port = 0] = await freePorts(1);
-  const bare = spawn(process.execPath, [fileURLToPath(new URL("bare-fastify.ts", import.meta.url)), String(port)]);
+  const bare = await startBareServer();
   try {
-    await once(bare.stdout, "data");
     const ready = await startTimes(place);
     const node = await spawnNode(place);
     try {
@@ -36,7 +31,7 @@ export async function measureLoneNode(seconds: number, command: string): Promise
       await fillThroughApi(place.url);
       const own = { generator: "load.ts", addresses: [place.url], pids: [pid] } as const;
       const sides: Side[] = [
-        { ...own, name: "bare fastify", kind: "read", addresses: [`http://127.0.0.1:${port}`], pids: [bare.pid ?? 0] },
+        { ...own, name: "bare fastify", kind: "read", addresses: [bare.url], pids: [bare.pid] },
         { ...own, name: "write", kind: "write" },
         { ...own, name: "read", kind: "read" },
       ];
@@ -56,7 +51,7 @@ export async function measureLoneNode(seconds: number, command: string): Promise
       await node.ended;
     }
   } finally {
-    bare.kill("SIGTERM");
+    bare.stop();
     await place.remove();
   }
 }
