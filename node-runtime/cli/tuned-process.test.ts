@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { settingsFor } from "./tuned-process.ts";
 
@@ -7,6 +8,7 @@ const flags = (...own: string[]) => [
   ...own,
   "--expose-gc",
   "--no-allocation-site-pretenuring",
+  "--fast-properties-soft-limit=64",
 ];
 const memory = {
   flags: flags(
@@ -30,4 +32,15 @@ test("a gateway's heap may grow more than that of other nodes, in whichever form
   for (const text of ["node: { id: a }\nsystem: ollamamax\n", "system: 'ollamamax'", '{\n  "system": "ollamamax" }'])
     assert.deepEqual(settingsFor([text]), gateway, text);
   assert.deepEqual(settingsFor(["node: { id: a }\n", '{"system":"ollamamax"}']), gateway);
+});
+
+test("answers stay fast objects, whenever the first full collections come", () => {
+  const script = `
+    const answer = () => new http.ServerResponse({ method: "GET", headers: {} });
+    for (let n = 0; n < 6; n += 1) answer();
+    for (let n = 0; n < 3; n += 1) gc();
+    answer();
+    console.log(%HasFastProperties(answer()));`;
+  const words = [...settingsFor([]).flags, "--allow-natives-syntax", "--eval", script];
+  assert.equal(execFileSync(process.execPath, words, { encoding: "utf8", env: {} }), "true\n");
 });

@@ -70,6 +70,12 @@ const pictureFlags = rare("--external-memory-accounted-in-global-limit");
  */
 const agingFlags = ["--no-allocation-site-pretenuring"];
 
+/**
+ * V8 settles the size of a class's objects with the seventh. Where a full collection has come just before that, as between
+ * the first probes, every ServerResponse is a dictionary from then on (seen in one process of six; a tenth of its main thread).
+ */
+const shapeFlags = rare("--fast-properties-soft-limit=64");
+
 /** Each thread of glibc takes memory of its own otherwise, and seldom gives it back. */
 const gatewayMalloc = { MALLOC_ARENA_MAX: "2" };
 
@@ -81,7 +87,7 @@ export function settingsFor(configs: readonly string[]): { flags: string[]; envi
   const isGateway = configs.some((text) => /^[\s{]*["']?system["']?\s*:\s*["']?ollamamax\b/m.test(text));
   const own = isGateway ? [...gatewayFlags, ...pictureFlags] : [...growthFlags, ...compilerFlags, ...tightFlags];
   return {
-    flags: [...youngFlags, ...own, ...guardFlags, ...agingFlags],
+    flags: [...youngFlags, ...own, ...guardFlags, ...agingFlags, ...shapeFlags],
     environment: isGateway ? gatewayMalloc : tightMalloc,
   };
 }
