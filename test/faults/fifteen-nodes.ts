@@ -4,6 +4,7 @@
  * member, so that the quorum is lost; then all come back. What is asked meanwhile is counted by kind of node.
  */
 import { askJson } from "../support/ask.ts";
+import { until } from "../support/until.ts";
 import { Cluster } from "./cluster.ts";
 import { credentials, type Member } from "./configs.ts";
 import type { Random } from "../support/random.ts";
@@ -47,13 +48,14 @@ export async function runFifteenNodes(directory: string, random: Random): Promis
     const phases = [await run.ask("all are there")];
     const half = [...(await chooseMembers(cluster, random, 3)), ...random.shuffle(cluster.gateways).slice(0, 4)];
     await run.kill(half);
-    // Not before somebody leads again: what a request meets until then is what the other scenarios measure.
-    await cluster.leader();
+    // Not before somebody leads again: what a request meets until then is what the other scenarios measure. The status
+    // doesn't tell, since it names the dead leader until the election begins.
+    await run.untilWritesGet("200");
     phases.push(await run.ask("half are killed: 3 of 7 members, 4 of 8 gateways"));
     const fourth = cluster.members.find((member) => !run.killed.has(member));
     if (fourth === undefined) throw new Error("no member is left");
     await run.kill([fourth]);
-    await run.untilRefused();
+    await run.untilWritesGet("503 no-quorum");
     phases.push(await run.ask("a fourth member is killed: the quorum is lost"));
     const begin = performance.now();
     await run.launchAll();
@@ -97,13 +99,11 @@ class Run {
     await this.#cluster.ready(this.#cluster.nodes);
   }
 
-  /** Waits until the members that live know that they are too few. */
-  async untilRefused(): Promise<void> {
-    const deadline = Date.now() + 60_000;
+  /** Waits until each node that lives has given this answer to a write. */
+  async untilWritesGet(answer: string): Promise<void> {
     for (const node of this.#alive) {
-      while ((await this.#put(node)) !== "503 no-quorum") {
-        if (Date.now() > deadline) throw new Error(`${node.id} does not refuse writes without a quorum`);
-      }
+      const what = `${node.id} answers a write with ${answer}`;
+      await until(what, 60_000, async () => (await this.#put(node)) === answer || undefined);
     }
   }
 

@@ -41,9 +41,11 @@ test("a node whose volume is gone comes back with all data as a new member; with
   await Promise.all([running.place(lost).remove(), running.place(other).remove()]);
   running.launch(lost);
   running.launch(other);
-  const waiting = await running.readiness(lost, ({ reasons }) => reasons.join().includes("can't join"));
+  // Its first attempts may run out of time: the one that is left finds out only then that it is alone.
+  const waiting = await running.readiness(lost, ({ reasons }) =>
+    /can't join.*(no-quorum|not-ready)/s.test(reasons.join()),
+  );
   assert.equal(waiting.ready, false);
-  assert.match(waiting.reasons.join("\n"), /no-quorum|not-ready/);
   const [one, two] = await Promise.all([running.readiness(lost), running.readiness(other)]);
   assert.deepEqual([one.ready, two.ready], [false, false]);
 });
