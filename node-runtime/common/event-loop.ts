@@ -53,7 +53,7 @@ export class EventLoopMonitor {
   #look(): void {
     const now = performance.now();
     const turns = this.#histogram.count;
-    this.#late = Math.max(0, (now - this.#lookedAt) / Math.max(1, turns - this.#turns) - resolutionMilliseconds);
+    this.#late = meanDelay(now - this.#lookedAt, turns - this.#turns);
     [this.#lookedAt, this.#turns] = [now, turns];
     if (now - this.#windowBegan < windowMilliseconds - lookMilliseconds / 2) return;
     this.#closeWindow(now - this.#windowBegan);
@@ -64,11 +64,19 @@ export class EventLoopMonitor {
     const { count, mean, max } = this.#histogram;
     // The histogram has neither the turn that it was reset in nor this one, and either may be the one that stood still.
     const unseen = milliseconds - (count === 0 ? 0 : (count * mean) / 1e6) - resolutionMilliseconds;
-    const late = (turn: number): number => Math.max(0, turn - resolutionMilliseconds);
     this.#latest = {
-      meanMilliseconds: late(milliseconds / (count + 1)),
-      maximumMilliseconds: late(Math.max(max / 1e6, unseen)),
+      meanMilliseconds: meanDelay(milliseconds, count + 1),
+      maximumMilliseconds: delayOf(Math.max(max / 1e6, unseen)),
     };
     this.#histogram.reset();
   }
+}
+
+/** Of a turn that took so long. */
+function delayOf(milliseconds: number): number {
+  return Math.max(0, milliseconds - resolutionMilliseconds);
+}
+
+function meanDelay(milliseconds: number, turns: number): number {
+  return delayOf(milliseconds / Math.max(1, turns));
 }

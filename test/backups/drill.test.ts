@@ -6,7 +6,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import pino from "pino";
-import { EncodedChanges } from "../../node-runtime/backup/repository/lines.ts";
+import { encodedChanges } from "../../node-runtime/backup/repository/test-support.ts";
 import { availableMemory, requireMemory } from "../../node-runtime/backup/restore/drill.ts";
 import { drillResult } from "../../node-runtime/backup/latest.ts";
 import { runScheduledDrill } from "../../node-runtime/backup/restore/scheduled-drill.ts";
@@ -60,7 +60,7 @@ for (const engine of ["embedded", "etcd"]) {
     const toTime = new Date(at.getTime() + 30_000);
     const maker = { cluster: "test", system: "coordinator", nodeId: "node-1", version: "0", now: Date.now };
     await repository.writeDelta(
-      { fromRevision: 101, toRevision: 101, fromTime: at, toTime, changes: [EncodedChanges.of(changes)] },
+      { fromRevision: 101, toRevision: 101, fromTime: at, toTime, changes: [encodedChanges(changes)] },
       maker,
     );
     await repository.close();

@@ -6,8 +6,7 @@ import assert from "node:assert/strict";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { EncodedChanges } from "../../node-runtime/backup/repository/lines.ts";
-import { imageOf } from "../../node-runtime/backup/repository/test-support.ts";
+import { encodedChanges, imageOf } from "../../node-runtime/backup/repository/test-support.ts";
 import { buildState, type BuiltState } from "../../node-runtime/backup/restore/build.ts";
 import { embeddedStateAt, etcdStateAt } from "../../node-runtime/backup/restore/read-back.ts";
 import { revisionBeyond } from "../../node-runtime/backup/restore/restore-data.ts";
@@ -137,7 +136,7 @@ async function makeHistory(t: TestContext, random: Generator): Promise<History> 
       toRevision: revision,
       fromTime,
       toTime: new Date(at),
-      changes: [EncodedChanges.of(changes)],
+      changes: [encodedChanges(changes)],
     };
     await repository.writeDelta(content, maker);
     // Changes go on over a full backup.

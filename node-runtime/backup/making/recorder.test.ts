@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { test, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { RevisionCompactedError } from "../../store/errors.ts";
-import { asSeen, decodeChange } from "../repository/lines.ts";
+import { decodeChange } from "../repository/lines.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupMaker, BackupRecord, DeltaContent, SeenChange, StateChange, StoredCoverage } from "../types.ts";
-import { deltaRecord } from "../repository/test-support.ts";
+import { asSeen, deltaRecord } from "../repository/test-support.ts";
 import { Recorder, type Coverage } from "./recorder.ts";
 
 const start = Date.parse("2026-03-01T00:00:00Z");

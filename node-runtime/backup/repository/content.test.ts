@@ -9,7 +9,6 @@ import type { BackupError } from "../errors.ts";
 import type { StateChange } from "../types.ts";
 import { cipherOf, gunzip, gzip, isEncrypted, newKey } from "./cipher.ts";
 import {
-  asSeen,
   decodeChange,
   decodeEntry,
   encodeChange,
@@ -21,6 +20,7 @@ import {
 } from "./lines.ts";
 import { readBackupPassword } from "./password.ts";
 import { StateDigest, StateOrderError, sumOf } from "./state-digest.ts";
+import { asSeen, encodedChanges } from "./test-support.ts";
 
 async function* one<Item>(...items: readonly Item[]): AsyncGenerator<Item> {
   for (const item of items) yield await Promise.resolve(item);
@@ -204,7 +204,7 @@ test("gives back every change, whatever its characters and length", () => {
   fc.assert(
     fc.property(fc.array(value, { maxLength: 40 }), fc.integer({ min: 1, max: 9 }), (values, step) => {
       const changes = values.map(([text, times, unit], index) => changeOf(1 + index * step, text + unit.repeat(times)));
-      const encoded = EncodedChanges.of(changes);
+      const encoded = encodedChanges(changes);
       assert.deepEqual(linesOf(encoded).map(decodeChange), changes);
       assert.deepEqual(
         [encoded.count, encoded.firstRevision, encoded.lastRevision, encoded.bytes],
@@ -221,13 +221,13 @@ test("gives back every change, whatever its characters and length", () => {
 
 test("a line that is longer than a block has one of its own", () => {
   const changes = ["x", "é".repeat(100_000), "y"].map((value, index) => changeOf(index + 1, value));
-  const encoded = EncodedChanges.of(changes);
+  const encoded = encodedChanges(changes);
   assert.deepEqual(linesOf(encoded).map(decodeChange), changes);
   assert.equal(encoded.blocks.length, 3);
 });
 
 test("revisions only grow", () => {
-  const encoded = EncodedChanges.of([changeOf(7, "a")]);
+  const encoded = encodedChanges([changeOf(7, "a")]);
   for (const revision of [7, 6]) {
     assert.throws(
       () => {
@@ -241,7 +241,7 @@ test("revisions only grow", () => {
 
 test("trimmed, it holds no more memory than its lines take, and goes on", () => {
   const changes = [changeOf(1, "x"), changeOf(2, "é".repeat(30_000)), changeOf(3, "y")];
-  const encoded = EncodedChanges.of(changes.slice(0, 2));
+  const encoded = encodedChanges(changes.slice(0, 2));
   encoded.trim();
   assert.deepEqual(
     encoded.blocks.map(({ buffer }) => buffer.byteLength),
@@ -253,7 +253,7 @@ test("trimmed, it holds no more memory than its lines take, and goes on", () => 
 
 test("released, it can't be read any more, and the next one takes its blocks", () => {
   const changesOf = (letter: string) => [1, 2, 3].map((revision) => changeOf(revision, letter.repeat(40_000)));
-  const first = EncodedChanges.of([...changesOf("a"), changeOf(4, "a".repeat(100_000)), changeOf(5, "a")]);
+  const first = encodedChanges([...changesOf("a"), changeOf(4, "a".repeat(100_000)), changeOf(5, "a")]);
   const memory = first.blocks.slice(0, 3).map(({ buffer }) => buffer);
   const spare = first.release();
   assert.equal(spare.length, 3, "not the one of a long line, which is of another size");

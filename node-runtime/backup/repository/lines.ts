@@ -33,10 +33,6 @@ export function encodeKeyChange(key: string, value: string | null): string {
   return JSON.stringify([key, value]);
 }
 
-export function asSeen({ revision, at, changes }: StateChange): SeenChange {
-  return { revision, at, json: changes.map(({ key, value }) => encodeKeyChange(key, value)).join(",") };
-}
-
 /** @throws Error where it is no such line */
 export function decodeEntry(line: string): StateEntry {
   const [key, value] = entryLine.parse(JSON.parse(line));
@@ -121,12 +117,6 @@ export class EncodedChanges {
   /** @param spare blocks that {@link release} gave, which it takes out of this list before it makes new ones */
   constructor(spare: Buffer[] = []) {
     this.#spare = spare;
-  }
-
-  static of(changes: Iterable<StateChange>): EncodedChanges {
-    const encoded = new EncodedChanges();
-    for (const change of changes) encoded.add(asSeen(change));
-    return encoded;
   }
 
   /** @throws RangeError where its revision is not after that of the one before */

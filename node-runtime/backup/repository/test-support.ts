@@ -1,7 +1,16 @@
 /** Repositories, states and changes for tests. */
 import { compareKeys } from "../../store/keys.ts";
-import type { BackupListing, BackupMaker, BackupRecord, DeltaContent, StateEntry, StateImage } from "../types.ts";
-import { EncodedChanges } from "./lines.ts";
+import type {
+  BackupListing,
+  BackupMaker,
+  BackupRecord,
+  DeltaContent,
+  SeenChange,
+  StateChange,
+  StateEntry,
+  StateImage,
+} from "../types.ts";
+import { EncodedChanges, encodeKeyChange } from "./lines.ts";
 import type { BackupStorage, RepositorySettings } from "./place.ts";
 import { newRecordId } from "./record.ts";
 
@@ -51,6 +60,16 @@ export function sortedEntries(state: ReadonlyMap<string, string>): StateEntry[] 
   return [...state].map(([key, value]) => ({ key, value })).sort((one, other) => compareKeys(one.key, other.key));
 }
 
+export function asSeen({ revision, at, changes }: StateChange): SeenChange {
+  return { revision, at, json: changes.map(({ key, value }) => encodeKeyChange(key, value)).join(",") };
+}
+
+export function encodedChanges(changes: Iterable<StateChange>): EncodedChanges {
+  const encoded = new EncodedChanges();
+  for (const change of changes) encoded.add(asSeen(change));
+  return encoded;
+}
+
 /** Changes of consecutive revisions, one each second. */
 export function deltaOf(
   fromRevision: number,
@@ -63,7 +82,7 @@ export function deltaOf(
     fromTime,
     toTime: new Date(fromTime.getTime() + changes.length * 1_000),
     changes: [
-      EncodedChanges.of(
+      encodedChanges(
         changes.map((keys, index) => ({
           revision: fromRevision + index,
           at: fromTime.getTime() + (index + 1) * 1_000,

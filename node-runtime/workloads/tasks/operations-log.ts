@@ -191,6 +191,11 @@ interface Cut {
   readonly trimmedThrough: number;
 }
 
+/** Records of the log above the limit. */
+export function excessRecords({ log }: Ledger, maximum: number): number {
+  return keptRecords(log) - maximum;
+}
+
 export class LogTrimmer {
   readonly #store: Store;
   readonly #nodeId: string;
@@ -207,7 +212,7 @@ export class LogTrimmer {
   /** Drops until at most `maximum` records are kept. @returns whether there is more that can be dropped at once */
   async trim(maximum: number): Promise<boolean> {
     const { ledgers } = await this.#ledgers.all();
-    const excess = keptRecords(sumLedgers([...ledgers.values()].map((stored) => stored.ledger)).log) - maximum;
+    const excess = excessRecords(sumLedgers([...ledgers.values()].map((stored) => stored.ledger)), maximum);
     if (excess <= 0) return false;
     const cuts = await this.#plan(ledgers, excess);
     const applied = await Promise.all(cuts.map((cut) => this.#apply(cut, ledgers)));

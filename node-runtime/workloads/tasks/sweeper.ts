@@ -17,8 +17,8 @@ import {
   stateChanges,
   timeOfDueKey,
 } from "./layout.ts";
-import { keptRecords, type Ledger, type LedgerReader } from "./ledger.ts";
-import type { LogTrimmer } from "./operations-log.ts";
+import type { Ledger, LedgerReader } from "./ledger.ts";
+import { excessRecords, type LogTrimmer } from "./operations-log.ts";
 import type { TaskSettings } from "./settings.ts";
 import { finalStatuses, isFinal, type FinalStatus } from "./task.ts";
 import type { TaskReader } from "./task-reader.ts";
@@ -134,7 +134,7 @@ export class Sweeper {
   async #sweepIfNeeded(): Promise<number> {
     const { ledgers, settings, now } = this.#parts;
     const [due, ledger] = await Promise.all([this.#nextDue(), ledgers.sum()]);
-    const hasTooMuch = this.#excessOf(ledger) > 0 || keptRecords(ledger.log) > settings().retention.maxOperations;
+    const hasTooMuch = this.#excessOf(ledger) > 0 || excessRecords(ledger, settings().retention.maxOperations) > 0;
     if (due > now() && !hasTooMuch) return due;
     await this.sweep();
     return this.#nextDue();
