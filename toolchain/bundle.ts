@@ -84,8 +84,13 @@ async function bundleFolder(
     banner: { js: placesPreamble(top) },
   });
   return Object.values(metafile.outputs).flatMap(({ inputs }) =>
-    Object.keys(inputs).filter((input) => (inputs[input]?.bytesInOutput ?? 0) > 0 && !input.startsWith("builtin:")),
+    Object.keys(inputs).filter((input) => (inputs[input]?.bytesInOutput ?? 0) > 0 && isFile(input)),
   );
+}
+
+/** What a plug-in has made up is named `namespace:path`. */
+function isFile(input: string): boolean {
+  return !/^[\w-]+:/.test(input);
 }
 
 function copyStatusPage(directory: string): void {
