@@ -9,6 +9,7 @@ import { LocalWorkspace, type Stack } from "@pulumi/pulumi/automation/index.js";
 import { ComposeCluster, SingleNode } from "@quorumkit/components";
 import { attempt, run } from "../support/command.ts";
 import { buildNodeImage, nodeImage, provideDocker, type Docker } from "../support/docker.ts";
+import { passOverEndedEngines } from "../support/inline-programs.ts";
 import { nodeClient, type NodeClient } from "../support/node-client.ts";
 import { freePorts } from "../support/ports.ts";
 import { pulumiEnvironment } from "../support/pulumi-project.ts";
@@ -84,6 +85,7 @@ function programOf(program: Program): () => Promise<void> {
 }
 
 before(async () => {
+  passOverEndedEngines();
   engine = await provideDocker();
   resources.defer(() => engine.stop());
   resources.defer(removeLeftovers);

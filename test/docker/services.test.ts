@@ -12,6 +12,7 @@ import { createHost, createNetwork, createService, shapeOf } from "../../compone
 import type { PlannedService } from "../../components/plan/service.ts";
 import { attempt, run } from "../support/command.ts";
 import { baseImage, provideBaseImage, provideDocker, type Docker } from "../support/docker.ts";
+import { passOverEndedEngines } from "../support/inline-programs.ts";
 import { freePorts } from "../support/ports.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
@@ -125,6 +126,7 @@ function makeBoxes(): Promise<void> {
 }
 
 before(async () => {
+  passOverEndedEngines();
   docker = await provideDocker();
   resources.defer(() => docker.stop());
   resources.defer(removeLeftovers);
