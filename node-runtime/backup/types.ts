@@ -32,10 +32,18 @@ export interface StateChange {
   readonly changes: readonly { readonly key: string; readonly value: string | null }[];
 }
 
-/** A {@link StateChange} on its way into a backup. */
-export interface SeenChange extends Omit<StateChange, "changes"> {
-  /** `["key","value"],["gone",null]`; empty where it changes nothing of the state. */
-  readonly json: string;
+/** What revisions that were seen at one time have changed of the state, on its way into a backup. */
+export interface SeenChanges {
+  /** Up to here all is seen. */
+  readonly revision: number;
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+  /** Revisions that change the state: how many, the first and the last; 0 where there is none. */
+  readonly count: number;
+  readonly firstRevision: number;
+  readonly lastRevision: number;
+  /** One after the other: a line for each of these. */
+  readonly texts: readonly string[];
 }
 
 /** Where images and changes come from: the open store of a node. */
@@ -43,10 +51,10 @@ export interface StateSource {
   /** @throws StoreError */
   image(): Promise<StateImage>;
   /**
-   * Every change from a revision on, as it happens, in pages by ascending revisions. Iterating ends with the signal.
+   * Every change from a revision on, as it happens, by ascending revisions. Iterating ends with the signal.
    * @throws RevisionCompactedError (by the iterator) when the history doesn't reach back that far
    */
-  changes(fromRevision: number, signal: AbortSignal): AsyncIterable<readonly SeenChange[]>;
+  changes(fromRevision: number, signal: AbortSignal): AsyncIterable<SeenChanges>;
 }
 
 /** Whose state it is. */

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Entry, WatchBatch, WatchEvent } from "../../store/store.ts";
-import { decodeChange, encodeChange } from "../repository/lines.ts";
-import { isExcluded, stateChanges, watchEvents } from "./changes.ts";
+import { changesIn } from "../repository/test-support.ts";
+import { addEvent, isExcluded, stateChanges } from "./changes.ts";
 
 function entry(key: string, value: string, more: Partial<Entry> = {}): Entry {
   return { key, value, createRevision: 1, modRevision: 1, version: 1, lease: null, ...more };
@@ -12,18 +12,18 @@ function put(key: string, value: string, more: Partial<Entry> = {}, previous: En
   return { type: "put", entry: entry(key, value, more), previous };
 }
 
-/** What a backup holds of these batches, page by page. */
-async function pagesOf(batches: WatchBatch[], now = () => 0) {
-  const pages = [];
-  for await (const page of stateChanges(ReadableStream.from(batches), watchEvents, now)) {
-    pages.push(page.map((change) => decodeChange(encodeChange(change))));
+/** For each of these batches: how far it reaches, when, and what a backup holds of it. */
+async function seenOf(batches: WatchBatch[], now = () => 0) {
+  const all = [];
+  for await (const seen of stateChanges(ReadableStream.from(batches), addEvent, now)) {
+    all.push({ revision: seen.revision, at: seen.at, lines: changesIn(seen) });
   }
-  return pages;
+  return all;
 }
 
 /** What the events of revision 1 change. */
 async function changesOf(events: WatchEvent[]) {
-  const found = (await pagesOf([{ revision: 1, events }])).flat();
+  const found = (await seenOf([{ revision: 1, events }])).flatMap(({ lines }) => lines);
   assert.equal(found.length, 1);
   return found[0]?.changes;
 }
@@ -64,12 +64,11 @@ test("times never go back", async () => {
     { revision: 20, events: [] },
   ];
   const clock = [5_000, 6_000, 4_000, 7_000];
-  const found = (await pagesOf(batches, () => clock.shift() ?? 0)).flat();
-  assert.deepEqual(found, [
-    { revision: 9, at: 5_000, changes: [] },
-    { revision: 11, at: 6_000, changes: [{ key: "kv/a", value: "1" }] },
-    { revision: 12, at: 6_000, changes: [] },
-    { revision: 20, at: 7_000, changes: [] },
+  assert.deepEqual(await seenOf(batches, () => clock.shift() ?? 0), [
+    { revision: 9, at: 5_000, lines: [] },
+    { revision: 11, at: 6_000, lines: [{ revision: 11, at: 6_000, changes: [{ key: "kv/a", value: "1" }] }] },
+    { revision: 12, at: 6_000, lines: [] },
+    { revision: 20, at: 7_000, lines: [] },
   ]);
 });
 
@@ -80,17 +79,14 @@ test("a batch of several revisions is taken apart", async () => {
     { revision: 13, events },
     { revision: 15, events: [put("node/x", "1", { modRevision: 14 })] },
   ];
-  const pages = await pagesOf(batches, () => 5_000);
   const [a, b, c] = ["1", "2", "3"].map((value, index) => ({ key: index === 1 ? "kv/b" : "kv/a", value }));
-  assert.deepEqual(pages, [
-    [
-      { revision: 11, at: 5_000, changes: [a, b] },
-      { revision: 13, at: 5_000, changes: [c] },
-    ],
-    [
-      { revision: 14, at: 5_000, changes: [] },
-      { revision: 15, at: 5_000, changes: [] },
-    ],
+  const lines = [
+    { revision: 11, at: 5_000, changes: [a, b] },
+    { revision: 13, at: 5_000, changes: [c] },
+  ];
+  assert.deepEqual(await seenOf(batches, () => 5_000), [
+    { revision: 13, at: 5_000, lines },
+    { revision: 15, at: 5_000, lines: [] },
   ]);
 });
 

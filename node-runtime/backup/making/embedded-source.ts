@@ -1,20 +1,21 @@
 /** The state of the embedded store: read in a transaction of a connection of its own, while writes go on. */
 import type { DatabaseSync } from "node:sqlite";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type StoredRevision, toWatchEvent } from "../../store/embedded/history.ts";
+import { eventsOf, onlyPut, type StoredRevisions, toWatchEvent } from "../../store/embedded/history.ts";
 import { Queries } from "../../store/embedded/queries.ts";
 import { openForReading, readable } from "../../store/embedded/schema.ts";
 import { StoreClosedError } from "../../store/errors.ts";
 import type { WatchBatch } from "../../store/store.ts";
+import type { ChangeLines } from "../repository/lines.ts";
 import type { StateEntry, StateImage, StateSource } from "../types.ts";
-import { type EventReader, isExcluded, joined, stateChanges, watchEvents } from "./changes.ts";
+import { addEvent, isExcluded, stateChanges } from "./changes.ts";
 
 /** A page is full with so many keys, or so many characters of keys and values: a turn of the event loop stays short. */
 const pageKeys = 200;
 const pageCharacters = 256 * 1024;
 
 interface EmbeddedSourceOptions {
-  store: { revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevision>> };
+  store: { revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevisions>> };
   /** The database. */
   file: string;
   /** Milliseconds since the epoch. */
@@ -25,21 +26,20 @@ interface EmbeddedSourceOptions {
 export function embeddedSource({ store, file, now }: EmbeddedSourceOptions): StateSource {
   return {
     image: () => Promise.resolve().then(() => openImage(file, now)),
-    changes: (fromRevision, signal) => stateChanges(store.revisions(fromRevision, signal), storedRevisions, now),
+    changes: (fromRevision, signal) => stateChanges(store.revisions(fromRevision, signal), addRows, now),
   };
 }
 
 /** Most writes go into a backup as the history has them: to decode and encode them takes 3 % of a busy node. */
-const storedRevisions: EventReader<StoredRevision> = {
-  revisionOf: ({ revision }) => revision,
-  jsonOf: (stored) => {
-    const put = stored.onlyPut;
-    if (put !== undefined) return isExcluded(put.key) ? "" : put.json;
-    return stored.events
-      .map((event) => watchEvents.jsonOf(toWatchEvent(event, stored.revision, true)))
-      .reduce(joined, "");
-  },
-};
+function addRows({ first, rows }: StoredRevisions, lines: ChangeLines): void {
+  let revision = first;
+  for (const row of rows) {
+    const put = onlyPut(row);
+    if (put === undefined) for (const event of eventsOf(row)) addEvent(toWatchEvent(event, revision, true), lines);
+    else if (!isExcluded(put.key)) lines.addPair(revision, put.pair);
+    revision += 1;
+  }
+}
 
 function openImage(file: string, now: () => number): StateImage {
   return readable(() => {

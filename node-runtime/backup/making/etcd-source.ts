@@ -6,7 +6,7 @@ import { isCompacted, toReadError } from "../../store/etcd/failures.ts";
 import type { RangeRequest, RangeResponse } from "../../store/etcd/generated/messages.ts";
 import type { Store } from "../../store/store.ts";
 import type { StateEntry, StateImage, StateSource } from "../types.ts";
-import { isExcluded, stateChanges, watchEvents } from "./changes.ts";
+import { addEvent, isExcluded, stateChanges } from "./changes.ts";
 
 /** Bytes that a page should have, about. */
 const pageBytes = 1024 * 1024;
@@ -28,11 +28,7 @@ export function etcdSource({ store, client, now }: EtcdSourceOptions): StateSour
   return {
     image: () => EtcdImage.open(client, now),
     changes: (fromRevision, signal) =>
-      stateChanges(
-        store.watch({ prefix: "", fromRevision, previousValue: true, joined: true, signal }),
-        watchEvents,
-        now,
-      ),
+      stateChanges(store.watch({ prefix: "", fromRevision, previousValue: true, joined: true, signal }), addEvent, now),
   };
 }
 

@@ -10,7 +10,7 @@ import { openTestStore } from "../../store/etcd/testing/test-store.ts";
 import type { Operation, Store } from "../../store/store.ts";
 import { openRepository } from "../repository/open.ts";
 import { chainEnd } from "../repository/restore-point.ts";
-import type { BackupMaker, BackupRepository, SeenChange, StateEntry, StateSource } from "../types.ts";
+import type { BackupMaker, BackupRepository, SeenChanges, StateEntry, StateSource } from "../types.ts";
 import { isExcluded } from "./changes.ts";
 import { embeddedSource } from "./embedded-source.ts";
 import { etcdSource } from "./etcd-source.ts";
@@ -42,10 +42,10 @@ class WatchedSource implements StateSource {
     return this.#source.image();
   }
 
-  async *changes(fromRevision: number, signal: AbortSignal): AsyncGenerator<readonly SeenChange[], void> {
-    for await (const page of this.#source.changes(fromRevision, signal)) {
-      yield page;
-      this.#seen = Math.max(this.#seen, page.at(-1)?.revision ?? 0);
+  async *changes(fromRevision: number, signal: AbortSignal): AsyncGenerator<SeenChanges, void> {
+    for await (const changes of this.#source.changes(fromRevision, signal)) {
+      yield changes;
+      this.#seen = Math.max(this.#seen, changes.revision);
       for (const resolve of this.#waiting.splice(0)) resolve();
     }
   }

@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { RevisionCompactedError } from "../../store/errors.ts";
 import { decodeChange } from "../repository/lines.ts";
 import { BackupError } from "../errors.ts";
-import type { BackupMaker, BackupRecord, DeltaContent, SeenChange, StateChange, StoredCoverage } from "../types.ts";
+import type { BackupMaker, BackupRecord, DeltaContent, SeenChanges, StateChange, StoredCoverage } from "../types.ts";
 import { asSeen, deltaRecord } from "../repository/test-support.ts";
 import { Recorder, type Coverage } from "./recorder.ts";
 
@@ -67,7 +67,7 @@ class Bench {
     t.after(() => this.recorder.close());
   }
 
-  async *#changes(fromRevision: number, signal: AbortSignal): AsyncGenerator<readonly SeenChange[], void> {
+  async *#changes(fromRevision: number, signal: AbortSignal): AsyncGenerator<SeenChanges, void> {
     if (fromRevision < this.#oldest) throw new RevisionCompactedError(fromRevision, this.#oldest);
     for (let next = fromRevision; !signal.aborted;) {
       const found = this.#history.find(({ revision }) => revision >= next);
@@ -77,7 +77,7 @@ class Bench {
       }
       next = found.revision + 1;
       this.taken = found.revision;
-      yield [asSeen(found)];
+      yield asSeen(found);
     }
   }
 

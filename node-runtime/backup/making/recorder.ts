@@ -2,7 +2,7 @@
 import { Loop } from "../../common/loop.ts";
 import { RevisionCompactedError } from "../../store/errors.ts";
 import { EncodedChanges } from "../repository/lines.ts";
-import type { BackupMaker, BackupRecord, BackupRepository, DeltaContent, SeenChange, StateSource } from "../types.ts";
+import type { BackupMaker, BackupRecord, BackupRepository, DeltaContent, SeenChanges, StateSource } from "../types.ts";
 import { retried, type RetryRules } from "./failures.ts";
 
 /** Changes that are not in the storage yet, and how far they reach. */
@@ -35,13 +35,12 @@ class ChangeBuffer {
   }
 
   /** Takes what the watch gives; what is there already is left out. */
-  add(change: SeenChange): void {
-    const { revision, at } = change;
+  add(changes: SeenChanges): void {
+    const { revision, at } = changes;
     if (revision <= this.#seen.revision) return;
+    this.#open.add(changes);
     this.#seen = { revision, at };
-    if (change.json === "") return;
-    this.#open.add(change);
-    this.#lastAt = at;
+    if (changes.count > 0) this.#lastAt = at;
   }
 
   /**
@@ -183,8 +182,8 @@ export class Recorder {
     const { source, onCompacted } = this.#options;
     const { signal } = this.#stop;
     try {
-      for await (const page of source.changes(this.#buffer.seenRevision + 1, signal)) {
-        for (const change of page) this.#buffer.add(change);
+      for await (const changes of source.changes(this.#buffer.seenRevision + 1, signal)) {
+        this.#buffer.add(changes);
         this.#moved();
         if (this.#buffer.bytes >= this.#flushBytes) await this.#makeRoom();
       }

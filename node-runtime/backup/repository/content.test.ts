@@ -9,9 +9,9 @@ import type { BackupError } from "../errors.ts";
 import type { StateChange } from "../types.ts";
 import { cipherOf, gunzip, gzip, isEncrypted, newKey } from "./cipher.ts";
 import {
+  ChangeLines,
   decodeChange,
   decodeEntry,
-  encodeChange,
   EncodedChanges,
   encodeEntry,
   toBlocks,
@@ -20,7 +20,7 @@ import {
 } from "./lines.ts";
 import { readBackupPassword } from "./password.ts";
 import { StateDigest, StateOrderError, sumOf } from "./state-digest.ts";
-import { asSeen, encodedChanges } from "./test-support.ts";
+import { asSeen, changesIn, encodedChanges } from "./test-support.ts";
 
 async function* one<Item>(...items: readonly Item[]): AsyncGenerator<Item> {
   for (const item of items) yield await Promise.resolve(item);
@@ -96,8 +96,8 @@ test("lines hold entries and changes as they were", async () => {
       { key: "b", value: null },
     ],
   };
-  assert.equal(encodeChange(asSeen(change)), '[7,1700000000000,[["a","1"],["b",null]]]');
-  assert.deepEqual(decodeChange(encodeChange(asSeen(change))), change);
+  assert.deepEqual(asSeen(change).texts, ['[7,1700000000000,[["a","1"],["b",null]]]\n']);
+  assert.deepEqual(changesIn(asSeen(change)), [change]);
   for (const line of ['["a"]', '["a",1]', '{"a":"b"}', "", '["a","b","c"]'])
     assert.throws(() => decodeEntry(line), line);
   for (const line of ["[0,1,[]]", '[1,1,[["a",2]]]', "[1,1]"]) assert.throws(() => decodeChange(line), line);
@@ -198,7 +198,7 @@ function linesOf(encoded: EncodedChanges): string[] {
 test("gives back every change, whatever its characters and length", () => {
   const value = fc.tuple(
     fc.string({ unit: "binary", maxLength: 20 }),
-    fc.constantFrom(1, 7, 1_000, 4_000),
+    fc.constantFrom(1, 7, 4_000, 16_000),
     fc.constantFrom("", "é", "€", "\u{1f600}"),
   );
   fc.assert(
@@ -212,15 +212,34 @@ test("gives back every change, whatever its characters and length", () => {
           changes.length,
           changes[0]?.revision ?? 0,
           changes.at(-1)?.revision ?? 0,
-          Buffer.byteLength(changes.map((change) => `${encodeChange(asSeen(change))}\n`).join("")),
+          Buffer.byteLength(changes.flatMap((change) => asSeen(change).texts).join("")),
         ],
       );
     }),
   );
 });
 
+test("changes that were seen together make the lines of format 1, wherever their texts are cut", () => {
+  const value = fc.option(fc.constantFrom("", '"],["', "\n\ud800", "\u{1f600}".repeat(3_000), "x".repeat(100_000)));
+  const pairs = fc.array(fc.tuple(fc.string({ unit: "binary" }), value), { minLength: 1, maxLength: 4 });
+  fc.assert(
+    fc.property(fc.array(pairs, { minLength: 1, maxLength: 8 }), (revisions) => {
+      const lines = new ChangeLines(99, 5_000);
+      for (const [index, own] of revisions.entries()) for (const pair of own) lines.add(10 + index, ...pair);
+      const encoded = new EncodedChanges();
+      encoded.add(lines);
+      assert.deepEqual(
+        linesOf(encoded),
+        revisions.map((own, index) => JSON.stringify([10 + index, 5_000, own])),
+      );
+      const { length } = revisions;
+      assert.deepEqual([encoded.count, encoded.firstRevision, encoded.lastRevision], [length, 10, 9 + length]);
+    }),
+  );
+});
+
 test("a line that is longer than a block has one of its own", () => {
-  const changes = ["x", "é".repeat(100_000), "y"].map((value, index) => changeOf(index + 1, value));
+  const changes = ["x", "é".repeat(400_000), "y"].map((value, index) => changeOf(index + 1, value));
   const encoded = encodedChanges(changes);
   assert.deepEqual(linesOf(encoded).map(decodeChange), changes);
   assert.equal(encoded.blocks.length, 3);
@@ -252,8 +271,8 @@ test("trimmed, it holds no more memory than its lines take, and goes on", () => 
 });
 
 test("released, it can't be read any more, and the next one takes its blocks", () => {
-  const changesOf = (letter: string) => [1, 2, 3].map((revision) => changeOf(revision, letter.repeat(40_000)));
-  const first = encodedChanges([...changesOf("a"), changeOf(4, "a".repeat(100_000)), changeOf(5, "a")]);
+  const changesOf = (letter: string) => [1, 2, 3].map((revision) => changeOf(revision, letter.repeat(160_000)));
+  const first = encodedChanges([...changesOf("a"), changeOf(4, "a".repeat(400_000)), changeOf(5, "a")]);
   const memory = first.blocks.slice(0, 3).map(({ buffer }) => buffer);
   const spare = first.release();
   assert.equal(spare.length, 3, "not the one of a long line, which is of another size");

@@ -1,7 +1,7 @@
 /** What is in a backup: one line of JSON for each entry or change, UTF-8. */
 import type { Hash } from "node:crypto";
 import { z } from "zod";
-import type { SeenChange, StateChange, StateEntry } from "../types.ts";
+import type { SeenChanges, StateChange, StateEntry } from "../types.ts";
 
 /** Lines are handed on in blocks of about this size: each costs one turn through gzip and encryption. */
 const blockBytes = 64 * 1024;
@@ -23,14 +23,51 @@ export function encodeEntry({ key, value }: StateEntry): string {
   return `${JSON.stringify([key, value])}\n`;
 }
 
-/** A backup of changes: `[revision,time in ms,[["key","value"],["gone",null]]]`, without the end of the line. */
-export function encodeChange({ revision, at, json }: SeenChange): string {
-  return `[${revision},${at},[${json}]]`;
-}
+/** A text of {@link ChangeLines} is full with so many characters: all in one could be more than a string holds. */
+const textCharacters = 16 * 1024;
 
-/** What became of one key, as a {@link SeenChange} has it. */
-export function encodeKeyChange(key: string, value: string | null): string {
-  return JSON.stringify([key, value]);
+/** Lines of a backup of changes: `[revision,time in ms,[["key","value"],["gone",null]]]`. */
+export class ChangeLines implements SeenChanges {
+  readonly revision: number;
+  readonly at: number;
+  count = 0;
+  firstRevision = 0;
+  lastRevision = 0;
+  readonly #afterRevision: string;
+  readonly #full: string[] = [];
+  /** Ends within its last line: the revision may change more. */
+  #text = "";
+
+  constructor(revision: number, at: number) {
+    this.revision = revision;
+    this.at = at;
+    this.#afterRevision = `,${at},[[`;
+  }
+
+  /** By ascending revisions. @param value null: the key is gone */
+  add(revision: number, key: string, value: string | null): void {
+    this.addPair(revision, `${JSON.stringify(key)},${JSON.stringify(value)}`);
+  }
+
+  /** The same with `"key","value"` as JSON. */
+  addPair(revision: number, pair: string): void {
+    if (this.#text.length >= textCharacters) {
+      this.#full.push(this.#text);
+      this.#text = "";
+    }
+    if (revision === this.lastRevision) {
+      this.#text += `],[${pair}`;
+      return;
+    }
+    this.#text += `${this.count === 0 ? "[" : "]]]\n["}${revision}${this.#afterRevision}${pair}`;
+    this.count += 1;
+    if (this.count === 1) this.firstRevision = revision;
+    this.lastRevision = revision;
+  }
+
+  get texts(): readonly string[] {
+    return this.count === 0 ? [] : [...this.#full, `${this.#text}]]]\n`];
+  }
 }
 
 /** @throws Error where it is no such line */
@@ -101,6 +138,8 @@ export async function* toPages(
 
 /** UTF-8 takes no more for one UTF-16 code unit. */
 const mostBytesPerUnit = 3;
+/** Changes wait in memory anyway, so their blocks are larger: fewer turns through gzip. */
+const changeBlockBytes = 256 * 1024;
 
 /** Changes as a backup of them holds them: encoded as they come, so that the garbage collector has nothing to carry. */
 export class EncodedChanges {
@@ -119,22 +158,15 @@ export class EncodedChanges {
     this.#spare = spare;
   }
 
-  /** @throws RangeError where its revision is not after that of the one before */
-  add(change: SeenChange): void {
-    const { revision } = change;
-    if (revision <= this.#last)
-      throw new RangeError(`revision ${revision} is out of order: it comes after ${this.#last}`);
-    const line = encodeChange(change);
-    // Counting bytes is worth it only where the worst case doesn't fit.
-    if (mostBytesPerUnit * line.length >= this.#block.length - this.#used) this.#makeRoom(Buffer.byteLength(line) + 1);
-    const end = this.#used + this.#block.write(line, this.#used);
-    // Not added to the line: that would copy it.
-    this.#block[end] = newline;
-    this.#bytes += end + 1 - this.#used;
-    this.#used = end + 1;
-    this.#count += 1;
-    if (this.#count === 1) this.#first = revision;
-    this.#last = revision;
+  /** @throws RangeError where they are not after those before */
+  add({ count, firstRevision, lastRevision, texts }: SeenChanges): void {
+    if (count === 0) return;
+    if (firstRevision <= this.#last)
+      throw new RangeError(`revision ${firstRevision} is out of order: it comes after ${this.#last}`);
+    for (const text of texts) this.#write(text);
+    if (this.#count === 0) this.#first = firstRevision;
+    this.#count += count;
+    this.#last = lastRevision;
   }
 
   /** Number of changes. */
@@ -177,14 +209,22 @@ export class EncodedChanges {
   release(): Buffer[] {
     this.#released = true;
     const blocks = this.#full.splice(0).map(({ buffer }) => Buffer.from(buffer));
-    return blocks.filter(({ length }) => length === blockBytes);
+    return blocks.filter(({ length }) => length === changeBlockBytes);
+  }
+
+  #write(text: string): void {
+    // Counting bytes is worth it only where the worst case doesn't fit.
+    if (mostBytesPerUnit * text.length > this.#block.length - this.#used) this.#makeRoom(Buffer.byteLength(text));
+    const bytes = this.#block.write(text, this.#used);
+    this.#bytes += bytes;
+    this.#used += bytes;
   }
 
   #makeRoom(bytes: number): void {
     if (bytes <= this.#block.length - this.#used) return;
     if (this.#used > 0) this.#full.push(this.#block.subarray(0, this.#used));
-    const spare = bytes <= blockBytes ? this.#spare.pop() : undefined;
-    this.#block = spare ?? Buffer.allocUnsafeSlow(Math.max(blockBytes, bytes));
+    const spare = bytes <= changeBlockBytes ? this.#spare.pop() : undefined;
+    this.#block = spare ?? Buffer.allocUnsafeSlow(Math.max(changeBlockBytes, bytes));
     this.#used = 0;
   }
 }

@@ -5,12 +5,12 @@ import type {
   BackupMaker,
   BackupRecord,
   DeltaContent,
-  SeenChange,
+  SeenChanges,
   StateChange,
   StateEntry,
   StateImage,
 } from "../types.ts";
-import { EncodedChanges, encodeKeyChange } from "./lines.ts";
+import { ChangeLines, decodeChange, EncodedChanges } from "./lines.ts";
 import type { BackupStorage, RepositorySettings } from "./place.ts";
 import { newRecordId } from "./record.ts";
 
@@ -60,8 +60,15 @@ export function sortedEntries(state: ReadonlyMap<string, string>): StateEntry[] 
   return [...state].map(([key, value]) => ({ key, value })).sort((one, other) => compareKeys(one.key, other.key));
 }
 
-export function asSeen({ revision, at, changes }: StateChange): SeenChange {
-  return { revision, at, json: changes.map(({ key, value }) => encodeKeyChange(key, value)).join(",") };
+export function asSeen({ revision, at, changes }: StateChange): SeenChanges {
+  const lines = new ChangeLines(revision, at);
+  for (const { key, value } of changes) lines.add(revision, key, value);
+  return lines;
+}
+
+/** As a restore reads them. */
+export function changesIn({ texts }: SeenChanges): StateChange[] {
+  return texts.join("").split("\n").slice(0, -1).map(decodeChange);
 }
 
 export function encodedChanges(changes: Iterable<StateChange>): EncodedChanges {

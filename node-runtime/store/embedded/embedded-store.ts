@@ -28,7 +28,7 @@ import {
   storeLimits,
 } from "../validate.ts";
 import { Committer, type StoreFailure } from "./committer.ts";
-import type { StoredRevision } from "./history.ts";
+import type { StoredRevisions } from "./history.ts";
 import { LeaseClock } from "./lease.ts";
 import { type DirectoryLock, lockDirectory } from "./lock.ts";
 import { computeChecksum, Reader, type Snapshot, writeSnapshot } from "./reader.ts";
@@ -132,7 +132,7 @@ class EmbeddedStore implements Store {
   }
 
   /** A watch of everything that gives the rows of the history as they are; for backups. */
-  revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevision>> {
+  revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevisions>> {
     this.#assertOpen();
     checkPositiveInteger("fromRevision", fromRevision);
     return this.#parts.hub.revisions(fromRevision, signal);

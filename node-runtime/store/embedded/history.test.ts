@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { StoreUnavailableError } from "../errors.ts";
 import type { Entry } from "../store.ts";
-import { deleteEvent, encodeEvents, putEvent, type StoredEvent, StoredRevision } from "./history.ts";
+import { deleteEvent, encodeEvents, eventsOf, onlyPut, putEvent } from "./history.ts";
 
 const entry = (key: string, value: string): Entry => ({
   key,
@@ -13,13 +13,12 @@ const entry = (key: string, value: string): Entry => ({
   version: 2,
   lease: null,
 });
-const rowOf = (...events: StoredEvent[]) => new StoredRevision(2, encodeEvents(events));
 
 test("the only put of a revision is cut out of its row", () => {
   const value = '{"a":["b",1],"c":"\\ é\u{1f600}\n\u0001"}';
   for (const previous of [null, entry("kv/a", '[["x"],["y"]]')]) {
-    const expected = { key: "kv/a", json: JSON.stringify(["kv/a", value]) };
-    assert.deepEqual(rowOf(putEvent(entry("kv/a", value), previous)).onlyPut, expected);
+    const expected = { key: "kv/a", pair: JSON.stringify(["kv/a", value]).slice(1, -1) };
+    assert.deepEqual(onlyPut(encodeEvents([putEvent(entry("kv/a", value), previous)])), expected);
   }
 });
 
@@ -51,12 +50,12 @@ test("what is cut out is what decoding gives, whatever keys and values look like
   let cut = 0;
   fc.assert(
     fc.property(fc.array(event, { minLength: 1, maxLength: 2 }), (events) => {
-      const { onlyPut } = rowOf(...events);
-      if (onlyPut === undefined) return;
+      const put = onlyPut(encodeEvents(events));
+      if (put === undefined) return;
       cut += 1;
       const [[type, key, value, , , lease] = [], ...others] = events;
       assert.deepEqual([type, lease, others], ["put", null, []]);
-      assert.deepEqual(onlyPut, { key, json: JSON.stringify([key, value]) });
+      assert.deepEqual(put, { key, pair: JSON.stringify([key, value]).slice(1, -1) });
     }),
     { numRuns: 3_000, seed: 1 },
   );
@@ -65,8 +64,8 @@ test("what is cut out is what decoding gives, whatever keys and values look like
 
 test("a damaged value isn't passed on", () => {
   for (const value of ["\0", "\\x", "\\u12", '"']) {
-    const row = new StoredRevision(2, `[["put","kv/a","${value}",1,1,null,null]]`);
-    assert.equal(row.onlyPut, undefined);
-    assert.throws(() => row.events, StoreUnavailableError);
+    const row = `[["put","kv/a","${value}",1,1,null,null]]`;
+    assert.equal(onlyPut(row), undefined);
+    assert.throws(() => eventsOf(row), StoreUnavailableError);
   }
 });

@@ -48,40 +48,49 @@ export function decodeEvents(text: string): readonly StoredEvent[] {
   return JSON.parse(text) as readonly StoredEvent[];
 }
 
-/** The start of a put without a lease, up to its previous entry. Only keys without escapes; the value is valid JSON. */
+/** The start of a put without a lease, to the end of its value. Only keys without escapes; the value is valid JSON. */
 const plainPut =
   // eslint-disable-next-line no-control-regex -- JSON has them only as escapes
-  /^\[\["put",("([^"\\\0-\x1f]*)","[^"\\\0-\x1f]*(?:\\(?:["\\bfnrt]|u[\da-f]{4})[^"\\\0-\x1f]*)*"),\d+,\d+,null,/;
+  /\[\["put","[^"\\\0-\x1f]*","[^"\\\0-\x1f]*(?:\\(?:["\\bfnrt]|u[\da-f]{4})[^"\\\0-\x1f]*)*"(?=,\d+,\d+,null,)/y;
+const keyStart = '[["put","'.length;
 /** The expression needs stack for each escape. */
 const longestPlainPut = 100_000;
 
-/** A row of the history. Its events are decoded when they are asked for. */
-export class StoredRevision {
-  readonly revision: number;
-  readonly #text: string;
-  #events: readonly StoredEvent[] | undefined;
+/**
+ * For the usual row, one put without a lease: its key, and `"key","value"` as JSON, cut out of it. Undefined for all
+ * others, and for a few of these.
+ */
+export function onlyPut(row: string): { key: string; pair: string } | undefined {
+  plainPut.lastIndex = 0;
+  if (row.length > longestPlainPut || !plainPut.test(row)) return undefined;
+  const end = plainPut.lastIndex;
+  // A second event would begin so.
+  if (row.includes('],["', end)) return undefined;
+  return { key: row.slice(keyStart, row.indexOf('"', keyStart)), pair: row.slice(keyStart - 1, end) };
+}
 
-  constructor(revision: number, text: string) {
-    this.revision = revision;
-    this.#text = text;
+/** @throws StoreError where the row is damaged */
+export function eventsOf(row: string): readonly StoredEvent[] {
+  return readable(() => decodeEvents(row));
+}
+
+/** Rows of the history, of revisions that follow each other. Their events are decoded when they are asked for. */
+export class StoredRevisions {
+  readonly first: number;
+  readonly last: number;
+  readonly rows: readonly string[];
+  #events: readonly (readonly StoredEvent[])[] | undefined;
+
+  constructor(last: number, rows: readonly string[]) {
+    this.first = last - rows.length + 1;
+    this.last = last;
+    this.rows = rows;
   }
 
-  /** @throws StoreError where the row is damaged */
-  get events(): readonly StoredEvent[] {
-    this.#events ??= readable(() => decodeEvents(this.#text));
+  /** Of each row. @throws StoreError where one is damaged */
+  get events(): readonly (readonly StoredEvent[])[] {
+    this.#events ??= this.rows.map(eventsOf);
     return this.#events;
-  }
-
-  /**
-   * For the usual revision, one put without a lease: its key, and `["key","value"]` as JSON, cut out of the row.
-   * Undefined for all others, and for a few of these.
-   */
-  get onlyPut(): { key: string; json: string } | undefined {
-    if (this.#text.length > longestPlainPut) return undefined;
-    const match = plainPut.exec(this.#text);
-    // A second event would begin so.
-    if (match === null || this.#text.includes('],["', match[0].length)) return undefined;
-    return { key: match[2] ?? "", json: `[${match[1] ?? ""}]` };
   }
 }
 

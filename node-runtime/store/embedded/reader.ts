@@ -8,7 +8,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { InvalidRequestError } from "../errors.ts";
 import type { KeyInterval } from "../keys.ts";
 import type { Checksum, Entry, RangeResult, RangeShape } from "../store.ts";
-import { StoredRevision } from "./history.ts";
+import { StoredRevisions } from "./history.ts";
 import { Queries } from "./queries.ts";
 import { openForReading, readable } from "./schema.ts";
 import type { StoreState } from "./write-thread.ts";
@@ -63,11 +63,11 @@ export class Reader {
   }
 
   /** Up to `limit` revisions from the history, and the revision where the history begins to be complete. */
-  history(first: number, last: number, limit: number): { revisions: StoredRevision[]; compactRevision: number } {
+  history(first: number, last: number, limit: number): { revisions: StoredRevisions[]; compactRevision: number } {
     return this.#snapshot(() => {
       const { compactRevision } = this.#queries.state();
       const rows = this.#history.all(first, last, limit) as unknown as [number, string][];
-      const revisions = rows.map(([revision, events]) => new StoredRevision(revision, events));
+      const revisions = rows.map(([revision, events]) => new StoredRevisions(revision, [events]));
       return { revisions, compactRevision };
     });
   }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StoredRevision } from "./history.ts";
+import { StoredRevisions } from "./history.ts";
 import type { Reader } from "./reader.ts";
 import { WatchHub } from "./watch.ts";
 
@@ -14,7 +14,7 @@ test("the history is read only for commits that can concern a watch and come wit
       read.push(revision);
       return {
         compactRevision: 0,
-        revisions: [new StoredRevision(revision, put("tasks/queue/a"))],
+        revisions: [new StoredRevisions(revision, [put("tasks/queue/a")])],
       };
     },
   };
@@ -50,7 +50,7 @@ test("rows aren't decoded for a watch of revisions, nor for those beside it that
   t.after(() => {
     hub.close();
   });
-  const decoded = t.mock.getter(StoredRevision.prototype, "events");
+  const decoded = t.mock.getter(StoredRevisions.prototype, "events");
   const tasks = hub.watch({ prefix: "tasks/" })[Symbol.asyncIterator]();
   const all = hub.revisions(2, t.signal)[Symbol.asyncIterator]();
   await Promise.all([tasks.next(), all.next()]);
@@ -58,6 +58,23 @@ test("rows aren't decoded for a watch of revisions, nor for those beside it that
   assert.equal(decoded.mock.callCount(), 0);
   hub.advance(4, { roots: ["tasks/"], events: put("tasks/a") });
   assert.partialDeepStrictEqual((await tasks.next()).value, { revision: 4, events: [{ entry: { key: "tasks/a" } }] });
-  const events = [2, 3, 4].map((revision) => ({ revision }));
+  const events = [
+    { first: 2, last: 3 },
+    { first: 4, last: 4 },
+  ];
   assert.partialDeepStrictEqual((await all.next()).value, { revision: 4, events });
+});
+
+test("a watch of revisions that begins within a commit gets the rest of it", async (t) => {
+  const reader: Pick<Reader, "state"> = { state: () => ({ revision: 1, compactRevision: 0, keys: 0 }) };
+  const hub = new WatchHub(reader as Reader, 1, 60_000);
+  t.after(() => {
+    hub.close();
+  });
+  const all = hub.revisions(5, t.signal)[Symbol.asyncIterator]();
+  await all.next();
+  hub.advance(3, { roots: ["kv/"], events: `${put("kv/a")}\n${put("kv/b")}` });
+  hub.advance(6, { roots: ["kv/"], events: ["kv/c", "kv/d", "kv/e"].map(put).join("\n") });
+  const events = [new StoredRevisions(6, [put("kv/d"), put("kv/e")])];
+  assert.deepEqual((await all.next()).value, { revision: 6, events });
 });

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { RevisionCompactedError, StoreClosedError } from "../errors.ts";
 import type { WatchBatch, WatchEvent, WatchOptions } from "../store.ts";
 import { Watcher as StoreWatcher } from "../watcher.ts";
-import { type StoredEvent, StoredRevision, toWatchEvent } from "./history.ts";
+import { type StoredEvent, StoredRevisions, toWatchEvent } from "./history.ts";
 import type { Reader } from "./reader.ts";
 import type { Changes } from "./write-thread.ts";
 
@@ -12,7 +12,7 @@ const historyStep = 256;
 
 /** One watch: follows the hub while it keeps up, and reads the history where it does not. */
 abstract class Watcher<Shown = unknown> extends StoreWatcher<Shown> {
-  abstract look(stored: StoredRevision): void;
+  abstract look(stored: StoredRevisions): void;
 
   /** Whether keys that begin like this can be among those that are watched. */
   concerns(root: string): boolean {
@@ -23,25 +23,22 @@ abstract class Watcher<Shown = unknown> extends StoreWatcher<Shown> {
 }
 
 class EventWatcher extends Watcher<WatchEvent> {
-  look({ revision, events }: StoredRevision): void {
-    this.lookAt(revision, events, keyOf, toWatchEvent);
+  look({ first, events }: StoredRevisions): void {
+    for (const [index, own] of events.entries()) this.lookAt(first + index, own, keyOf, toWatchEvent);
   }
 }
 
-/** Of all keys; its events are whole revisions, not decoded. */
-class RevisionWatcher extends Watcher<StoredRevision> {
-  look(stored: StoredRevision): void {
-    this.lookAt(stored.revision, [stored], anyKey, asItIs);
+/** Of all keys; its events are rows of the history, not decoded. */
+class RevisionWatcher extends Watcher<StoredRevisions> {
+  look(stored: StoredRevisions): void {
+    const { first, last, rows } = stored;
+    const unseen = this.cursor <= first ? stored : new StoredRevisions(last, rows.slice(this.cursor - first));
+    this.lookAt(last, [unseen], anyKey, asItIs);
   }
 }
 
 const anyKey = (): string => "";
-const asItIs = (stored: StoredRevision): StoredRevision => stored;
-
-/** @param lines rows of revisions that follow each other, up to `last` */
-function revisionsOf(lines: string, last: number): StoredRevision[] {
-  return lines.split("\n").map((text, index, { length }) => new StoredRevision(last - length + 1 + index, text));
-}
+const asItIs = (stored: StoredRevisions): StoredRevisions => stored;
 
 function keyOf([, key]: StoredEvent): string {
   return key;
@@ -74,7 +71,7 @@ export class WatchHub {
     try {
       if (concerned.length === 0) this.#passed(revision);
       else if (typeof changes?.events === "string")
-        this.#show(concerned, revisionsOf(changes.events, revision), revision);
+        this.#show(concerned, [new StoredRevisions(revision, changes.events.split("\n"))], revision);
       while (this.#tail < revision && this.#following.size > 0) this.#followStep(concerned, revision);
     } catch {
       // The commit stands. Each watch reads the history for itself, and gets the error if it is still there.
@@ -87,10 +84,10 @@ export class WatchHub {
   #followStep(concerned: readonly Watcher[], revision: number): void {
     const { revisions } = this.#reader.history(this.#tail + 1, revision, historyStep);
     const following = concerned.filter((watcher) => this.#following.has(watcher));
-    this.#show(following, revisions, revisions.at(-1)?.revision ?? revision);
+    this.#show(following, revisions, revisions.at(-1)?.last ?? revision);
   }
 
-  #show(watchers: readonly Watcher[], revisions: readonly StoredRevision[], last: number): void {
+  #show(watchers: readonly Watcher[], revisions: readonly StoredRevisions[], last: number): void {
     for (const stored of revisions) {
       for (const watcher of watchers) watcher.look(stored);
     }
@@ -112,7 +109,7 @@ export class WatchHub {
     return this.#iterate(watcher, options.signal);
   }
 
-  revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevision>> {
+  revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevisions>> {
     const watcher = new RevisionWatcher({ prefix: "", joined: true });
     watcher.begin(fromRevision);
     return this.#iterate(watcher, signal);
