@@ -21,6 +21,7 @@ import {
 } from "../support/running-cluster.ts";
 import { run } from "../support/command.ts";
 import { until } from "../support/until.ts";
+import { pin, twoCores } from "./cores.ts";
 import { fillThroughApi } from "./fill.ts";
 import { measure, percentile, rssOf } from "./measure.ts";
 import { usedBy } from "./rounds.ts";
@@ -34,8 +35,6 @@ const judged = ["write", "read"] as const;
 const kinds = ["write", "unique", "read"] as const;
 type Kind = (typeof kinds)[number];
 const kindNames = { write: "writes", unique: "writes of unique values (not judged)", read: "reads" } as const;
-/** Nodes are started so often: two processes of the same program differ, too. Each start gives one pair of each kind. */
-const starts = 6;
 /** Between backups of changes, the shortest that the config allows. */
 const backupSeconds = 5;
 /**
@@ -59,6 +58,24 @@ interface Site {
   places: readonly NodePlace[];
   remove: () => Promise<void>;
 }
+
+interface Setup {
+  make: (config: Config, command: string) => Promise<Site>;
+  /** Nodes are started so often: two processes of the same program differ, too. Each start gives one pair of each kind. */
+  starts: number;
+  /** Whether all nodes are measured on one core, and the clients on another. */
+  onOneCore: boolean;
+}
+
+/**
+ * A busy process stays on its core, and those of a virtual machine differ in speed: lone nodes on a core each seem to differ by
+ * up to a tenth, on the same one by a hundredth. With half a core, what a node does by the clock counts twice. The many
+ * processes of members mix by themselves.
+ */
+const setups = {
+  lone: { make: makeLone, starts: 4, onOneCore: true },
+  members: { make: makeMembers, starts: 6, onOneCore: false },
+} satisfies Record<string, Setup>;
 
 /** At the same time. */
 type Pair = Record<Mode, Load>;
@@ -111,10 +128,8 @@ export async function measureFaultTolerance(seconds: number): Promise<FaultToler
     const [loneBackups, clusterBackups] = [join(folder, "lone"), join(folder, "cluster")];
     for (const backups of [loneBackups, clusterBackups]) await mkdir(backups);
     const { entry } = await bundleRuntime(join(folder, "runtime"));
-    const lone = await compare(seconds, configs(loneBackups, passwordFile), (config) => makeLone(config, entry));
-    const cluster = await compare(seconds, configs(clusterBackups, passwordFile), (config) =>
-      makeMembers(config, entry),
-    );
+    const lone = await compare(setups.lone, seconds, configs(loneBackups, passwordFile), entry);
+    const cluster = await compare(setups.members, seconds, configs(clusterBackups, passwordFile), entry);
     return { lone_node: lone, cluster, aims, within: [lone, cluster].every(isWithin) };
   } finally {
     await rm(folder, { recursive: true, force: true });
@@ -168,16 +183,18 @@ async function makeMembers(config: Config, command: string): Promise<Site> {
 }
 
 async function compare(
+  { make, starts, onOneCore }: Setup,
   seconds: number,
   config: Record<Mode, Config>,
-  make: (config: Config) => Promise<Site>,
+  command: string,
 ): Promise<Comparison> {
-  const sites = { on: await make(config.on), off: await make(config.off) };
+  const sites = { on: await make(config.on, command), off: await make(config.off, command) };
   try {
     const rounds: Round[] = [];
     // What comes first is a little slower (measured: 1.4 % between nodes of one config), so they take turns.
     for (let start = 0; start < starts; start += 1) {
-      rounds.push(await round(sites, seconds, start === 0, start % 2 === 0 ? modes : modes.toReversed()));
+      const order = start % 2 === 0 ? modes : modes.toReversed();
+      rounds.push(await round(sites, seconds, { isFirst: start === 0, order, onOneCore }));
     }
     return summarize(rounds);
   } finally {
@@ -195,8 +212,7 @@ interface Round {
 async function round(
   sites: Record<Mode, Site>,
   seconds: number,
-  isFirst: boolean,
-  order: readonly Mode[],
+  { isFirst, order, onOneCore }: { isFirst: boolean; order: readonly Mode[]; onOneCore: boolean },
 ): Promise<Round> {
   const nodes: Record<Mode, SpawnedNode[]> = { on: [], off: [] };
   for (const mode of order) nodes[mode] = await startMembers(sites[mode].places);
@@ -204,10 +220,14 @@ async function round(
     const figures = await Promise.all(order.map(async (mode) => [mode, await take(mode)] as const));
     return Object.fromEntries(figures) as Record<Mode, Figure>;
   };
-  const loadBoth = (kind: Kind, length: number) => ofBoth((mode) => load(sites[mode], nodes[mode], kind, length));
+  const cores = onOneCore ? twoCores() : undefined;
+  const loadBoth = (kind: Kind, length: number) =>
+    ofBoth((mode) => load(sites[mode], nodes[mode], kind, length, cores?.clients));
   try {
     if (isFirst) for (const mode of modes) await fillThroughApi(sites[mode].places[0]?.url ?? "");
-    for (const [kind, length] of warmUp) await loadBoth(kind, length);
+    for (const [kind, length] of warmUp) await ofBoth((mode) => load(sites[mode], nodes[mode], kind, length));
+    if (cores !== undefined)
+      for (const { process } of [...nodes.on, ...nodes.off]) await pin(process.pid, cores.servers);
     const length = backupSeconds * Math.ceil((4 * seconds) / backupSeconds);
     const write = await loadBoth("write", length);
     await loadBoth("unique", backupSeconds);
@@ -228,10 +248,16 @@ async function round(
   }
 }
 
-async function load({ places }: Site, nodes: readonly SpawnedNode[], kind: Kind, seconds: number): Promise<Load> {
+async function load(
+  { places }: Site,
+  nodes: readonly SpawnedNode[],
+  kind: Kind,
+  seconds: number,
+  core?: string,
+): Promise<Load> {
   const urls = places.map(({ url }) => url);
   const before = await processorTimeOf(nodes);
-  const { perSecond, clientMicroseconds, refused } = await measure("load.ts", urls, kind, clients, seconds);
+  const { perSecond, clientMicroseconds, refused } = await measure("load.ts", urls, kind, clients, seconds, core);
   const used = (await processorTimeOf(nodes)) - before;
   return { perSecond, refused, nodeMicroseconds: tenths((1e6 * used) / (perSecond * seconds)), clientMicroseconds };
 }

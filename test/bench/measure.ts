@@ -38,6 +38,7 @@ export type Generator = "load.ts" | "raw-load.ts";
 /**
  * Loads one or several addresses, the clients spread over them.
  * @param kind `unique` are writes with a new value each, which only `load.ts` makes
+ * @param core the one that the clients run on; without it any
  */
 export async function measure(
   generator: Generator,
@@ -45,9 +46,13 @@ export async function measure(
   kind: Kind | "unique",
   clients: number,
   seconds: number,
+  core?: string,
 ): Promise<Measurement> {
   const file = fileURLToPath(new URL(generator, import.meta.url));
-  const { stdout } = await run(process.execPath, [file, addresses.join(","), kind, String(clients), String(seconds)]);
+  const args = [file, addresses.join(","), kind, String(clients), String(seconds)];
+  const { stdout } = await (core === undefined
+    ? run(process.execPath, args)
+    : run("taskset", ["--cpu-list", core, process.execPath, ...args]));
   const load = JSON.parse(stdout) as Load;
   return {
     ...load,
