@@ -69,8 +69,8 @@ interface Setup {
 
 /**
  * A busy process stays on its core, and those of a virtual machine differ in speed: lone nodes on a core each seem to differ by
- * up to a tenth, on the same one by a hundredth. With half a core, what a node does by the clock counts twice. The many
- * processes of members mix by themselves.
+ * up to a tenth, on the same one by a few hundredths. With half a core, what a node does by the clock counts twice. The
+ * many processes of members mix by themselves.
  */
 const setups = {
   lone: { make: makeLone, starts: 4, onOneCore: true },

@@ -4,7 +4,7 @@
  * number of leaders that are killed (default 20), `--only lone-node|cluster|growth|inference|fault-tolerance|kubernetes|
  * inference-soak` leaves the others out. The stack on Kubernetes needs root; it, and the soak of the gateway (`--minutes
  * N`, default 15), are measured only where they are asked for. `--targets direct,nginx,litellm,quorumkit` are what
- * inference compares. Fault tolerance takes half an hour. `--program FILE` is the node of another build, such as an earlier
+ * inference compares. Fault tolerance takes 25 minutes. `--program FILE` is the node of another build, such as an earlier
  * release, for the lone node, the cluster and growth.
  */
 import { mkdtempSync, rmSync } from "node:fs";
