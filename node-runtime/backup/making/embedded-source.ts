@@ -1,7 +1,7 @@
 /** The state of the embedded store: read in a transaction of a connection of its own, while writes go on. */
 import type { DatabaseSync } from "node:sqlite";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { eventsOf, onlyPut, type StoredRevisions, toWatchEvent } from "../../store/embedded/history.ts";
+import { onlyPut, type StoredRevisions, toWatchEvent } from "../../store/embedded/history.ts";
 import { Queries } from "../../store/embedded/queries.ts";
 import { openForReading, readable } from "../../store/embedded/schema.ts";
 import { StoreClosedError } from "../../store/errors.ts";
@@ -31,11 +31,12 @@ export function embeddedSource({ store, file, now }: EmbeddedSourceOptions): Sta
 }
 
 /** Most writes go into a backup as the history has them: to decode and encode them takes 3 % of a busy node. */
-function addRows({ first, rows }: StoredRevisions, lines: ChangeLines): void {
-  let revision = first;
-  for (const row of rows) {
+function addRows(stored: StoredRevisions, lines: ChangeLines): void {
+  let revision = stored.first;
+  for (const row of stored.rows) {
     const put = onlyPut(row);
-    if (put === undefined) for (const event of eventsOf(row)) addEvent(toWatchEvent(event, revision, true), lines);
+    if (put === undefined)
+      for (const event of stored.eventsOf(revision)) addEvent(toWatchEvent(event, revision, true), lines);
     else if (!isExcluded(put.key)) lines.addPair(revision, put.pair);
     revision += 1;
   }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { StoreUnavailableError } from "../errors.ts";
 import type { Entry } from "../store.ts";
-import { deleteEvent, encodeEvents, eventsOf, onlyPut, putEvent } from "./history.ts";
+import { deleteEvent, encodeEvents, onlyPut, putEvent, StoredRevisions } from "./history.ts";
 
 const entry = (key: string, value: string): Entry => ({
   key,
@@ -66,6 +66,6 @@ test("a damaged value isn't passed on", () => {
   for (const value of ["\0", "\\x", "\\u12", '"']) {
     const row = `[["put","kv/a","${value}",1,1,null,null]]`;
     assert.equal(onlyPut(row), undefined);
-    assert.throws(() => eventsOf(row), StoreUnavailableError);
+    assert.throws(() => new StoredRevisions(2, [row]).eventsOf(2), StoreUnavailableError);
   }
 });

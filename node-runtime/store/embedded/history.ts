@@ -69,17 +69,12 @@ export function onlyPut(row: string): { key: string; pair: string } | undefined 
   return { key: row.slice(keyStart, row.indexOf('"', keyStart)), pair: row.slice(keyStart - 1, end) };
 }
 
-/** @throws StoreError where the row is damaged */
-export function eventsOf(row: string): readonly StoredEvent[] {
-  return readable(() => decodeEvents(row));
-}
-
 /** Rows of the history, of revisions that follow each other. Their events are decoded when they are asked for. */
 export class StoredRevisions {
   readonly first: number;
   readonly last: number;
   readonly rows: readonly string[];
-  #events: readonly (readonly StoredEvent[])[] | undefined;
+  readonly #events: (readonly StoredEvent[] | undefined)[] = [];
 
   constructor(last: number, rows: readonly string[]) {
     this.first = last - rows.length + 1;
@@ -87,10 +82,10 @@ export class StoredRevisions {
     this.rows = rows;
   }
 
-  /** Of each row. @throws StoreError where one is damaged */
-  get events(): readonly (readonly StoredEvent[])[] {
-    this.#events ??= this.rows.map(eventsOf);
-    return this.#events;
+  /** A row is decoded once, however many watches ask. @throws StoreError where it is damaged */
+  eventsOf(revision: number): readonly StoredEvent[] {
+    const index = revision - this.first;
+    return (this.#events[index] ??= readable(() => decodeEvents(this.rows[index] ?? "")));
   }
 }
 

@@ -50,7 +50,7 @@ test("rows aren't decoded for a watch of revisions, nor for those beside it that
   t.after(() => {
     hub.close();
   });
-  const decoded = t.mock.getter(StoredRevisions.prototype, "events");
+  const decoded = t.mock.method(StoredRevisions.prototype, "eventsOf");
   const tasks = hub.watch({ prefix: "tasks/" })[Symbol.asyncIterator]();
   const all = hub.revisions(2, t.signal)[Symbol.asyncIterator]();
   await Promise.all([tasks.next(), all.next()]);

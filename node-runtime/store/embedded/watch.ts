@@ -23,8 +23,10 @@ abstract class Watcher<Shown = unknown> extends StoreWatcher<Shown> {
 }
 
 class EventWatcher extends Watcher<WatchEvent> {
-  look({ first, events }: StoredRevisions): void {
-    for (const [index, own] of events.entries()) this.lookAt(first + index, own, keyOf, toWatchEvent);
+  look(stored: StoredRevisions): void {
+    for (let revision = stored.first; revision <= stored.last; revision += 1) {
+      this.lookAt(revision, stored.eventsOf(revision), keyOf, toWatchEvent);
+    }
   }
 }
 
