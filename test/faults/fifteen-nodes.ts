@@ -103,7 +103,7 @@ class Run {
   async untilWritesGet(answer: string): Promise<void> {
     for (const node of this.#alive) {
       const what = `${node.id} answers a write with ${answer}`;
-      await until(what, 60_000, async () => (await this.#put(node)) === answer || undefined);
+      await until(what, 20_000, async () => (await this.#put(node)) === answer || undefined);
     }
   }
 

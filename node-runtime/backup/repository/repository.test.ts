@@ -113,9 +113,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
     arbitrary: fc.record({
       kind: fc.constant("changes" as const),
       // No change is a revision that changed nothing of the state.
-      revisions: fc.array(fc.uniqueArray(change, { minLength: 1, maxLength: 4, selector: ([name]) => name }), {
-        maxLength: 6,
-      }),
+      revisions: fc.array(fc.uniqueArray(change, { maxLength: 4, selector: ([name]) => name }), { maxLength: 6 }),
       overlap: fc.nat(5),
     }),
   },

@@ -73,8 +73,20 @@ export function changesIn({ texts }: SeenChanges): StateChange[] {
 
 export function encodedChanges(changes: Iterable<StateChange>): EncodedChanges {
   const encoded = new EncodedChanges();
-  for (const change of changes) encoded.add(asSeen(change));
+  for (const change of changes) encoded.add(change.changes.length > 0 ? asSeen(change) : emptyLine(change));
   return encoded;
+}
+
+/** The format allows it, though no node writes one. */
+function emptyLine({ revision, at }: StateChange): SeenChanges {
+  return {
+    revision,
+    at,
+    count: 1,
+    firstRevision: revision,
+    lastRevision: revision,
+    texts: [`[${revision},${at},[]]\n`],
+  };
 }
 
 /** Changes of consecutive revisions, one each second. */
