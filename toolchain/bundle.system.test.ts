@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, before, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { run } from "../test/support/command.ts";
 import { freePorts } from "../test/support/ports.ts";
+import { root } from "../test/support/toolchain.ts";
 import { until } from "../test/support/until.ts";
 import { bundleRuntime, type RuntimeBundle } from "./bundle.ts";
 
@@ -50,7 +53,7 @@ async function startNode(id: string, more: Record<string, unknown> = {}) {
   for await (const line of createInterface({ input: node.stdout })) {
     text += `${line}\n`;
     const { msg, url } = JSON.parse(line) as { msg: string; url?: string };
-    if (msg === "ready" && url !== undefined) return { node, ended, url };
+    if (msg === "ready" && url !== undefined) return { node, ended, url, file };
   }
   assert.fail(`the bundled node did not become ready:\n${text}`);
 }
@@ -98,6 +101,42 @@ test("the bundled node runs as a member of a cluster, with etcd and libp2p", asy
     node.kill("SIGTERM");
   }
   assert.deepEqual(await ended, [0, null]);
+});
+
+test("the bundled node passes a manual and a scheduled restore drill", async () => {
+  const storage = { type: "filesystem", path: join(folder, "backups"), encryption: false };
+  const { node, ended, url, file } = await startNode("drilled", {
+    backup: { enabled: true, storage, drill: { schedule: "* * * * *" } },
+  });
+  try {
+    await run(process.execPath, [bundle.entry, "backup-data", "--config", file]);
+    await run(process.execPath, [bundle.entry, "drill", "--config", file, "--no-report"]);
+    await until("a scheduled drill has passed", 60_000, async () => {
+      const response = await fetch(`${url}/api/v1/backups`, { headers: { authorization: `Bearer ${token}` } });
+      const { latest } = (await response.json()) as { latest: { drill: { succeeded: boolean } | null } };
+      assert.equal(latest.drill?.succeeded, true, JSON.stringify(latest.drill));
+      return true;
+    });
+  } finally {
+    node.kill("SIGTERM");
+    await ended;
+  }
+});
+
+test("every file that a module locates through import.meta exists in the bundle", () => {
+  // `new URL("file", import.meta.url)`, optionally with a different literal for the source layout.
+  const reference =
+    /new URL\(\s*(?:import\.meta\.url\.endsWith\("\.ts"\)\s*\?\s*"[^"]+"\s*:\s*)?"([^"]+)",\s*import\.meta\.url,?\s*\)/g;
+  const targets: URL[] = [];
+  for (const input of bundle.inputs.filter((path) => !path.includes("node_modules/"))) {
+    const text = readFileSync(join(root, input), "utf8");
+    const unchecked = input.startsWith("node-runtime/") ? text.replaceAll(reference, "") : text;
+    assert.ok(!unchecked.includes("import.meta"), `${input} uses import.meta in a form that this test can't check`);
+    const base = pathToFileURL(join(bundle.directory, input.replace("node-runtime/", "")));
+    for (const [, path = ""] of text.matchAll(reference)) targets.push(new URL(path, base));
+  }
+  assert.ok(targets.some(({ href }) => href === pathToFileURL(bundle.entry).href));
+  assert.deepEqual(targets.filter((target) => !existsSync(target)).map(String), []);
 });
 
 test("programs are ASCII, which takes half the memory, and the licences of their libraries lie beside them", () => {

@@ -1,6 +1,7 @@
 /** Runs the drill that is due in a process of its own, so that its memory and its work aren't the node's. */
 import { spawn } from "node:child_process";
 import type { Logger } from "pino";
+import { failureReason } from "../../common/failure-reason.ts";
 import { drillResult, type DrillResult } from "../latest.ts";
 import { nodeCommand } from "./throwaway-node.ts";
 
@@ -32,7 +33,7 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
     out += text;
   });
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    errors = (errors + text).slice(-4_000);
+    errors = (errors + text).slice(-16_000);
     for (const line of text.trim().split("\n")) log.debug({ component: "drill" }, line);
   });
   const limit = AbortSignal.any([signal, AbortSignal.timeout(timeoutMilliseconds)]);
@@ -56,7 +57,7 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
   if (problem !== undefined) return failed(problem);
   if (signal.aborted) return failed("the node was stopped while the drill ran");
   if (limit.aborted) return failed(`it took longer than backup.drill.timeout (${timeoutMilliseconds / 1000} s)`);
-  return resultIn(out) ?? failed(errors.trim().split("\n").at(-1) ?? "the drill said nothing");
+  return resultIn(out) ?? failed(failureReason(errors, child));
 }
 
 function resultIn(text: string): DrillResult | undefined {

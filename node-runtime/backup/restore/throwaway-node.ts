@@ -6,16 +6,20 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { engineOfNode, type NodeConfig, readNodeConfig } from "@quorumkit/schema";
+import { failureReason } from "../../common/failure-reason.ts";
 import { launcherFor } from "../../common/programs.ts";
 import { BackupError } from "../errors.ts";
 import type { StateOwner } from "../types.ts";
 
-/** The built package holds JavaScript, the repository TypeScript: the command has the extension of this file. */
+/** The bundle has no bin/ directory: its entry point is at the top (toolchain/bundle.ts). */
 export const nodeCommand = fileURLToPath(
-  new URL(`../../bin/quorumkit-node${import.meta.url.endsWith(".ts") ? ".ts" : ".js"}`, import.meta.url),
+  new URL(
+    import.meta.url.endsWith(".ts") ? "../../bin/quorumkit-node.ts" : "../../quorumkit-node.mjs",
+    import.meta.url,
+  ),
 );
 const stopMilliseconds = 20_000;
-const keptErrors = 4_000;
+const keptErrors = 16_000;
 
 interface ThrowawayNode {
   /** Resolves when it says that it is ready. @throws BackupError restore-failed where it ends before */
@@ -52,7 +56,7 @@ export async function startThrowaway(
       signal.throwIfAborted();
       const waiting = new AbortController();
       const early = ended.then(() => {
-        throw new BackupError("restore-failed", `the restored node did not start: ${lastLine(errors)}`);
+        throw new BackupError("restore-failed", `the restored node did not start: ${failureReason(errors, child)}`);
       });
       const given = once(signal, "abort", { signal: waiting.signal }).then(() => {
         signal.throwIfAborted();
@@ -92,16 +96,6 @@ function isReadyRecord(line: string): boolean {
   } catch {
     return false;
   }
-}
-
-function lastLine(text: string): string {
-  return (
-    text
-      .trim()
-      .split("\n")
-      .at(-1)
-      ?.replace(/^quorumkit-node: /, "") ?? "it said nothing"
-  );
 }
 
 interface ThrowawayPorts {
