@@ -26,7 +26,7 @@ test("a process on several files takes a changed one over, and a refused one is 
   // In one step: a busy machine may pause between emptying a file and filling it for longer than a node waits.
   const change = (text: string) => replaceFile(hot, text, 0o600);
   await change("{}\n");
-  const node = await startNodeProcess(t, cold, {}, ["--config", hot, "--watch"]);
+  const node = await startNodeProcess(t, cold, {}, { args: ["--config", hot, "--watch"] });
   const url = `http://127.0.0.1:${port}`;
   const config = async () => (await call(url, "/api/v1/ready")).body["config"] as ConfigPart;
   // On a busy machine a node sheds requests for a moment when it has just started.

@@ -6,14 +6,12 @@ import { openSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import { fillDisk, mountDisk, unmountDisk } from "../../test/support/disk.ts";
 import { freePorts } from "../../test/support/ports.ts";
+import { nodeCommand } from "../../test/support/runtime.ts";
 import { temporaryFolder } from "../../test/support/temporary.ts";
 import { until } from "../../test/support/until.ts";
 import { type Answer, call } from "./test-support.ts";
-
-const program = fileURLToPath(new URL("../bin/quorumkit-node.ts", import.meta.url));
 
 /** A node whose standard output is a file on the disk of its data, as `pulumi up` starts one. */
 class Node {
@@ -61,7 +59,7 @@ class Node {
   }
 
   async start(): Promise<ChildProcess> {
-    const child = spawn(process.execPath, [program, "start", "--config", join(this.folder, "node.json")], {
+    const child = spawn(process.execPath, [nodeCommand, "start", "--config", join(this.folder, "node.json")], {
       stdio: ["ignore", openSync(this.output, "a"), "inherit"],
     });
     this.#running = child;

@@ -6,6 +6,7 @@ import { SignJWT } from "jose";
 import { stringify } from "yaml";
 import { startTestProvider } from "../http/access/tokens/test-provider.ts";
 import { freePorts } from "../../test/support/ports.ts";
+import { nodeCommand } from "../../test/support/runtime.ts";
 import { until } from "../../test/support/until.ts";
 import { startNodeProcess } from "./test-process.ts";
 import { findTraces, secrets } from "./test-secrets.ts";
@@ -204,7 +205,7 @@ test("no secret is in an answer, a log, an error or a metric", { timeout: 240_00
       };
       await writeFile(file, stringify(config));
       for (const [path, text] of Object.entries(variant.files)) await writeFile(path, text);
-      const node = await startNodeProcess(inner, file, variant.environment);
+      const node = await startNodeProcess(inner, file, variant.environment, { program: nodeCommand });
       const url = `http://127.0.0.1:${port}`;
       const admin = { authorization: `Bearer ${secrets["security.adminToken"]}` };
 

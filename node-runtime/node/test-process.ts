@@ -4,7 +4,7 @@ import { once } from "node:events";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
-const program = fileURLToPath(new URL("../bin/quorumkit-node.ts", import.meta.url));
+const sourceProgram = fileURLToPath(new URL("../bin/quorumkit-node.ts", import.meta.url));
 
 /** A node that runs. */
 export interface NodeProcess {
@@ -17,14 +17,17 @@ export interface NodeProcess {
   stop: () => Promise<number | null>;
 }
 
-/** Starts the command, with further words behind it; it is stopped when the test ends. Resolves when the node is ready. */
+/**
+ * Starts a node, which is stopped when the test ends. Resolves when the node is ready.
+ * @param options.program system tests pass the bundle; unit tests run the source and need no build
+ */
 export async function startNodeProcess(
   test: Pick<TestContext, "after">,
   configFile: string,
   environment: Readonly<Record<string, string>>,
-  further: readonly string[] = [],
+  { args = [], program = sourceProgram }: { args?: readonly string[]; program?: string } = {},
 ): Promise<NodeProcess> {
-  const child = spawn(process.execPath, [program, "start", "--config", configFile, ...further], {
+  const child = spawn(process.execPath, [program, "start", "--config", configFile, ...args], {
     env: { PATH: process.env["PATH"] ?? "", ...environment },
     stdio: ["ignore", "pipe", "pipe"],
   });

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Browser, Page } from "playwright-core";
 import { openPage, startBrowser } from "./browser.ts";
+import { runtimeVersion } from "../support/runtime.ts";
 import { startNode } from "./node.ts";
 
 let browser: Browser;
@@ -44,7 +45,7 @@ test("what the node is, how it is, and its load", async () => {
   await shows(page, "#node-id", "coordinator-1");
   await shows(page, "#state", "Healthy");
   assert.equal(await page.title(), "Healthy: coordinator-1");
-  await shows(page, "#subtitle", "system coordinator · cluster build-farm · leader · version 0.1.0");
+  await shows(page, "#subtitle", `system coordinator · cluster build-farm · leader · version ${runtimeVersion}`);
   assert.equal(await fact(page, "Cluster"), "build-farm");
   assert.equal(await fact(page, "Role"), "member, leader in term 1");
   assert.equal(await fact(page, "API"), node.url.replace("http://", ""));
@@ -191,7 +192,7 @@ test("a node that is gone is said to be gone, and is found again", async () => {
 test("a workload that has no tasks shows none", async () => {
   await using node = await startNode({ system: "maif" });
   const { page, problems } = await openPage(browser, node.url);
-  await shows(page, "#subtitle", "system maif · cluster default · leader · version 0.1.0");
+  await shows(page, "#subtitle", `system maif · cluster default · leader · version ${runtimeVersion}`);
   await shows(
     page,
     "#reasons li",

@@ -4,7 +4,8 @@ import { once } from "node:events";
 import { mkdir, open, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { provideEtcd, root } from "../support/toolchain.ts";
+import { nodeCommand } from "../support/runtime.ts";
+import { provideEtcd } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { askJson } from "../support/ask.ts";
 import { testAuthority, writeCertificate } from "../support/certificates.ts";
@@ -40,7 +41,7 @@ export interface ClusterOptions {
   moreOf?: (place: number) => Sections;
   /** Done when the hosts are there, before any node starts. */
   prepare?: (cluster: Cluster) => Promise<void>;
-  /** The program of the nodes. Default: this repository's. */
+  /** The program of the nodes. Default: the runtime under test. */
   entry?: string;
 }
 
@@ -153,7 +154,7 @@ export class Cluster {
 
   /** The command line of the node's program on its host. */
   commandOn(member: Member, ...args: readonly string[]): string[] {
-    const { entry = join(root, "node-runtime", "bin", "quorumkit-node.ts") } = this.#options;
+    const { entry = nodeCommand } = this.#options;
     return ["ip", "netns", "exec", member.host.namespace, process.execPath, entry, ...args];
   }
 

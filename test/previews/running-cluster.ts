@@ -7,6 +7,7 @@ import { attempt, type Ended, run } from "../support/command.ts";
 import { freePortBlock } from "../support/ports.ts";
 import { type Changes, makeProject, type Project } from "../support/pulumi-project.ts";
 import { type Job, type RunningForge, startForge } from "../support/stand-ins/forge.ts";
+import { runtimeDirectory } from "../support/runtime.ts";
 import { root } from "../support/toolchain.ts";
 
 export const stack = "shop";
@@ -68,7 +69,7 @@ export class PreviewedCluster implements AsyncDisposable {
   /** Another release of the runtime that this repository has; gives its folder. */
   async makeRelease(version: string): Promise<string> {
     const folder = join(this.project.directory, `runtime-${version}`);
-    await cp(join(root, "node-runtime"), folder, { recursive: true });
+    await cp(runtimeDirectory, folder, { recursive: true });
     const file = join(folder, "package.json");
     await writeFile(file, JSON.stringify({ ...(JSON.parse(await readFile(file, "utf8")) as object), version }));
     return folder;

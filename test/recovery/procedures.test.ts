@@ -2,11 +2,12 @@
 import assert from "node:assert/strict";
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { parse, stringify } from "yaml";
-import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
+import { nodeEnvironment } from "../support/running-cluster.ts";
+import { commandPath } from "../support/runtime.ts";
 import { damage, RecoveryCluster } from "./place.ts";
 import { attempt } from "../support/command.ts";
 
@@ -24,8 +25,7 @@ async function follow(t: TestContext, page: string, running: RecoveryCluster): P
   assert.ok(blocks.length > 0, page);
   const begin = performance.now();
   for (const block of blocks) {
-    const { PATH = "", ...env } = nodeEnvironment();
-    const options = { cwd: running.directory, env: { ...env, PATH: `${dirname(nodeCommand)}:${PATH}` } };
+    const options = { cwd: running.directory, env: { ...nodeEnvironment(), PATH: commandPath() } };
     const { code, stdout, stderr } = await attempt("sh", ["-e", "-c", block], options);
     assert.equal(code, 0, `${page}:\n${block}\n${stdout}${stderr}`);
   }

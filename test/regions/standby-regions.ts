@@ -11,6 +11,7 @@ import type { RegionStatus } from "../../node-runtime/regions/forms.ts";
 import { type Host, Network, processesOf } from "../faults/network.ts";
 import { askJson } from "../support/ask.ts";
 import { testAuthority, writeCertificate } from "../support/certificates.ts";
+import { nodeCommand, runtimeDirectory } from "../support/runtime.ts";
 import { provideEtcd, root } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 
@@ -119,7 +120,7 @@ export class StandbyRegions {
   async launch(name: Name): Promise<void> {
     for (const { folder, host } of [...this.#witnesses, ...this.#members].filter(({ region }) => region === name)) {
       await using log = await open(join(folder, "log.jsonl"), "a");
-      const program = [process.execPath, join(root, "node-runtime/bin/quorumkit-node.ts")];
+      const program = [process.execPath, nodeCommand];
       const child = spawn("ip", ["netns", "exec", host.namespace, ...program, "start", "--config", "node.yaml"], {
         cwd: folder,
         env: { PATH: process.env["PATH"], HOME: process.env["HOME"], QUORUMKIT_ETCD: this.#etcd },
@@ -185,7 +186,7 @@ export class StandbyRegions {
   /** `quorumkit regions …`, as a person calls it, at one region. */
   command(at: Name, ...words: string[]): Promise<{ code: number; out: string; err: string }> {
     const args = [join(root, "cli/quorumkit.mjs"), "regions", ...words, "--url", this.url(at)];
-    const env = { PATH: process.env["PATH"], QUORUMKIT_ADMIN_TOKEN: adminToken };
+    const env = { PATH: process.env["PATH"], QUORUMKIT_ADMIN_TOKEN: adminToken, QUORUMKIT_RUNTIME: runtimeDirectory };
     return new Promise((resolve) => {
       execFile(process.execPath, args, { env, maxBuffer: 2 ** 28 }, (error, out, err) => {
         resolve({ code: Number(error?.code ?? 0), out, err });

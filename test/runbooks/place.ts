@@ -4,12 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { symlink } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { alertInputOf, alertRules, rulesYaml, type RuleGroup } from "@quorumkit/alerts";
 import { attempt } from "../support/command.ts";
 import { type ObservedCluster, type ObservedOptions, startObservedCluster } from "../support/observed-cluster.ts";
-import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
+import { nodeEnvironment } from "../support/running-cluster.ts";
+import { commandPath } from "../support/runtime.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
 import { type Block, placeOf, readPage } from "./page.ts";
@@ -128,10 +129,9 @@ export class Place {
     for (const [name, meant] of Object.entries(names)) commands = commands.replaceAll(name, meant);
     using folder = temporaryFolder();
     await symlink(file, join(folder.path, "node.yaml"));
-    const { PATH = "", ...env } = nodeEnvironment();
     const script = `${preparation}\nNODE=${url}\nTOKEN=${adminToken}\n${commands}`;
     const strict = section === "Diagnosis" ? [] : ["-e"];
-    const options = { cwd: folder.path, env: { ...env, PATH: `${dirname(nodeCommand)}:${PATH}` } };
+    const options = { cwd: folder.path, env: { ...nodeEnvironment(), PATH: commandPath() } };
     const { code, stdout, stderr } = await attempt("bash", [...strict, "-c", script], options);
     const worked = section === "Diagnosis" ? findings.has(code) : code === 0;
     assert.ok(

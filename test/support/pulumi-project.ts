@@ -12,6 +12,7 @@ import {
   waitUntilGone,
 } from "../../components/provider/process/process-table.ts";
 import type { Need } from "../../toolchain/provide.mjs";
+import { runtimeDirectory } from "./runtime.ts";
 import { provideTools, root } from "./toolchain.ts";
 
 /** Sections of a spec as files have them. */
@@ -25,6 +26,7 @@ export function pulumiEnvironment(directory: string): Record<string, string> {
     PULUMI_CONFIG_PASSPHRASE: "test",
     PULUMI_HOME: join(directory, "home"),
     PULUMI_SKIP_UPDATE_CHECK: "true",
+    QUORUMKIT_RUNTIME: runtimeDirectory,
   };
 }
 

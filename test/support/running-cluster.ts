@@ -11,14 +11,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import { stringify } from "yaml";
 import { type Answer, askJson, type Question } from "./ask.ts";
 import { freePorts } from "./ports.ts";
+import { nodeCommand } from "./runtime.ts";
 import { until } from "./until.ts";
 
-/** The command as npm links it. */
-export const nodeCommand = fileURLToPath(new URL("../../node_modules/.bin/quorumkit-node", import.meta.url));
+export { nodeCommand };
 
 /** A place for a node: its file, its data, its ports. The node can be started there again and again. */
 export interface NodePlace {

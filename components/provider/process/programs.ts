@@ -103,8 +103,9 @@ const packageName = "@quorumkit/node-runtime";
 /** Beside the provider, where both are in the package `quorumkit`. */
 const packaged = join(import.meta.dirname, "..", "..", "..", "runtime", "package.json");
 
-/** Finds the runtime: `directory` where one is given, else the provider's own, else the package as the project sees it. */
-export function locateRuntime(directory: string | undefined): Runtime {
+/** Finds the runtime: the given directory, else QUORUMKIT_RUNTIME, else the provider's own, else the project's package. */
+export function locateRuntime(given: string | undefined): Runtime {
+  const directory = given ?? (process.env["QUORUMKIT_RUNTIME"] || undefined);
   if (directory === undefined && existsSync(packaged)) return readRuntime(packaged);
   const places = directory === undefined ? [process.cwd(), import.meta.dirname] : [directory];
   for (const place of places) {
