@@ -190,3 +190,30 @@ test("warns of a file with secrets that everybody may read, and of no other", as
   assert.deepEqual(await warningsOf(secret, 0o640), []);
   assert.deepEqual(await warningsOf(smallest, 0o644), []);
 });
+
+for (const [section, option, variable] of [
+  ["security", "admin_token", "QUORUMKIT_ADMIN_TOKEN"],
+  ["cluster", "join_token", "QUORUMKIT_JOIN_TOKEN"],
+] as const) {
+  test(`${variable} and ${variable}_FILE take precedence over the other form in the config file`, async (t) => {
+    const [configured, exported] = ["c".repeat(32), "e".repeat(32)];
+    const tokenFile = await fileOf(t, `${configured}\n`, "token");
+    const withFile = await fileOf(t, `${smallest}${section}: { ${option}_file: ${tokenFile} }\n`);
+    const withValue = await fileOf(t, `${smallest}${section}: { ${option}: ${exported} }\n`);
+    const withMissingFile = await fileOf(t, `${smallest}${section}: { ${option}_file: ${tokenFile}.missing }\n`);
+    const load = async (file: string, environment: Record<string, string>) => {
+      const { credentials, joinToken, checksum, warnings } = await loadConfig({ file, environment });
+      const overrides = warnings.filter(({ rule }) => rule === "environment").map(({ where }) => where);
+      return { token: credentials.adminToken ?? joinToken, checksum, overrides };
+    };
+
+    assert.deepEqual(await load(withFile, { [variable]: configured }), await load(withFile, {}));
+    for (const file of [withFile, withMissingFile]) {
+      const { token, overrides } = await load(file, { [variable]: exported });
+      assert.deepEqual([token, overrides], [exported, [`environment variable ${variable}`]]);
+    }
+    assert.equal((await load(withValue, { [`${variable}_FILE`]: tokenFile })).token, configured);
+    const both = await problemsOf(load(withFile, { [variable]: exported, [`${variable}_FILE`]: tokenFile }));
+    assert.match(both.join(), new RegExp(`^environment variable ${variable}_FILE: .* exclude each other`));
+  });
+}

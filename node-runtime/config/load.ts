@@ -5,6 +5,7 @@ import { type Overlay, readEnvironment } from "./environment.ts";
 import { exposedFiles } from "./exposed.ts";
 import { type ConfigFile, readConfigFile } from "./file.ts";
 import { ConfigError, fileProblem, type LocatedProblem } from "./problems.ts";
+import { applyOverlay } from "./token-overrides.ts";
 import { unsupportedProblems } from "./unsupported.ts";
 
 /** A config that can be run. */
@@ -55,12 +56,14 @@ export async function checkConfig(
 async function checkLayers(source: ConfigSource) {
   const layers = await readConfigLayers(source.file);
   const overlay = readEnvironment(source.environment ?? {});
-  const { value, errors, warnings } = readNodeConfig(layOver(layers.value, overlay.value));
+  const merged = await applyOverlay(layers.value, overlay);
+  const { value, errors, warnings } = readNodeConfig(merged.value);
   const unsupported = value === undefined ? { errors: [], warnings: [] } : unsupportedProblems(value);
   const locate = locator(layers, overlay);
   const problems = [...overlay.problems, ...[...errors, ...unsupported.errors].map(locate)];
   if (value === undefined || problems.length > 0) throw new ConfigError(problems);
-  return { config: value, warnings: [...warnings, ...unsupported.warnings].map(locate), files: layers.files };
+  const located = [...warnings, ...unsupported.warnings].map(locate);
+  return { config: value, warnings: [...merged.warnings, ...located], files: layers.files };
 }
 
 function locator(layers: ConfigLayers, overlay: Overlay) {

@@ -75,7 +75,7 @@ export function environmentPage(options: readonly OptionNode[]): string {
     ),
   );
   rows.sort((a, b) => ((a[0] ?? "") < (b[0] ?? "") ? -1 : 1));
-  return `${notice}# Environment variables\n\nA variable takes precedence over the config file.\n\n${table(["Variable", "Option", "Type", "Meaning"], rows)}`;
+  return `${notice}# Environment variables\n\nA variable takes precedence over the config file. For the admin token and the join token this includes the other form: \`QUORUMKIT_ADMIN_TOKEN\` overrides \`security.admin_token_file\`, with a warning if the tokens differ.\n\n${table(["Variable", "Option", "Type", "Meaning"], rows)}`;
 }
 
 /** The page of presets: what each one sets over the defaults. */
