@@ -196,6 +196,15 @@ describe("a preview", () => {
     });
   });
 
+  test("finds the new cluster ID after a restore, and the update records it", async () => {
+    const old = { ...state(5), clusterId: "before-the-restore" };
+    assert.deepEqual(await handler.diff(context, "orders", old, inputsFor(5)), {
+      changes: [{ path: "clusterId", kind: "update", input: false }],
+      notes: ["records the new cluster ID c1"],
+    });
+    assert.equal((await handler.update(context, "orders", old, inputsFor(5)))["clusterId"], "c1");
+  });
+
   test("keeps the id of the cluster known", () => {
     assert.deepEqual(handler.foresee?.(state(3), inputsFor(5)), { clusterId: "c1" });
   });

@@ -7,7 +7,7 @@ import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Difference, Handler, Properties } from "../core/handler.ts";
 import { durationInput, kindOf } from "../core/inputs.ts";
-import { handingOver, lookAround, waitForCluster } from "./formation.ts";
+import { handingOver, isView, lookAround, waitForCluster } from "./formation.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, recordedToken } from "./node-api.ts";
 import { prepareRemovals, removeMembers } from "./remove-members.ts";
 
@@ -52,6 +52,10 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, patience = 10_000
       const sightings = await lookAround(connect(inputs.cluster, inputs.joinToken), inputs.nodes, signal);
       const down = sightings.filter(({ answer }) => answer?.ready !== true).map(({ node }) => node.id);
       const notes = [...down.map((id) => `waits for ${id}, which is not ready`), ...handingOver(sightings)];
+      // A restore or a quorum recovery gives the same nodes a new cluster ID.
+      const ids = sightings.flatMap(({ view }) => (isView(view) ? [view.clusterId] : []));
+      const newId = ids.find((id) => id !== old["clusterId"]);
+      if (newId !== undefined) notes.push(`records the new cluster ID ${newId}`);
       return { changes: notes.length === 0 ? [] : [{ path: "clusterId", kind: "update", input: false }], notes };
     },
 

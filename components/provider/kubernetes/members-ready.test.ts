@@ -318,6 +318,13 @@ describe("a preview", () => {
     assert.deepEqual(await handler.diff(context, "id", state(), inputs({ readyTimeout: "9m" })), none);
   });
 
+  test("finds the new cluster ID after a restore, and the update records it", async () => {
+    const old = { ...state(), clusterId: "before-the-restore" };
+    const { changes } = await handler.diff(context, "id", old, inputs());
+    assert.deepEqual(changes, [{ path: "clusterId", kind: "update", input: false }]);
+    assert.equal((await handler.update(context, "id", old, inputs()))["clusterId"], "c1");
+  });
+
   test("waits for what is made anew", async () => {
     const { changes } = await handler.diff(context, "id", state(), inputs({ rolls: "b" }));
     assert.deepEqual(changes, [{ path: "rolls", kind: "update", input: true }]);

@@ -149,9 +149,8 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       const lines = await withWatch(inputs, async (watch) => {
         const { clusterId, lines } = await watch.look(signal, { nudge: false });
         if (clusterId === undefined) return lines;
-        // The other regions have come since the last update: there is an id to record.
-        const found = inputs.elsewhere !== undefined && old["clusterId"] !== clusterId;
-        return found ? [] : undefined;
+        // The ID changes with a restore, and when the other regions of a stretched cluster have joined.
+        return old["clusterId"] === clusterId ? undefined : [];
       }).catch((error: unknown) => {
         if (error instanceof ForeignClusterError) return [error.message];
         throw error;
