@@ -162,6 +162,7 @@ async function drill(context: Context): Promise<void> {
 async function listSetAside(context: Context): Promise<void> {
   const { calls, token, output } = context;
   const { url } = placeOf(context, context.options.region);
+  let uncertain = 0;
   for (let cursor: string | null = ""; cursor !== null;) {
     const path: string = `${regionsPath}/set-aside?cursor=${encodeURIComponent(cursor)}`;
     const page = await calls.json({ url, path, token, answer: setAsideForm, timeoutMilliseconds });
@@ -171,7 +172,11 @@ async function listSetAside(context: Context): Promise<void> {
         value === null || parseJson(value) === undefined ? JSON.stringify(value) : value.replaceAll(/[\r\n]/g, " ");
       output.out(`${JSON.stringify({ ...write, deleted: value === null }).slice(0, -1)},"value":${text}}`);
     }
+    uncertain += page.writes.filter((write) => write.uncertain).length;
     cursor = page.next_cursor;
+  }
+  if (uncertain > 0) {
+    output.err(`warning: ${count(uncertain, "line")} with "uncertain":true may not be lost writes; don't replay them`);
   }
 }
 

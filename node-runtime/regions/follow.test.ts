@@ -67,8 +67,27 @@ async function pair(t: TestContext, values: Record<string, string> = { "kv/a": "
 const many = (count: number, value: string) =>
   Object.fromEntries(Array.from({ length: count }, (_, index) => [`kv/${index}`, value]));
 
-const lostIn = async (store: Store) =>
-  Object.fromEntries((await listSetAside(store)).writes.map(({ key, value }) => [key, value]));
+/** The list by key. The value of an uncertain entry is wrapped, so that every comparison also checks the mark. */
+async function lostIn(store: Store): Promise<Record<string, unknown>> {
+  const { writes } = await listSetAside(store);
+  return Object.fromEntries(writes.map(({ key, value, uncertain }) => [key, uncertain ? { uncertain: value } : value]));
+}
+
+async function demote(store: Store): Promise<void> {
+  await stopWrites(store, await stateOf(store), { role: "standby" });
+}
+
+/** East fails over to west, and west to eu, before east has caught up. */
+async function failOverTwice(t: TestContext, unreplicated: Record<string, string | null>) {
+  const { east, west } = await pair(t, { "kv/a": "1", "kv/b": "1", "kv/c": "1" });
+  const eu = await openTestStore(t);
+  await write(east, unreplicated);
+  await write(await promote(west, 2), { "kv/c": "2", "kv/new": "2" });
+  await catchUp(eu, west);
+  await promote(eu, 3);
+  await demote(east);
+  return { east, eu };
+}
 
 test("keys and tasks are copied, also the largest, and nothing that is a region's own", async (t) => {
   const { east, west } = await pair(t, { "kv/a": "1", "tasks/task/1": "{}", "quotas/a": "1" });
@@ -149,11 +168,87 @@ test("the old primary, and a standby that had more, set aside just what the new 
   }
 });
 
+test("after two failovers, keys that the intermediate primary created are not listed as deleted", async (t) => {
+  const { east, eu } = await failOverTwice(t, { "kv/a": "lost", "kv/b": null });
+  await catchUp(east, eu);
+  assert.deepEqual(await keysOf(east), await keysOf(eu));
+  assert.deepEqual(await lostIn(east), { "kv/a": "lost", "kv/b": null });
+});
+
+test("after two failovers and a compaction, deletions are marked as uncertain", async (t) => {
+  const { east, eu } = await failOverTwice(t, { "kv/a": "lost", "kv/b": null });
+  await east.compact((await readState(east)).now);
+  await catchUp(east, eu);
+  const deleted = { uncertain: null };
+  assert.deepEqual(await lostIn(east), { "kv/a": "lost", "kv/b": deleted, "kv/new": deleted });
+});
+
+test("after one failover, a deletion is certain without the history", async (t) => {
+  const { east, west } = await pair(t);
+  await write(east, { "kv/a": null });
+  await write(await promote(west, 2), { "kv/new": "2" });
+  await demote(east);
+  await east.compact((await readState(east)).now);
+  await catchUp(east, west);
+  assert.deepEqual(await lostIn(east), { "kv/a": null });
+});
+
+test("a deletion is listed although the new primary has changed the key; a task removed by retention is not", async (t) => {
+  const { east, west } = await pair(t, { "kv/a": "1", "tasks/task/1": "{}" });
+  await write(east, { "kv/a": null, "tasks/task/1": null });
+  await write(await promote(west, 2), { "kv/a": "2" });
+  await demote(east);
+  await catchUp(east, west);
+  assert.deepEqual(await lostIn(east), { "kv/a": null });
+});
+
+test("a primary that its successor never followed lists only its own writes", async (t) => {
+  const { east, west } = await pair(t, { "kv/a": "1", "kv/b": "1", "kv/c": "1" });
+  const eu = await openTestStore(t);
+  await write(east, { "kv/only-eu": "1" });
+  await catchUp(eu, east);
+  await write(await promote(west, 2), { "kv/a": "lost", "kv/b": null });
+  await write(await promote(eu, 3), { "kv/c": "3" });
+  await demote(west);
+  await catchUp(west, eu);
+  assert.deepEqual(await lostIn(west), { "kv/a": "lost", "kv/b": null });
+});
+
+test("a standby marks a value as uncertain if its batch spans the fork and the new primary has changed the key", async (t) => {
+  const { east, west } = await pair(t);
+  const eu = await openTestStore(t);
+  await write(east, { "kv/replicated": "1" });
+  await catchUp(west, east);
+  await write(east, { "kv/a": "lost" });
+  await catchUp(eu, east);
+  await write(east, { "kv/later": "lost" });
+  await catchUp(eu, east);
+  await write(await promote(west, 2), { "kv/replicated": "2" });
+  await catchUp(eu, west);
+  assert.deepEqual(await lostIn(eu), { "kv/a": "lost", "kv/later": "lost", "kv/replicated": { uncertain: "1" } });
+});
+
+test("everything that differs from a restored primary is uncertain", async (t) => {
+  const { east } = await pair(t, { "kv/a": "1", "kv/b": "1" });
+  await write(east, { "kv/a": "undone", "kv/b": null });
+  const restored = await openTestStore(t);
+  await write(restored, { "kv/a": "1", "kv/b": "1" });
+  await demote(east);
+  await catchUp(east, await promote(restored, 2));
+  assert.deepEqual(await lostIn(east), { "kv/a": { uncertain: "undone" }, "kv/b": { uncertain: null } });
+});
+
+test("entries that an earlier version stored are listed as uncertain", async (t) => {
+  const store = await openTestStore(t);
+  await write(store, { "regions/set-aside/keys/0000000001/digest": "kv/a" });
+  assert.deepEqual(await lostIn(store), { "kv/a": { uncertain: null } });
+});
+
 test("data that a standby had before it followed anybody is set aside, not dropped", async (t) => {
   const [{ east }, eu] = [await pair(t), await openTestStore(t)];
   await write(eu, { "kv/own": "1" });
   await catchUp(eu, east);
-  assert.deepEqual([await keysOf(eu), await lostIn(eu)], [{ "kv/a": "1" }, { "kv/own": "1" }]);
+  assert.deepEqual([await keysOf(eu), await lostIn(eu)], [{ "kv/a": "1" }, { "kv/own": { uncertain: "1" } }]);
 });
 
 test("a node that no longer leads writes nothing into the copy", async (t) => {

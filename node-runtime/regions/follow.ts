@@ -1,12 +1,12 @@
 /** A standby's end of the stream. */
 import type { Logger } from "pino";
-import { RevisionCompactedError } from "../store/errors.ts";
 import type { Store } from "../store/store.ts";
 import { copiedPrefixes, isEmpty, pagesBetween } from "./copied.ts";
 import { Copy } from "./copy.ts";
-import { type Change, type Line, type Position, positionForm, sameSource } from "./forms.ts";
-import { countSetAside, setAside } from "./set-aside.ts";
-import { type HeldState, stateKey } from "./state.ts";
+import { type Divergence, findDivergence } from "./divergence.ts";
+import type { Change, Line, Position } from "./forms.ts";
+import { countSetAside, setAside, type UnreplicatedWrite } from "./set-aside.ts";
+import type { HeldState } from "./state.ts";
 
 type Head = Extract<Line, { type: "head" }>;
 type Entries = Extract<Line, { type: "entries" }>;
@@ -56,16 +56,16 @@ export async function follow({ store, state, open, log }: Following): Promise<vo
 async function beginImage(store: Store, copy: Copy, head: Head, log: Following["log"]): Promise<Image> {
   const { position, seeding } = copy.state;
   if (position === null && (seeding || (await isEmpty(store)))) return seed(copy);
-  const surplus = await surplusOf(store, copy.state, head);
+  const divergence = await findDivergence(store, copy.state, head);
   return {
     entries: async (line) => {
-      const { changes, lost } = await differences(store, line, surplus);
+      const { changes, lost } = await differences(store, line, divergence);
       await setAside(copy, position?.epoch ?? 0, lost);
       await copy.stage(changes);
     },
     changes: (changes) => copy.stage(changes),
     whole: async () => {
-      const count = surplus === undefined ? 0 : await countSetAside(store, copy);
+      const count = divergence === undefined ? 0 : await countSetAside(store, copy);
       if (count > 0)
         log.warn({ count }, "writes that the primary never got are set aside: quorumkit regions set-aside");
     },
@@ -85,60 +85,33 @@ async function seed(copy: Copy): Promise<Image> {
   };
 }
 
-/** What this region has changed after this revision of its own store, the primary may never have got. */
-interface Surplus {
-  readonly after: number;
-  /** Whether the primary's keys were once here: then one that is missing was deleted. */
-  readonly related: boolean;
-}
-
-/** Undefined where the copy is only behind. In doubt it says too much. */
-async function surplusOf(store: Store, state: HeldState, { source, forks }: Head): Promise<Surplus | undefined> {
-  const { position } = state;
-  if (position === null) return { after: 0, related: false };
-  if (sameSource(position, source)) return undefined;
-  const fork = forks.find((each) => sameSource(each, position));
-  if (fork === undefined) return { after: 0, related: true };
-  if (position.revision <= fork.revision) return undefined;
-  return { after: position.life === state.life ? fork.revision : await revisionAt(store, state, fork), related: true };
-}
-
-/** The latest revision of a standby's store at which it had not passed the fork; 0 where the history doesn't tell. */
-async function revisionAt(store: Store, state: HeldState, fork: Position): Promise<number> {
-  let found = 0;
-  try {
-    const fromRevision = (await store.status()).compactRevision + 1;
-    for await (const { revision, events } of store.watch({ key: stateKey, fromRevision })) {
-      for (const event of events) {
-        if (event.type !== "put") continue;
-        const then = positionForm.safeParse((JSON.parse(event.entry.value) as { position: unknown }).position).data;
-        if (then !== undefined && sameSource(then, fork) && then.revision <= fork.revision) found = revision;
-      }
-      if (revision >= state.revision) break;
-    }
-  } catch (error) {
-    if (!(error instanceof RevisionCompactedError)) throw error;
-  }
-  return found;
-}
-
-/** What makes this region's keys of an interval the primary's, and what of its own is lost by that. */
-async function differences(store: Store, { start, end, entries }: Entries, surplus: Surplus | undefined) {
+/** Returns the changes that make this region's keys of an interval equal the primary's, and the writes that they undo. */
+async function differences(store: Store, { start, end, entries }: Entries, divergence: Divergence | undefined) {
   const theirs = new Map(entries.map(([key, value, inherited]) => [key, { value, inherited }]));
   const changes: Change[] = [];
-  const lost: Change[] = [];
+  const lost: UnreplicatedWrite[] = [];
   for await (const page of pagesBetween(store, start, end)) {
     for (const { key, value, modRevision } of page.entries) {
-      const wanted = theirs.get(key)?.value ?? null;
+      const { value: wanted = null, inherited = false } = theirs.get(key) ?? {};
       theirs.delete(key);
       if (wanted === value) continue;
       changes.push([key, wanted]);
-      if (surplus !== undefined && modRevision > surplus.after) lost.push([key, value]);
+      if (divergence === undefined || modRevision <= divergence.replicatedUpTo) continue;
+      lost.push({
+        key,
+        value,
+        certain: (divergence.direct && inherited) || modRevision > divergence.unreplicatedAfter,
+      });
     }
   }
   for (const [key, { value, inherited }] of theirs) {
     changes.push([key, value]);
-    if (surplus?.related === true && inherited) lost.push([key, null]);
+    if (divergence === undefined) continue;
+    // A key that is missing here was either deleted here or created after the fork, possibly by an intermediate primary.
+    const deletedAt = divergence.deletions.get(key);
+    const certain = (divergence.direct && inherited) || (deletedAt ?? 0) > divergence.unreplicatedAfter;
+    const possible = deletedAt !== undefined || (inherited && divergence.deletionsIncomplete);
+    if (certain || possible) lost.push({ key, value: null, certain });
   }
   return { changes, lost };
 }

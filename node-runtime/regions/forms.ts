@@ -130,6 +130,11 @@ export const setAsideForm = z.object({
     z.object({
       epoch: z.int().describe("Of the primary that answered it"),
       key: z.string().describe("kv/KEY, or tasks/task/ID"),
+      // Nodes of earlier versions don't send it, and their lists may contain guesses.
+      uncertain: z
+        .boolean()
+        .default(true)
+        .describe("True if the key differs from the primary's but this may not be a lost write. Don't replay it"),
       value: z.string().nullable().describe("As JSON text; null where the key was deleted"),
     }),
   ),

@@ -70,8 +70,8 @@ test("without automated_failover a person fails over, and gets the writes that w
   await reaches("east", ({ set_aside: count, role }) => role === "standby" && count === 2);
   await has("east", "first");
   assert.deepEqual((await command("west", "set-aside", "--region", "east")).said.split("\n").toSorted(), [
-    '{"epoch":1,"key":"kv/first","deleted":true,"value":null}',
-    '{"epoch":1,"key":"kv/late","deleted":false,"value":{"text":"two\\nlines"}}',
+    '{"epoch":1,"key":"kv/first","uncertain":false,"deleted":true,"value":null}',
+    '{"epoch":1,"key":"kv/late","uncertain":false,"deleted":false,"value":{"text":"two\\nlines"}}',
   ]);
   assert.match((await command("west", "status")).said, /east: 2 writes set aside by a failover/);
   assert.equal((await command("west", "clear-set-aside", "--region", "east", "--count", "1")).code, 1);

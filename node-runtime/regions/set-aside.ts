@@ -8,26 +8,40 @@ import type { Copy } from "./copy.ts";
 import type { Change, setAsideForm } from "./forms.ts";
 
 const root = "regions/set-aside/";
-/** `<epoch>/<digest of the key>` below both: key and value may each be as long as the store allows. */
+/** `<epoch>/<digest of the key>` below each: key and value may each be as long as the store allows. */
 const keysPrefix = `${root}keys/`;
 const valuesPrefix = `${root}values/`;
+/** Marks the certain entries, so that those of versions that made no distinction count as uncertain. */
+const certainPrefix = `${root}certain/`;
 const countKey = `${root}count`;
 const pageWrites = 32;
 
-/** What clients wrote. Indexes, counts and the log of tasks follow from it. */
-const listedPrefixes = ["kv/", "tasks/task/"];
+export interface UnreplicatedWrite {
+  readonly key: string;
+  /** Null if the key was deleted. */
+  readonly value: string | null;
+  /** False if the history can't show that this is a write which the primary never received. */
+  readonly certain: boolean;
+}
 
-/** Done twice, it comes to the same. */
-export function setAside(copy: Copy, epoch: number, changes: readonly Change[]): Promise<void> {
-  const listed = changes.filter(([key]) => listedPrefixes.some((prefix) => key.startsWith(prefix)));
-  return copy.write(
-    listed.flatMap(([key, value]): Change[] => {
-      const name = `${String(epoch).padStart(10, "0")}/${createHash("sha256").update(key).digest("base64url")}`;
-      return [
-        [valuesPrefix + name, value],
-        [keysPrefix + name, key],
-      ];
-    }),
+/** Indexes, counts and the task log are derived data. Only retention deletes a task; a cancellation updates it. */
+function isClientWrite({ key, value }: UnreplicatedWrite): boolean {
+  return key.startsWith("kv/") || (key.startsWith("tasks/task/") && value !== null);
+}
+
+/** Idempotent. */
+export async function setAside(copy: Copy, epoch: number, writes: readonly UnreplicatedWrite[]): Promise<void> {
+  const listed = writes.filter(isClientWrite).map((write) => {
+    const digest = createHash("sha256").update(write.key).digest("base64url");
+    return { ...write, name: `${String(epoch).padStart(10, "0")}/${digest}` };
+  });
+  // Values come first: after a crash, a key without its value would be listed as a deletion.
+  await copy.write(listed.map(({ name, value }) => [valuesPrefix + name, value]));
+  await copy.write(
+    listed.flatMap(({ name, key, certain }): Change[] => [
+      [keysPrefix + name, key],
+      [certainPrefix + name, certain ? "true" : null],
+    ]),
   );
 }
 
@@ -51,6 +65,7 @@ export async function listSetAside(store: Store, cursor = ""): Promise<z.output<
     names.map(async (name, index) => ({
       epoch: Number.parseInt(name, 10),
       key: entries[index]?.value ?? "",
+      uncertain: (await store.get(certainPrefix + name)) === null,
       value: (await store.get(valuesPrefix + name))?.value ?? null,
     })),
   );
