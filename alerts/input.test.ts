@@ -47,8 +47,8 @@ test("regions change the rules only where they have a mode", () => {
   assert.deepEqual(alertsOf({ here: "west" }), alertsOf({}));
   assert.deepEqual(differing(stretched), ["NoLeader", "LoadBalancerNoLeader"]);
   assert.deepEqual(differing(standby), [
-    ...["RegionNoPrimary", "RegionWitnessesUnreachable", "RegionLagging", "RegionLagUnknown"],
-    ...["RegionWritesSetAside", "RegionDrillFailed", "RegionDrillOverTarget"],
+    ...["RegionNoPrimary", "RegionWitnessesUnreachable", "RegionWitnessDown", "RegionMultiplePrimaries"],
+    ...["RegionLagging", "RegionLagUnknown", "RegionWritesSetAside", "RegionDrillFailed", "RegionDrillOverTarget"],
   ]);
   assert.deepEqual([...new Set(standby.map(({ labels }) => labels["region"]))], ["west"]);
 });

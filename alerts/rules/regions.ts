@@ -33,6 +33,24 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
         "No majority of the witnesses of {{ $labels.cluster }} has answered this region for more than a minute: it can neither take writes nor take over.",
       when,
     },
+    // Without a quorum every witness fails the probe, and the previous alert fires instead.
+    "RegionWitnessDown/warning": {
+      expression: `max by (cluster, witness) (${node(metrics.regionWitnessUp)}) == 0 and on (cluster) ${most(metrics.regionWitnessed)} == 1`,
+      for: "5m",
+      summary: "A witness of {{ $labels.cluster }} is down",
+      description:
+        "No node of this region has reached the witness {{ $labels.witness }} of {{ $labels.cluster }} for five minutes. If another witness fails, writes stop.",
+      when,
+    },
+    // A probe during a switchover can see both the old and the new primary, but only once.
+    "RegionMultiplePrimaries/critical": {
+      expression: `${most(metrics.regionPrimaries)} > 1`,
+      for: "1m",
+      summary: "More than one region of {{ $labels.cluster }} is the primary",
+      description:
+        "{{ $value }} regions of {{ $labels.cluster }} accept writes as the primary, and their data diverges.",
+      when,
+    },
     "RegionLagging/warning": {
       ...lagging,
       expression: late,
@@ -59,7 +77,7 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
       for: "1m",
       summary: "A failover of {{ $labels.cluster }} has left writes behind",
       description:
-        "{{ $value }} writes that this region answered never reached the new primary of {{ $labels.cluster }}.",
+        "This region lists {{ $value }} writes that may not have reached the new primary of {{ $labels.cluster }}.",
       when,
     },
     "RegionDrillFailed/critical": {

@@ -53,6 +53,24 @@ function roleRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
         thresholds: plain(),
         trend: true,
       },
+      {
+        kind: "time-series",
+        title: "Witness availability",
+        description: "1 if a node of this region can read the lease through the witness. Writes need two of three.",
+        unit: units.number,
+        width: 18,
+        minimum: 0,
+        queries: [{ expression: `max by (witness) (${nodes(node.regionWitnessUp)})`, legend: "{{witness}}" }],
+        alerts: ["RegionWitnessDown"],
+      },
+      {
+        ...stat(node.regionPrimaries, "primaries"),
+        title: "Primaries",
+        description:
+          "Regions that accept writes, among those that this region reaches. More than one is a split brain.",
+        thresholds: badFrom(2, "red"),
+        alerts: ["RegionMultiplePrimaries"],
+      },
     ],
   };
 }
@@ -77,7 +95,7 @@ function copyRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
       {
         kind: "stat",
         title: "Writes set aside",
-        description: "Answered here before a failover, and never copied. They wait for somebody's decision.",
+        description: "Unreplicated writes that this region has listed after a failover, including uncertain ones.",
         unit: units.count,
         width: 6,
         queries: [{ expression: maximum(nodes(node.regionSetAside)), legend: "writes" }],

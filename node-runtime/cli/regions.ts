@@ -113,8 +113,10 @@ function problemsOf({ regions }: Overview): string[] {
         `${count(own?.set_aside ?? 0, "write")} set aside by a failover: quorumkit regions set-aside --region ${name}`,
     ].flatMap((problem) => (typeof problem === "string" ? [`${name}: ${problem}`] : [])),
   );
+  const primaries = regions.filter(({ status: own }) => own?.writable).map(({ name }) => name);
   return [
-    ...(regions.some(({ status: own }) => own?.writable) ? [] : ["no region that answers takes writes"]),
+    ...(primaries.length === 0 ? ["no region that answers takes writes"] : []),
+    ...(primaries.length > 1 ? [`split brain: ${primaries.join(" and ")} each accept writes as the primary`] : []),
     ...each,
   ];
 }

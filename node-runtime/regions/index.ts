@@ -13,6 +13,7 @@ import { Calls } from "./calls.ts";
 import { fencedStore } from "./fenced-store.ts";
 import type { Overview } from "./forms.ts";
 import { othersAt } from "./others.ts";
+import { startProbes } from "./probes.ts";
 import { drill } from "./procedures.ts";
 import { Region } from "./region.ts";
 import { settingsOf } from "./settings.ts";
@@ -53,6 +54,7 @@ export async function makeRegions({ config, store, metrics, log, leads, now }: R
   });
   registerGauges(metrics, region);
   let drills: Loop | undefined;
+  let probes: Loop | undefined;
   return {
     region,
     store: fencedStore(store, region.standing),
@@ -61,9 +63,10 @@ export async function makeRegions({ config, store, metrics, log, leads, now }: R
       await within(region.standing.look(), settings().timeout).catch(() => undefined);
       region.start();
       drills = drillOnSchedule(region, new Date(now()));
+      probes = startProbes(metrics, region);
     },
     close: async () => {
-      await Promise.all([calls.close(), drills?.close(), region.close()]);
+      await Promise.all([calls.close(), drills?.close(), probes?.close(), region.close()]);
     },
   };
 }

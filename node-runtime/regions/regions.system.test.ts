@@ -12,20 +12,26 @@ const token = "the-token-that-these-regions-share-0123";
 const headers = { authorization: `Bearer ${token}` };
 process.env["QUORUMKIT_ADMIN_TOKEN"] = token;
 
-type Name = "witness" | "east" | "west";
+type Name = "witness" | "other-witness" | "east" | "west";
 
 async function startRegions(t: TestContext, recovery: object = {}) {
-  const [witness = 0, east = 0, west = 0] = await freePorts(3);
-  const ports = { witness, east, west };
+  const [witness = 0, otherWitness = 0, east = 0, west = 0] = await freePorts(4);
+  const ports = { witness, "other-witness": otherWitness, east, west };
   const url = (name: Name) => `http://127.0.0.1:${ports[name]}`;
   const nodes = new Map<Name, TestNode>();
-  const start = async (name: Name, { empty = false } = {}) => {
+  const start = async (
+    name: Name,
+    { empty = false, witnessedBy = "witness" }: { empty?: boolean; witnessedBy?: Name } = {},
+  ) => {
     const multiRegion = {
-      ...{ mode: "standby", region: name, primary: "east", witnesses: [url("witness")], witness_token: token },
+      ...{ mode: "standby", region: name, primary: "east", witnesses: [url(witnessedBy)], witness_token: token },
       regions: (["east", "west"] as const).map((each) => ({ name: each, url: url(each) })),
       disaster_recovery: { lease: "6s", ...recovery },
     };
-    const config = { security: { admin_token: token }, ...(name === "witness" ? {} : { multi_region: multiRegion }) };
+    const config = {
+      security: { admin_token: token },
+      ...(name.endsWith("witness") ? {} : { multi_region: multiRegion }),
+    };
     const dataDirectory = (empty ? undefined : nodes.get(name)?.dataDirectory) ?? (await temporaryDirectory(t));
     nodes.set(name, await startTestNode(t, config, { dataDirectory, ports: { api: ports[name], metrics: 0 } }));
   };
@@ -49,11 +55,16 @@ async function startRegions(t: TestContext, recovery: object = {}) {
       20_000,
       async () => (await ask(name, `kv/${key}?consistency=stale`)).status === 200 || undefined,
     );
+  const reports = (name: Name, sample: string) =>
+    until(`${name} reports ${sample}`, 20_000, async () => {
+      const text = await (await fetch(`http://127.0.0.1:${nodes.get(name)?.metricsPort ?? 0}/metrics`)).text();
+      return text.includes(`\ncoordinator_${sample}\n`) || undefined;
+    });
   for (const name of ["witness", "east", "west"] as const) await start(name);
   await reaches("east", ({ writable }) => writable);
   assert.equal((await ask("east", "kv/first", "PUT", 1)).status, 200);
   await has("west", "first");
-  return { url, start, stop: async (name: Name) => nodes.get(name)?.stop(), ask, reaches, command, has };
+  return { url, start, stop: async (name: Name) => nodes.get(name)?.stop(), ask, reaches, command, has, reports };
 }
 
 test("without automated_failover a person fails over, and gets the writes that were left behind", async (t) => {
@@ -122,6 +133,25 @@ test("without witnesses writes stop, and go on in the same region; where they ha
   assert.equal((await command("east", "fail-over", "--to", "west", "--force")).code, 0);
   assert.equal((await ask("west", "kv/second", "PUT", 2)).status, 200);
   await has("east", "second");
+});
+
+test("two primaries with different witnesses both report the split brain, and the runbook's steps end it", async (t) => {
+  const { start, stop, ask, reaches, command, reports } = await startRegions(t);
+  await reports("west", "region_primaries 1");
+  await stop("west");
+  await start("other-witness");
+  await start("west", { witnessedBy: "other-witness" });
+  assert.equal((await command("west", "fail-over", "--to", "west", "--force")).code, 0);
+  for (const name of ["east", "west"] as const) {
+    assert.equal((await ask(name, `kv/${name}`, "PUT", 1)).status, 200);
+    await reports(name, "region_primaries 2");
+  }
+  assert.match((await command("east", "status")).said, /split brain: east and west each accept writes/);
+  await stop("west");
+  await start("west");
+  await reaches("west", ({ role, set_aside: count }) => role === "standby" && count === 1);
+  assert.match((await command("east", "set-aside", "--region", "west")).said, /"key":"kv\/west"/);
+  for (const name of ["east", "west"] as const) await reports(name, "region_primaries 1");
 });
 
 test("a switch ends the watches of the old primary, and their revisions are gone at the new one", async (t) => {

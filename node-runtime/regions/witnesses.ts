@@ -19,6 +19,8 @@ export interface WitnessedKey<Value> {
 export interface Witnesses {
   readonly primary: WitnessedKey<PrimaryRecord>;
   readonly drill: WitnessedKey<Drill>;
+  /** Reads the primary's record through each witness. One that runs but has no quorum is not up. Never throws. */
+  probe(): Promise<{ url: string; up: boolean }[]>;
 }
 
 interface WitnessSettings {
@@ -27,6 +29,8 @@ interface WitnessSettings {
   readonly token: string | undefined;
   readonly timeoutMilliseconds: number;
 }
+
+const pathOf = (cluster: string, name: string): string => `/api/v1/kv/regions/${cluster}/${name}`;
 
 export function witnessesAt(calls: Calls, settings: () => WitnessSettings): Witnesses {
   /** The one that answered last is asked first. */
@@ -38,7 +42,7 @@ export function witnessesAt(calls: Calls, settings: () => WitnessSettings): Witn
     expected: { code: string; answer: Answer },
   ): Promise<Answer> {
     const { cluster, urls, token, timeoutMilliseconds } = settings();
-    const path = `/api/v1/kv/regions/${cluster}/${name}`;
+    const path = pathOf(cluster, name);
     const reasons: string[] = [];
     // A write is sent once: sent again it would find its own revision, and say that somebody came first.
     const ordered = [...urls.slice(first), ...urls.slice(0, first)].slice(0, call.method === "PUT" ? 1 : undefined);
@@ -66,5 +70,18 @@ export function witnessesAt(calls: Calls, settings: () => WitnessSettings): Witn
       return (await ask(path, call, { code: "compare-failed", answer: {} })).mod_revision;
     },
   });
-  return { primary: key("primary", recordForm), drill: key("drill", drillForm) };
+  const probe: Witnesses["probe"] = () => {
+    const { cluster, urls, token, timeoutMilliseconds } = settings();
+    const call = { path: pathOf(cluster, "primary"), token, timeoutMilliseconds, answer: z.object({}) };
+    return Promise.all(
+      urls.map(async (url) => {
+        const up = await calls.json({ ...call, url }).then(
+          () => true,
+          (error: unknown) => error instanceof CallError && error.code === "not-found",
+        );
+        return { url, up };
+      }),
+    );
+  };
+  return { primary: key("primary", recordForm), drill: key("drill", drillForm), probe };
 }

@@ -9,6 +9,16 @@ export const regionMetrics = {
   regionPrimary: gauge("region_primary", "1 while this node's region takes writes, else 0."),
   regionEpoch: gauge("region_epoch", "Number of the latest primary that this node knows of; each switch adds one."),
   regionWitnessed: gauge("region_witnessed", "1 while the witnesses answer this node, else 0."),
+  regionWitnessUp: {
+    name: "region_witness_up",
+    type: "gauge",
+    help: "1 if this node's latest probe read the primary's lease through this witness (its URL), else 0.",
+    labels: ["witness"],
+  },
+  regionPrimaries: gauge(
+    "region_primaries",
+    "Number of regions that accept writes, among this node's own and those that responded to its latest probe.",
+  ),
   regionPrimaryAlive: gauge(
     "region_primary_alive",
     "1 while this node sees that some region renews the lease of the primary, else 0.",

@@ -113,6 +113,10 @@ export class StandbyRegions {
     return this.urls(name)[0] ?? "";
   }
 
+  witnessUrl(name: Name): string {
+    return this.#witnesses.filter(({ region }) => region === name).map(urlOf)[0] ?? "";
+  }
+
   metricsUrl(name: Name): string {
     return `http://${this.#host(name).address}:9090/metrics`;
   }

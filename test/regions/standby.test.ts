@@ -273,6 +273,34 @@ scene("the primary is killed", async (t) => {
   );
 });
 
+scene("a region that missed two primaries lists no invented deletions; its witness is reported as down", async () => {
+  const old = await regions.settled();
+  const witnessesDown = (count: number) =>
+    until(`the other regions report ${count} of 3 witnesses as down, and one primary`, 20_000, async () => {
+      for (const name of others(old)) {
+        const text = await (await fetch(regions.metricsUrl(name))).text();
+        const values = [...text.matchAll(/^coordinator_region_witness_up\{witness="(.*)"\} (\d)$/gm)];
+        const down = values.filter(([, , up]) => up === "0").map(([, url]) => url);
+        assert.deepEqual([values.length, down], [3, count === 0 ? [] : [regions.witnessUrl(old)]]);
+        assert.match(text, /^coordinator_region_witnessed 1$/m);
+        assert.match(text, /^coordinator_region_primaries 1$/m);
+      }
+      return true;
+    });
+  await witnessesDown(0);
+  await regions.kill(old);
+  const second = await regions.settled(others(old));
+  await writeAt([second]);
+  await witnessesDown(1);
+  const third = others(old).find((name) => name !== second) ?? second;
+  await succeeds(second, "switch", "--to", third);
+  await regions.launch(old);
+  await regions.settled();
+  await witnessesDown(0);
+  // The clients of this test never delete a key.
+  assert.doesNotMatch(await succeeds(old, "set-aside", "--region", old), /"deleted":true|"uncertain":true/);
+});
+
 scene("the primary is cut off: it stops by itself, and lists what it took meanwhile", async (t) => {
   const { lost } = await losePrimary(
     t,

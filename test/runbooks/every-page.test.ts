@@ -29,8 +29,8 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
   ],
   "needs a network that breaks": ["BreakerOpen", "LoadBalancerRetries", "MultipleLeaders", "NodeSuspected"],
   "needs several regions": [
-    ...["RegionNoPrimary", "RegionWitnessesUnreachable", "RegionLagging", "RegionLagUnknown"],
-    ...["RegionWritesSetAside", "RegionDrillFailed", "RegionDrillOverTarget"],
+    ...["RegionNoPrimary", "RegionWitnessesUnreachable", "RegionWitnessDown", "RegionMultiplePrimaries"],
+    ...["RegionLagging", "RegionLagUnknown", "RegionWritesSetAside", "RegionDrillFailed", "RegionDrillOverTarget"],
   ],
   "no situation is made for it yet": [
     ...["FaultToleranceFailure", "HealingRefused", "NginxDown", "PrometheusRuleFailures", "RedundancyReduced"],

@@ -3,6 +3,9 @@ import type { CasesOf, RuleCases } from "../case.ts";
 export const regionCases: CasesOf<"regions"> = ({ node, metrics: { node: metrics } }) => {
   const second = (metric: string) => node(metric, { instance: "orders-2" });
   const [alive, witnessed] = [node(metrics.regionPrimaryAlive), node(metrics.regionWitnessed)];
+  const witness = "https://witness.eu.example.com";
+  const witnessUp = (labels = {}) => node(metrics.regionWitnessUp, { witness, ...labels });
+  const primaries = node(metrics.regionPrimaries);
   const lagOf = (values: string, rpo = 300) => ({
     [node(metrics.regionLag)]: values,
     [node(metrics.regionLagThreshold)]: "30x10",
@@ -38,6 +41,47 @@ export const regionCases: CasesOf<"regions"> = ({ node, metrics: { node: metrics
       silent: [
         { about: "one node does", series: { [witnessed]: "0x6", [second(metrics.regionWitnessed)]: "1x6" }, at: "3m" },
         { about: "they elect a leader", series: { [witnessed]: "1 1 1 0 1" }, at: "3m" },
+      ],
+    },
+    "RegionWitnessDown/warning": {
+      fires: [
+        {
+          about: "one of the witnesses is down",
+          series: {
+            [witnessUp()]: "1 0x9",
+            [witnessUp({ witness: "https://witness.west.example.com" })]: "1x10",
+            [witnessed]: "1x10",
+          },
+          at: "7m",
+          alerts: [{ labels: { witness } }],
+        },
+      ],
+      silent: [
+        { about: "it restarts", series: { [witnessUp()]: "1 1 1 1 0 0 0 0 1", [witnessed]: "1x10" }, at: "7m" },
+        {
+          about: "another node reaches it",
+          series: { [witnessUp()]: "0x10", [witnessUp({ instance: "orders-2" })]: "1x10", [witnessed]: "1x10" },
+          at: "7m",
+        },
+        { about: "the witnesses have no quorum", series: { [witnessUp()]: "0x10", [witnessed]: "0x10" }, at: "7m" },
+      ],
+    },
+    "RegionMultiplePrimaries/critical": {
+      fires: [
+        {
+          about: "one node sees two primaries",
+          series: { [primaries]: "1 2x5", [second(metrics.regionPrimaries)]: "1x6" },
+          at: "3m",
+          alerts: [{ value: "2" }],
+        },
+      ],
+      silent: [
+        { about: "a switchover", series: { [primaries]: "1 1 1 2 1" }, at: "3m" },
+        {
+          about: "every node sees the same primary",
+          series: { [primaries]: "1x6", [second(metrics.regionPrimaries)]: "1x6" },
+          at: "3m",
+        },
       ],
     },
     "RegionLagging/warning": {
