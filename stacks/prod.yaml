@@ -15,7 +15,7 @@ resources:
 backup:
   # The preset turns backups and restore drills on. Each region has a bucket of its own, below; keys are those of the pods'
   # service account unless access_key_id and secret_access_key are given.
-  storage: { type: s3, bucket: coordinator-backups, region: us-west-2 }
+  storage: { type: s3 }
 target:
   kind: kubernetes
   kubernetes:

@@ -3,21 +3,32 @@ import type { z } from "zod";
 import type { backup } from "../concerns/backup.ts";
 import type { storage } from "../concerns/storage.ts";
 import { parseDuration } from "../kit/duration.ts";
+import type { Region } from "../regions.ts";
 import type { Rule } from "./rule.ts";
 
 interface Scope {
   backup: z.output<typeof backup>;
   storage: z.output<typeof storage>;
+  /** Only a cluster spec has this section. */
+  regions?: { mode?: string | undefined; list: readonly Region[] };
+}
+
+/** Whether regions.list[].backups.bucket replaces backup.storage.bucket in every region that has data. */
+export function regionsHaveOwnBuckets(regions: Scope["regions"]): boolean {
+  return (
+    regions?.mode !== undefined &&
+    regions.list.every(({ role, backups }) => role === "witness" || backups.bucket !== undefined)
+  );
 }
 
 export const backupRules: readonly Rule<Scope>[] = [
   {
     id: "s3-backups-need-a-bucket",
     severity: "error",
-    description: "Backups to S3 name their bucket.",
+    description: "Backups to S3 name their bucket, unless every region has its own.",
     reads: ["backup.enabled", "backup.storage.type", "backup.storage.bucket"],
-    check: ({ backup: { enabled, storage } }) =>
-      enabled && storage.type === "s3" && storage.bucket === undefined
+    check: ({ backup: { enabled, storage }, regions }) =>
+      enabled && storage.type === "s3" && storage.bucket === undefined && !regionsHaveOwnBuckets(regions)
         ? [
             {
               path: "backup.storage.bucket",

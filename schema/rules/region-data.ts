@@ -1,6 +1,7 @@
 /** Rules of a spec with `regions.mode`: where its data and its backups go. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 import { firstPrimaryOf, type Region, regionsWithData } from "../regions.ts";
+import { regionsHaveOwnBuckets } from "./backup.ts";
 import { threeRegions } from "./region-examples.ts";
 import { inEachRegion, withMode } from "./region-modes.ts";
 import type { Rule } from "./rule.ts";
@@ -57,6 +58,32 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
       backup: { storage: { type: "s3", bucket: "orders" } },
     }),
   }),
+  {
+    id: "region-buckets-override-backup-storage",
+    severity: "warning",
+    description: "backup.storage.bucket and backup.storage.region have no effect if every region has its own bucket.",
+    reads: ["regions.mode", "regions.here", "regions.list", "backup.storage"],
+    check: ({ regions, backup: { storage } }) => {
+      if (storage.type !== "s3" || !regionsHaveOwnBuckets(regions)) return [];
+      const own = regionsWithData(regions).filter(({ name }) => name === (regions.here ?? name));
+      const used = {
+        bucket: own.map(({ backups }) => backups.bucket),
+        region: own.map(({ name, machines }) => machines.region ?? name),
+      };
+      return (["bucket", "region"] as const)
+        .filter((option) => storage[option] !== undefined && own.length > 0 && !used[option].includes(storage[option]))
+        .map((option) => ({
+          path: `backup.storage.${option}`,
+          message: `backup.storage.${option} has no effect: each region writes to its regions.list[].backups.bucket, in its machines.region`,
+          want: "no value; to restore from a different bucket, use restore-data --from and --from-region",
+        }));
+    },
+    counterexample: threeRegions(
+      "standby",
+      ["west", "east", "eu"].map((name) => ({ backups: { bucket: `orders-${name}` } })),
+      { backup: { storage: { type: "s3", bucket: "orders-west-copy" } } },
+    ),
+  },
   withMode({
     id: "data-stays-under-its-law",
     description:

@@ -101,6 +101,7 @@ function stretchedPart(spec: ClusterSpec, region: Region): Part {
 function dataPart(spec: ClusterSpec, region: Region, mode: "stretched" | "standby"): Required<Omit<Part, "witnesses">> {
   const { backup, consensus, placement, regions, security } = spec;
   const { bucket } = region.backups;
+  // The rule region-buckets-override-backup-storage warns about the values that this replaces.
   const storage = bucket === undefined ? {} : { bucket, region: region.machines.region ?? region.name };
   return {
     spec: {
