@@ -5,6 +5,8 @@ export type BackupErrorCode =
   | "backup-not-found"
   /** The content isn't what was stored: truncated, changed, missing. */
   | "backup-damaged"
+  /** An object is in an archive tier, and must be restored from there before it can be read. */
+  | "backup-archived"
   /** Its node ended before it was whole. */
   | "backup-unfinished"
   /** Changes between the full backup and the time are missing. */

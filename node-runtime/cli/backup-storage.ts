@@ -15,14 +15,18 @@ import { tellingCodes } from "./restore.ts";
 export async function checkStorageCommand(files: readonly string[], output: Output): Promise<void> {
   const config = await configOfNode(files, output);
   const { storage } = config.backup;
-  const { place, warnings } = await tellingCodes(async () => {
+  const { place, warnings, leftovers } = await tellingCodes(async () => {
     await readBackupPassword(storage);
     return checkPlace({ storage, defaults: storageDefaults(config), dataDirectory: config.storage.dataDir });
   });
   for (const warning of warnings) output.err(output.style("yellow", warning));
   const parts = storage.type === "s3" ? ", also in parts" : "";
   const text = `backups can go to ${place}: an object was written, listed, read back and removed${parts}`;
-  printResult(output, { ok: true, place, warnings }, text);
+  printResult(
+    output,
+    { ok: true, place, warnings, leftovers },
+    leftovers === undefined ? text : `${text}\n${leftovers}`,
+  );
 }
 
 /** @throws CommandError */

@@ -20,6 +20,7 @@ const secretPaths = [
   "*.adminToken",
   "*.apiKeys",
   "*.secretAccessKey",
+  "*.sessionToken",
   "*.passwordHash",
 ];
 

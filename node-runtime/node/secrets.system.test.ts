@@ -55,7 +55,14 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
           primary: "a",
           witness_token: secrets["multiRegion.witnessToken"],
         },
-        backup: { storage: { ...bucket, access_key_id: accessKeyId, secret_access_key: secretKey } },
+        backup: {
+          storage: {
+            ...bucket,
+            access_key_id: accessKeyId,
+            secret_access_key: secretKey,
+            session_token: secrets["backup.storage.sessionToken"],
+          },
+        },
         artifacts: {
           storage: {
             s3: {
@@ -89,6 +96,7 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
         QUORUMKIT_JOIN_TOKEN: secrets["cluster.joinToken"],
         AWS_ACCESS_KEY_ID: accessKeyId,
         AWS_SECRET_ACCESS_KEY: secretKey,
+        AWS_SESSION_TOKEN: secrets["backup.storage.sessionToken"],
       },
       files: {},
     },

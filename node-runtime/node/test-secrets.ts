@@ -14,6 +14,7 @@ export const secrets = {
   "multiRegion.witnessToken": "SECRET-witness-token-Uo4Xd9hE-of-more-than-32-bytes",
   "backup.storage.accessKeyId": "SECRETBACKUPID1A2B3C",
   "backup.storage.secretAccessKey": "SECRET-backup-key-Tz9Bq4uF",
+  "backup.storage.sessionToken": "SECRET-session-token-Hw3Rn7cJ",
   "artifacts.storage.s3.accessKeyId": "SECRETOBJECTID4D5E6F",
   "artifacts.storage.s3.secretAccessKey": "SECRET-object-key-Nv1Cg5yR",
   /** What clients show, right or wrong. */

@@ -32,7 +32,7 @@ const storage = section(
       example: "production",
     }),
     region: option(z.string().min(1).max(63).optional(), {
-      description: "Region of the bucket.",
+      description: "Region of the bucket. Reads for a restore follow a redirect to a different region; writes do not.",
       apply: "hot",
       example: "us-west-2",
     }),
@@ -48,7 +48,8 @@ const storage = section(
       example: true,
     }),
     accessKeyId: option(z.string().min(1).optional(), {
-      description: "Access key; that of the machine's role where none is given.",
+      description:
+        "Access key. If it is not set, the AWS SDK's default credential chain is used (profile, SSO, web identity, container or instance role).",
       apply: "hot",
       secret: true,
       env: ["AWS_ACCESS_KEY_ID"],
@@ -58,6 +59,12 @@ const storage = section(
       apply: "hot",
       secret: true,
       env: ["AWS_SECRET_ACCESS_KEY"],
+    }),
+    sessionToken: option(z.string().min(1).optional(), {
+      description:
+        "Session token of a temporary access key. It is not refreshed, so prefer a role for a running cluster. If the access key comes from AWS_ACCESS_KEY_ID, AWS_SESSION_TOKEN is used instead.",
+      apply: "hot",
+      secret: true,
     }),
     encryption: option(z.boolean().default(true), {
       description: "Encrypts backups before they leave the node.",

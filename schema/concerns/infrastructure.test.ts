@@ -156,7 +156,7 @@ test("secrets are marked", () => {
   const secrets = listOptions(schema).filter(({ details }) => details.secret === true);
   assert.deepEqual(
     secrets.map(({ path }) => path.join(".")),
-    ["backup.storage.accessKeyId", "backup.storage.secretAccessKey"],
+    ["backup.storage.accessKeyId", "backup.storage.secretAccessKey", "backup.storage.sessionToken"],
   );
 });
 

@@ -58,6 +58,23 @@ export const backupRules: readonly Rule<Scope>[] = [
     counterexample: { backup: { storage: { access_key_id: "example" } } },
   },
   {
+    id: "s3-session-token-needs-keys",
+    severity: "warning",
+    description: "session_token has an effect only together with access_key_id and secret_access_key.",
+    reads: ["backup.storage.accessKeyId", "backup.storage.sessionToken"],
+    check: ({ backup: { storage } }) =>
+      storage.sessionToken !== undefined && storage.accessKeyId === undefined
+        ? [
+            {
+              path: "backup.storage.sessionToken",
+              message: "backup.storage.session_token has no effect without backup.storage.access_key_id",
+              want: "all three values of the temporary credentials, or none of them",
+            },
+          ]
+        : [],
+    counterexample: { backup: { storage: { session_token: "example" } } },
+  },
+  {
     id: "backups-outlive-the-data-directory",
     severity: "warning",
     description: "A backup directory lies outside of data_dir, or it is lost together with what it backs up.",

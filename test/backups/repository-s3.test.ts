@@ -165,6 +165,15 @@ test("what the service refuses is told with what to do", async () => {
   }
 });
 
+test("a reader with the wrong region switches to the bucket's region", async () => {
+  const writer = await openRepository(settings("elsewhere"));
+  const full = await writer.writeFull(imageOf(new Map([["kv/a", "one"]]), 10, noon), testMaker);
+  await writer.close();
+  const reader = await openRepository({ ...settings("elsewhere", { region: "eu-west-9" }), create: false });
+  assert.deepEqual(await reader.list(), { backups: [full], problems: [] });
+  await reader.close();
+});
+
 test("a bucket without room is told, and nothing is left in it", async () => {
   using folder = temporaryFolder();
   const directory = join(folder.path, "small");

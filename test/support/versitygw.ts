@@ -38,6 +38,8 @@ export interface BucketsOptions {
   directory?: string;
   /** Address of this machine at which it is reached. Default: 127.0.0.1. */
   host?: string;
+  /** Lets buckets enable versioning and object lock. */
+  versioning?: boolean;
 }
 
 const startMilliseconds = 30_000;
@@ -45,7 +47,11 @@ const keptCharacters = 20_000;
 const owner: Credentials = { accessKeyId: "test-owner", secretAccessKey: "test-owner-secret" };
 
 /** Starts one and waits until it answers. @throws Error with what it wrote where it doesn't */
-export async function startBuckets({ directory, host = "127.0.0.1" }: BucketsOptions = {}): Promise<RunningBuckets> {
+export async function startBuckets({
+  directory,
+  host = "127.0.0.1",
+  versioning = false,
+}: BucketsOptions = {}): Promise<RunningBuckets> {
   const program = await provideVersitygw();
   const own = await mkdtemp(join(tmpdir(), "quorumkit-buckets-"));
   const buckets = directory ?? join(own, "buckets");
@@ -61,7 +67,8 @@ export async function startBuckets({ directory, host = "127.0.0.1" }: BucketsOpt
     ROOT_SECRET_ACCESS_KEY: owner.secretAccessKey,
   };
   // Metadata lies beside the objects and not in extended attributes, which a tmpfs needn't have.
-  const place = ["posix", "--sidecar", await folder(own, "metadata"), buckets];
+  const versions = versioning ? ["--versioning-dir", await folder(own, "versions")] : [];
+  const place = ["posix", "--sidecar", await folder(own, "metadata"), ...versions, buckets];
   const options = ["--port", address, "--iam-dir", people, "--iam-cache-disable", "--health", "/health"];
   const child = spawn(program, [...options, ...place], { env, stdio: ["ignore", "pipe", "pipe"] });
   const exited = once(child, "exit");

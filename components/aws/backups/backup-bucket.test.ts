@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { ours, refusalOf, run, Taker } from "../test-support.ts";
@@ -18,8 +18,10 @@ const allow = (Action: string[], resource: string, Condition?: object) => ({
   ...(Condition && { Condition }),
 });
 const reads = (bucket: string) => [
-  allow(["s3:GetObject"], `arn:aws:s3:::${bucket}/orders/*`),
-  allow(["s3:ListBucket"], `arn:aws:s3:::${bucket}`, { StringLikeIfExists: { "s3:prefix": "orders/*" } }),
+  allow(["s3:GetObject", "s3:GetObjectVersion"], `arn:aws:s3:::${bucket}/orders/*`),
+  allow(["s3:ListBucket", "s3:ListBucketVersions"], `arn:aws:s3:::${bucket}`, {
+    StringLikeIfExists: { "s3:prefix": "orders/*" },
+  }),
 ];
 
 test("without a copy there is one bucket and the role of the nodes", async () => {
@@ -171,11 +173,21 @@ test("the role allows what nodes call, and nothing else", async () => {
     CreateMultipartUpload: "PutObject",
     UploadPart: "PutObject",
     CompleteMultipartUpload: "PutObject",
+    HeadObject: "GetObject",
     ListObjectsV2: "ListBucket",
+    ListObjectVersions: "ListBucketVersions",
     ListMultipartUploads: "ListBucketMultipartUploads",
   };
-  const source = readFileSync(new URL("../../../node-runtime/backup/repository/bucket.ts", import.meta.url), "utf8");
-  const called = [...source.matchAll(/new (\w+)Command\(/g)].map(([, call = ""]) => `s3:${permissionOf[call] ?? call}`);
+  const folder = new URL("../../../node-runtime/backup/repository/", import.meta.url);
+  const source = readdirSync(folder)
+    .filter((name) => /^bucket[a-z-]*\.ts$/.test(name))
+    .map((name) => readFileSync(new URL(name, folder), "utf8"))
+    .join();
+  const calls = [...source.matchAll(/new (\w+)Command\(|paginate(\w+)\(/g)].map(
+    ([, call, paged]) => call ?? paged ?? "",
+  );
+  // A GetObject request with a VersionId needs its own permission.
+  const called = [...calls, "GetObjectVersion"].map((call) => `s3:${permissionOf[call] ?? call}`);
   const allowed = ((await make()).statements("b-writer-policy") as { Action: string[] }[]).flatMap(
     ({ Action }) => Action,
   );

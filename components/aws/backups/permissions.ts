@@ -20,14 +20,14 @@ function withKey({ kmsKeyArn, region }: Store, ...actions: string[]): Statement[
   return [{ Action: actions, Resource: [kmsKeyArn], Condition }];
 }
 
-/** What a restore needs. */
+/** What a restore needs, including one from the noncurrent versions of deleted objects. */
 export function reading(store: Store, folder: string): Statement[] {
   return [
-    { Action: ["s3:GetObject"], Resource: objectsOf(store, folder) },
+    { Action: ["s3:GetObject", "s3:GetObjectVersion"], Resource: objectsOf(store, folder) },
     // IfExists: S3 says that an object is missing only to who may list, and a read names no prefix. Nodes have to tell a
     // missing key of backups from a refusal.
     {
-      Action: ["s3:ListBucket"],
+      Action: ["s3:ListBucket", "s3:ListBucketVersions"],
       Resource: [arnOf(store)],
       Condition: { StringLikeIfExists: { "s3:prefix": `${folder}*` } },
     },
@@ -35,7 +35,7 @@ export function reading(store: Store, folder: string): Statement[] {
   ];
 }
 
-/** What nodes call beside that (node-runtime/backup/repository/bucket.ts). DeleteObject only hides a version. */
+/** What nodes call beside that (node-runtime/backup/repository/bucket*.ts). DeleteObject only hides a version. */
 export function writing(store: Store, folder: string): Statement[] {
   return [
     { Action: ["s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"], Resource: objectsOf(store, folder) },

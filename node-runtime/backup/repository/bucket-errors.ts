@@ -6,7 +6,7 @@ type Answer = readonly [BackupErrorCode, string];
 
 const keys: Answer = [
   "backup-permission",
-  "doesn't know these credentials: check backup.storage.access_key_id and backup.storage.secret_access_key",
+  "doesn't know these credentials: check backup.storage.access_key_id and backup.storage.secret_access_key, and for temporary credentials backup.storage.session_token or AWS_SESSION_TOKEN",
 ];
 const full: Answer = [
   "backup-storage-full",
@@ -15,6 +15,10 @@ const full: Answer = [
 const forbidden: Answer = [
   "backup-permission",
   "isn't allowed for these credentials: grant them s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject, s3:AbortMultipartUpload and s3:ListBucketMultipartUploads on it",
+];
+const forbiddenVersions: Answer = [
+  "backup-permission",
+  "denies these credentials access to object versions: grant them s3:ListBucketVersions and s3:GetObjectVersion on it",
 ];
 const wrongRegion: Answer = ["backup-config", "is in another region: set backup.storage.region to that one"];
 const unreachable: Answer = [
@@ -32,6 +36,10 @@ const known: Readonly<Record<string, Answer>> = {
   CredentialsProviderError: [
     "backup-config",
     "needs credentials: set backup.storage.access_key_id and backup.storage.secret_access_key, or give the machine a role",
+  ],
+  InvalidObjectState: [
+    "backup-archived",
+    "has moved an object to an archive tier: restore the object from the archive tier (aws s3api restore-object), and exclude this prefix from lifecycle transitions",
   ],
   AccessDenied: forbidden,
   AllAccessDisabled: forbidden,
@@ -97,11 +105,31 @@ export function bucketError(place: string, deed: string, error: unknown, checksu
       "backup-storage-unavailable" as const,
       `failed (${[name, code, message].filter((part) => part !== "").join(", ")}): look at the service, then run it again`,
     ];
-  const [kind, advice] = answer;
-  const right = answer === forbidden ? rights[deed.split(" ", 1)[0] ?? ""] : undefined;
+  const deniesVersions = answer === forbidden && /^(listing versions|reading a version)/.test(deed);
+  const [kind, advice] = deniesVersions ? forbiddenVersions : answer;
+  const right = answer === forbidden && !deniesVersions ? rights[deed.split(" ", 1)[0] ?? ""] : undefined;
   const what = right === undefined ? deed : `${deed} needs ${right}`;
   const detail = [what, code === "" ? name : code].filter((part) => part !== "" && part !== "Error").join(": ");
   return new BackupError(kind, `the bucket of ${place} ${advice} (${detail})`, { cause: error });
+}
+
+/** A missing bucket is a 404 too, but has its own error code. */
+export function isMissing(error: unknown): boolean {
+  const { name, status } = factsOf(error);
+  return name === "NoSuchKey" || name === "NoSuchVersion" || (name === "NotFound" && status === 404);
+}
+
+export function isPreconditionFailed(error: unknown): boolean {
+  const { name, status } = factsOf(error);
+  return name === "PreconditionFailed" || status === 412;
+}
+
+/** The bucket's real region, if the error says that the request went to a different one. */
+export function bucketRegionOf(error: unknown): string | undefined {
+  const { name, status } = factsOf(error);
+  if (known[name] !== wrongRegion && status !== 301 && status !== 307) return undefined;
+  const { $response, Region } = error as { $response?: { headers?: Record<string, string> }; Region?: string };
+  return $response?.headers?.["x-amz-bucket-region"] ?? Region;
 }
 
 export interface Facts {

@@ -1,81 +1,38 @@
 /** A repository in an S3 bucket. */
-import { createHash } from "node:crypto";
 import {
   AbortMultipartUploadCommand,
   type CompletedPart,
   CompleteMultipartUploadCommand,
   CreateMultipartUploadCommand,
-  DeleteObjectCommand,
-  GetObjectCommand,
   ListMultipartUploadsCommand,
   type ListMultipartUploadsCommandOutput,
-  ListObjectsV2Command,
-  paginateListObjectsV2,
   PutObjectCommand,
-  S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { ExponentialBackoff, handleWhen, retry } from "cockatiel";
-import { bucketError, factsOf } from "./bucket-errors.ts";
+import { bodyOf, BucketClient, type BucketStorage } from "./bucket-client.ts";
+import { createConditionally, createWithLock, supportsConditionalWrites } from "./bucket-create.ts";
+import { download } from "./bucket-download.ts";
+import { factsOf } from "./bucket-errors.ts";
+import { BucketSnapshot, listVersions, storedObject } from "./bucket-versions.ts";
 import { inParts } from "./content.ts";
-import type { BackupStorage, Place, StoredObject } from "./place.ts";
-
-function isMissing(error: unknown): boolean {
-  const { name, status } = factsOf(error);
-  return name === "NoSuchKey" || (name === "NotFound" && status === 404);
-}
-
-/** The object was there already. */
-function isTaken(error: unknown): boolean {
-  const { name, status } = factsOf(error);
-  return name === "PreconditionFailed" || status === 412;
-}
+import type { ObjectVersion, Place, StoredObject } from "./place.ts";
 
 /** S3 takes 10,000 parts of at least 5 MiB: objects of up to 80 GB. Two of them are in memory at most. */
 export const partBytes = 8 * 1024 * 1024;
-const attempts = 4;
-const connectMilliseconds = 5_000;
-/** Without a byte in between. */
-const silenceMilliseconds = 30_000;
-const answerMilliseconds = 120_000;
 /** For ending an upload that failed: a service that doesn't answer is asked again later. */
 const endMilliseconds = 10_000;
 
-/** S3 asks to come again when somebody else writes the same object at that moment. */
-const whileContended = retry(
-  handleWhen((error) => factsOf(error).name === "ConditionalRequestConflict"),
-  {
-    maxAttempts: 5,
-    backoff: new ExponentialBackoff({ initialDelay: 100 }),
-  },
-);
+interface BucketOptions {
+  /** For readers only: a writer with the wrong region should fail, not store data in an unintended region. */
+  readonly followRedirect?: boolean;
+  /** Opens a read-only view of the bucket as of this time. */
+  readonly versionsAt?: Date | undefined;
+}
 
-type BucketStorage = Pick<BackupStorage, "region" | "endpoint" | "checksums" | "accessKeyId" | "secretAccessKey"> & {
-  readonly bucket: string;
-};
-
-export function openBucket(storage: BucketStorage, prefix: string): Place {
-  const { region, endpoint, checksums, accessKeyId, secretAccessKey, bucket } = storage;
-  const mode = checksums === true ? "WHEN_SUPPORTED" : "WHEN_REQUIRED";
-  const client = new S3Client({
-    ...(region !== undefined || endpoint !== undefined ? { region: region ?? "us-east-1" } : {}),
-    // Services that aren't Amazon's often have no name for each bucket, nor the newer checksums.
-    ...(endpoint === undefined
-      ? {}
-      : { endpoint, forcePathStyle: true, requestChecksumCalculation: "WHEN_REQUIRED" as const }),
-    ...(checksums === undefined ? {} : { requestChecksumCalculation: mode, responseChecksumValidation: mode }),
-    ...(accessKeyId !== undefined && secretAccessKey !== undefined
-      ? { credentials: { accessKeyId, secretAccessKey } }
-      : {}),
-    maxAttempts: attempts,
-    requestHandler: {
-      connectionTimeout: connectMilliseconds,
-      socketTimeout: silenceMilliseconds,
-      requestTimeout: answerMilliseconds,
-      throwOnRequestTimeout: true,
-    },
-  });
-  return new BucketPlace(client, bucket, prefix);
+export function openBucket(storage: BucketStorage, prefix: string, options: BucketOptions = {}): Place {
+  const { followRedirect = false, versionsAt } = options;
+  const client = new BucketClient(storage, prefix);
+  return versionsAt === undefined ? new BucketPlace(client, followRedirect) : new BucketSnapshot(client, versionsAt);
 }
 
 /** One in parts. */
@@ -85,128 +42,123 @@ interface Upload {
   readonly UploadId: string | undefined;
 }
 
-class BucketPlace implements Place {
+export class BucketPlace implements Place {
   readonly description: string;
-  readonly #client: S3Client;
-  readonly #bucket: string;
-  readonly #prefix: string;
+  readonly client: BucketClient;
+  readonly #followRedirect: boolean;
   /** Uploads that failed and could not be ended then. */
   readonly #left = new Set<Upload>();
+  #conditionalWrites: boolean | undefined;
 
-  constructor(client: S3Client, bucket: string, prefix: string) {
-    this.#client = client;
-    this.#bucket = bucket;
-    this.#prefix = prefix === "" ? "" : `${prefix}/`;
-    this.description = `s3://${bucket}${prefix === "" ? "" : `/${prefix}`}`;
+  constructor(client: BucketClient, followRedirect: boolean) {
+    this.description = client.description;
+    this.client = client;
+    this.#followRedirect = followRedirect;
   }
 
-  async prepare(): Promise<boolean> {
-    return this.#try("opening it", async () => {
-      const command = new ListObjectsV2Command({ Bucket: this.#bucket, Prefix: this.#prefix, MaxKeys: 1 });
-      return ((await this.#client.send(command)).KeyCount ?? 0) > 0;
-    });
+  prepare(): Promise<boolean> {
+    // Some services omit KeyCount, so only an actual object counts.
+    const hasObjects = async (): Promise<boolean> => (await this.client.objects("", 1).next()).done !== true;
+    return this.client.run("opening it", () =>
+      this.#followRedirect ? this.client.followingRedirect(hasObjects) : hasObjects(),
+    );
   }
 
   async put(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
     const parts = inParts(content, partBytes);
-    const first = await this.#try(`writing ${name}`, () => parts.next());
+    const first = await this.client.run(`writing ${name}`, () => parts.next());
     const body = first.done === true ? Buffer.alloc(0) : first.value;
     if (body.length < partBytes) {
-      await this.#try(`writing ${name}`, async () => {
-        await this.#client.send(new PutObjectCommand({ ...this.#at(name), ...bodyOf(body) }));
+      await this.client.run(`writing ${name}`, async () => {
+        await this.client.s3.send(new PutObjectCommand({ ...this.client.address(name), ...bodyOf(body) }));
       });
     } else {
-      await this.#putParts(name, body, parts);
+      await this.putMultipart(name, body, parts);
     }
   }
 
   async putNew(name: string, content: Uint8Array): Promise<boolean> {
-    const command = new PutObjectCommand({ ...this.#at(name), ...bodyOf(content), IfNoneMatch: "*" });
-    return this.#try(`writing ${name}`, async () => {
-      try {
-        await whileContended.execute(() => this.#client.send(command));
-        return true;
-      } catch (error) {
-        if (isTaken(error)) return false;
-        throw error;
-      }
-    });
+    const create = (await this.supportsConditionalWrites(name)) ? createConditionally : createWithLock;
+    return this.client.run(`writing ${name}`, () => create(this.client, name, content));
   }
 
-  async get(name: string): Promise<AsyncIterable<Uint8Array> | undefined> {
-    return this.#try(`reading ${name}`, async () => {
-      try {
-        const { Body } = await this.#client.send(new GetObjectCommand(this.#at(name)));
-        return Body && this.#read(name, Body as AsyncIterable<Uint8Array>);
-      } catch (error) {
-        if (isMissing(error)) return undefined;
-        throw error;
-      }
-    });
+  /** The first call tests this with a temporary object beside `name`. */
+  async supportsConditionalWrites(name: string): Promise<boolean> {
+    this.#conditionalWrites ??= await this.client.run(`writing ${name}`, () =>
+      supportsConditionalWrites(this.client, name),
+    );
+    return this.#conditionalWrites;
   }
 
-  async list(folder: string): Promise<readonly StoredObject[]> {
-    return this.#try(`listing ${folder}`, async () => {
+  get(name: string): Promise<AsyncIterable<Uint8Array> | undefined> {
+    return download(this.client, { name });
+  }
+
+  list(folder: string): Promise<readonly StoredObject[]> {
+    return this.client.run(`listing ${folder}`, async () => {
       const objects: StoredObject[] = [];
-      const where = { Bucket: this.#bucket, Prefix: `${this.#prefix}${folder}/` };
-      for await (const { Contents = [] } of paginateListObjectsV2({ client: this.#client }, where)) {
-        for (const { Key, Size = 0, ETag = "" } of Contents) {
-          if (Key === undefined || Key.endsWith("/")) continue;
-          objects.push({ name: Key.slice(this.#prefix.length), sizeBytes: Size, tag: ETag });
-        }
+      for await (const object of this.client.objects(`${folder}/`)) {
+        if (object.Key === undefined || object.Key.endsWith("/")) continue;
+        objects.push(storedObject(object.Key.slice(this.client.prefix.length), object));
       }
       return objects;
     });
   }
 
-  async remove(name: string): Promise<void> {
-    await this.#try(`removing ${name}`, async () => {
-      await this.#client.send(new DeleteObjectCommand(this.#at(name)));
-    });
+  listVersions(start: string): Promise<readonly ObjectVersion[]> {
+    return listVersions(this.client, start);
+  }
+
+  remove(name: string): Promise<void> {
+    return this.client.run(`removing ${name}`, () => this.client.delete(name));
   }
 
   async endUnfinished(folder: string): Promise<void> {
-    await this.#try(`ending uploads to ${folder}`, async () => {
+    await this.client.run(`ending uploads to ${folder}`, async () => {
       // The names that backups have: other clusters and programs may use the bucket, too.
-      const where = { Bucket: this.#bucket, Prefix: `${this.#prefix}${folder}/${folder}-` };
+      const where = { Bucket: this.client.bucket, Prefix: `${this.client.prefix}${folder}/${folder}-` };
       let page: ListMultipartUploadsCommandOutput | undefined;
       do {
         const { NextKeyMarker: KeyMarker, NextUploadIdMarker: UploadIdMarker } = page ?? {};
-        page = await this.#client.send(new ListMultipartUploadsCommand({ ...where, KeyMarker, UploadIdMarker }));
+        page = await this.client.s3.send(new ListMultipartUploadsCommand({ ...where, KeyMarker, UploadIdMarker }));
         for (const { Key = "", UploadId } of page.Uploads ?? []) {
-          await this.#end({ Bucket: this.#bucket, Key, UploadId });
+          await this.#end({ Bucket: this.client.bucket, Key, UploadId });
         }
       } while (page.IsTruncated === true);
     });
   }
 
   close(): Promise<void> {
-    this.#client.destroy();
+    this.client.close();
     return Promise.resolve();
   }
 
-  async #putParts(name: string, first: Uint8Array, rest: AsyncIterable<Uint8Array>): Promise<void> {
+  async putMultipart(
+    name: string,
+    first: Uint8Array,
+    rest: AsyncIterable<Uint8Array> | readonly Uint8Array[] = [],
+  ): Promise<void> {
     for (const upload of this.#left) await this.#endLater(upload);
-    const upload = await this.#try(`writing ${name}`, async () => {
+    const upload = await this.client.run(`writing ${name}`, async () => {
       // S3 wants to know beforehand of checksums that come with the parts.
-      const checksums = (await this.#sendsChecksums()) ? { ChecksumAlgorithm: "CRC32" as const } : {};
-      const { UploadId } = await this.#client.send(
-        new CreateMultipartUploadCommand({ ...this.#at(name), ...checksums }),
+      const checksums = (await this.client.sendsChecksums()) ? { ChecksumAlgorithm: "CRC32" as const } : {};
+      const { UploadId } = await this.client.s3.send(
+        new CreateMultipartUploadCommand({ ...this.client.address(name), ...checksums }),
       );
-      return { ...this.#at(name), UploadId };
+      return { ...this.client.address(name), UploadId };
     });
     try {
-      await this.#try(`writing ${name}`, async () => {
+      await this.client.run(`writing ${name}`, async () => {
         const parts: CompletedPart[] = [];
         const send = async (body: Uint8Array): Promise<void> => {
           const PartNumber = parts.length + 1;
           const part = new UploadPartCommand({ ...upload, PartNumber, ...bodyOf(body) });
-          const { ETag, ChecksumCRC32 } = await this.#client.send(part);
+          const { ETag, ChecksumCRC32 } = await this.client.s3.send(part);
           parts.push({ PartNumber, ETag, ChecksumCRC32 });
         };
         await send(first);
         for await (const part of rest) await send(part);
-        await this.#client.send(new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts: parts } }));
+        await this.client.s3.send(new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts: parts } }));
       });
     } catch (error) {
       // Parts of an upload that isn't ended cost money; the first error is the one to tell.
@@ -227,42 +179,9 @@ class BucketPlace implements Place {
   async #end(upload: Upload): Promise<void> {
     const abortSignal = AbortSignal.timeout(endMilliseconds);
     try {
-      await this.#client.send(new AbortMultipartUploadCommand(upload), { abortSignal });
+      await this.client.s3.send(new AbortMultipartUploadCommand(upload), { abortSignal });
     } catch (error) {
       if (factsOf(error).name !== "NoSuchUpload") throw error;
     }
   }
-
-  async *#read(name: string, body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    try {
-      yield* body;
-    } catch (error) {
-      throw bucketError(this.description, `reading ${name}`, error);
-    }
-  }
-
-  #at(name: string): { Bucket: string; Key: string } {
-    return { Bucket: this.#bucket, Key: this.#prefix + name };
-  }
-
-  async #sendsChecksums(): Promise<boolean> {
-    return (await this.#client.config.requestChecksumCalculation()) === "WHEN_SUPPORTED";
-  }
-
-  async #try<Result>(deed: string, work: () => Promise<Result>): Promise<Result> {
-    try {
-      return await work();
-    } catch (error) {
-      throw bucketError(this.description, deed, error, await this.#sendsChecksums());
-    }
-  }
-}
-
-/** Every service compares MD5, so that nothing is changed on the way. */
-function bodyOf(bytes: Uint8Array): { Body: Uint8Array; ContentLength: number; ContentMD5: string } {
-  return {
-    Body: bytes,
-    ContentLength: bytes.length,
-    ContentMD5: createHash("md5").update(bytes).digest("base64"),
-  };
 }

@@ -1,4 +1,5 @@
-/** Tries what backups do with their place, and leaves the place as it was. */
+/** Makes the same storage calls as a real backup and restore, with a small test object. */
+import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -6,10 +7,12 @@ import { exists } from "../../common/files.ts";
 import { BackupError } from "../errors.ts";
 import { gather, only } from "./content.ts";
 import { openPlace } from "./open.ts";
+import { PatientPlace } from "./patience.ts";
 import type { Place, RepositorySettings } from "./place.ts";
 
 const folder = "check";
-const smallBytes = 1024;
+/** Small, because a bucket with object lock retains every version. */
+const testBytes = 64;
 /** What a check that was killed has left is removed by one that comes later than this. */
 const leftoverMilliseconds = 3_600_000;
 
@@ -18,21 +21,25 @@ interface PlaceCheck {
   readonly place: string;
   /** What doesn't work, though backups do. */
   readonly warnings: readonly string[];
+  /** A sentence about what the check could not remove. Absent if it left nothing. */
+  readonly leftovers?: string;
 }
 
 /** @throws BackupError that names the option or right that is missing */
 export async function checkPlace(
   settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory">,
 ): Promise<PlaceCheck> {
-  const place = await openPlace(settings);
+  const storage = await openPlace({ ...settings, create: true });
+  const place = new PatientPlace(storage);
   const isFolder = settings.storage.type === "filesystem";
   const missing = isFolder ? await missingFolders(join(place.description, folder)) : [];
+  const name = newName();
   try {
     await place.prepare(false);
     await removeLeftovers(place);
-    await tryObject(place, smallBytes);
-    const warnings = isFolder ? [] : await tryParts(place);
-    return { place: place.description, warnings };
+    if (!isFolder) return await checkS3(place, storage, name);
+    await withCleanup(place, name, () => checkObject(place, name));
+    return { place: place.description, warnings: [] };
   } finally {
     // Somebody else may have put something there meanwhile: then they stay.
     for (const path of missing) await rmdir(path).catch(() => undefined);
@@ -40,45 +47,43 @@ export async function checkPlace(
   }
 }
 
-async function tryParts(place: Place): Promise<string[]> {
-  const { partBytes } = await import("./bucket.ts");
-  await tryObject(place, partBytes + smallBytes);
-  const stop = new Error("this upload is to be broken off");
-  async function* brokenOff(): AsyncGenerator<Uint8Array> {
-    yield* only(randomBytes(partBytes));
-    throw stop;
-  }
-  await place.put(newName(), brokenOff()).catch((error: unknown) => {
-    if (!(error instanceof BackupError && error.cause === stop)) throw error;
+/** @param bucket the same location as `place`, without the timeout wrapper */
+async function checkS3(place: Place, bucket: Place, name: string): Promise<PlaceCheck> {
+  // Loaded on demand, like the SDK that they import.
+  const { BucketPlace } = await import("./bucket.ts");
+  const { checkBucket, removeVersions } = await import("./bucket-check.ts");
+  assert(bucket instanceof BucketPlace);
+  const { warnings, versioned } = await withCleanup(place, name, async () => {
+    await checkObject(place, name);
+    return checkBucket(bucket, name, testBytes);
   });
-  try {
-    await place.endUnfinished(folder);
-    return [];
-  } catch (error) {
-    if (!(error instanceof BackupError)) throw error;
-    return [`uploads that a killed node leaves open can't be ended, and go on costing money: ${error.message}`];
-  }
+  const leftovers = versioned ? await removeVersions(bucket.client, name) : undefined;
+  return { place: place.description, warnings, ...(leftovers === undefined ? {} : { leftovers }) };
 }
 
-async function tryObject(place: Place, bytes: number): Promise<void> {
-  const name = newName();
-  const content = randomBytes(bytes);
-  try {
-    await place.put(name, only(content));
-    const listed = (await place.list(folder)).find((object) => object.name === name);
-    const stored = await place.get(name);
-    const same = stored !== undefined && content.equals(await gather(stored, bytes));
-    if (listed?.sizeBytes !== bytes || !same) {
-      throw new BackupError(
-        "backup-damaged",
-        `${place.description} doesn't give back what was written to it (${name}): name another place in backup.storage`,
-      );
-    }
-  } catch (error) {
+/** Creates an object as the key is created, and overwrites it as backups are written. */
+async function checkObject(place: Place, name: string): Promise<void> {
+  const content = randomBytes(testBytes);
+  await place.putNew(name, randomBytes(testBytes));
+  await place.put(name, only(content));
+  const listed = (await place.list(folder)).find((object) => object.name === name);
+  const stored = await place.get(name);
+  const same = stored !== undefined && content.equals(await gather(stored, testBytes));
+  if (listed?.sizeBytes === testBytes && same) return;
+  throw new BackupError(
+    "backup-damaged",
+    `${place.description} doesn't give back what was written to it (${name}): name another place in backup.storage`,
+  );
+}
+
+/** Removes the test object afterwards. If both steps fail, the first error is reported. */
+async function withCleanup<Result>(place: Place, name: string, work: () => Promise<Result>): Promise<Result> {
+  const result = await work().catch(async (error: unknown) => {
     await place.remove(name).catch(() => undefined);
     throw error;
-  }
+  });
   await place.remove(name);
+  return result;
 }
 
 function newName(): string {
@@ -87,7 +92,7 @@ function newName(): string {
 
 async function removeLeftovers(place: Place): Promise<void> {
   for (const { name } of await place.list(folder)) {
-    const time = Number(/-(\d+)-[0-9a-f]{8}$/.exec(name)?.[1]);
+    const time = Number(/-(\d+)-[0-9a-f]{8}(?:\.|$)/.exec(name)?.[1]);
     if (Date.now() - time > leftoverMilliseconds) await place.remove(name);
   }
 }

@@ -4,6 +4,7 @@ import { BackupError } from "../errors.ts";
 import type { BackupRepository } from "../types.ts";
 import { type Cipher, cipherOf, isEncrypted, newKey, noCipher } from "./cipher.ts";
 import { gather, only } from "./content.ts";
+import { deletionAdvice } from "./deletions.ts";
 import { FolderPlace } from "./folder.ts";
 import { keyHolders, readCopy, writeCopies } from "./key-copies.ts";
 import { inThread, isUnfitting } from "./password.ts";
@@ -18,23 +19,43 @@ import { removeSpooled } from "./spool.ts";
  * the place
  */
 export async function openRepository(settings: RepositorySettings): Promise<BackupRepository> {
-  const { storage, password, identity, create } = settings;
+  const { storage, password, identity, versionsAt } = settings;
+  const create = settings.create && versionsAt === undefined;
   if (storage.encryption && identity === undefined && (password === undefined || password === "")) {
     throw new BackupError(
       "backup-config",
       "encrypted backups need a password: name a file with it in backup.storage.password_file, or set backup.storage.encryption to false",
     );
   }
-  const place = await openPlace(settings);
+  const place = new PatientPlace(await openPlace({ ...settings, create }));
   try {
     const existed = await place.prepare(create);
-    if (!existed && !create) throw nothingAt(place);
-    const cipher = storage.encryption ? cipherOf(await openKey(place, settings)) : noCipher;
+    if (!create) await requireBackups(place, existed, settings);
+    const cipher = storage.encryption ? cipherOf(await openKey(place, { ...settings, create })) : noCipher;
     return new PlacedRepository({ place, cipher, spool: create ? await spoolOf(place, settings) : undefined });
   } catch (error) {
     await place.close();
     throw error;
   }
+}
+
+/** @throws BackupError backup-not-found if the location is empty, or if delete markers hide all of its full backups */
+async function requireBackups(
+  place: Place,
+  existed: boolean,
+  { storage, versionsAt }: RepositorySettings,
+): Promise<void> {
+  if (storage.type === "s3") {
+    const names = new Set((await place.list("full")).map(({ name }) => name));
+    if ([...names].some((name) => name.endsWith(".json") && names.has(name.replace(/json$/, "data")))) return;
+  }
+  const advice = await deletionAdvice(place);
+  if (existed && advice === undefined) return;
+  if (versionsAt === undefined) throw nothingAt(place, advice);
+  throw new BackupError(
+    "backup-not-found",
+    `there were no backups in ${place.description} at ${versionsAt.toISOString()}: ${advice ?? "check the time, and that the bucket is versioned and its lifecycle rule has not expired the versions"}`,
+  );
 }
 
 /** A folder on the disk of the node's data is as fast as that. */
@@ -47,22 +68,32 @@ async function spoolOf(
   return storage.type === "filesystem" && (await onOneDisk(description, dataDirectory)) ? undefined : dataDirectory;
 }
 
-/** The place alone, without a look at what is there. @throws BackupError backup-config */
-export async function openPlace(settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory">) {
-  return new PatientPlace(await placeOf(settings));
-}
-
-async function placeOf({ storage, defaults, dataDirectory }: Parameters<typeof openPlace>[0]): Promise<Place> {
+/** The storage location alone, without timeouts and without any request. @throws BackupError backup-config */
+export async function openPlace(
+  settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory" | "create" | "versionsAt">,
+): Promise<Place> {
+  const { storage, defaults, dataDirectory, create, versionsAt } = settings;
+  if (versionsAt !== undefined && Number.isNaN(versionsAt.getTime())) {
+    throw new BackupError(
+      "backup-config",
+      "--versions-at (restore.versions_at) must be a time such as 2026-11-21T02:00:00Z",
+    );
+  }
   const prefix = cleanPrefix(storage.prefix ?? defaults.prefix);
   if (storage.type === "filesystem") {
-    return new FolderPlace(join(storage.path ?? defaults.path, prefix), dataDirectory);
+    const path = join(storage.path ?? defaults.path, prefix);
+    if (versionsAt === undefined) return new FolderPlace(path, dataDirectory);
+    throw new BackupError(
+      "backup-config",
+      `--versions-at (restore.versions_at) requires a versioned S3 bucket, but ${path} is a directory: remove the option`,
+    );
   }
   if (storage.bucket === undefined) {
     throw new BackupError("backup-config", "backup.storage.type s3 needs backup.storage.bucket: name the bucket");
   }
   // Only who uses it pays for the memory of the SDK.
   const { openBucket } = await import("./bucket.ts");
-  return openBucket({ ...storage, bucket: storage.bucket }, prefix);
+  return openBucket({ ...storage, bucket: storage.bucket }, prefix, { followRedirect: !create, versionsAt });
 }
 
 /** @throws BackupError for one that leads out of the place */
@@ -76,12 +107,16 @@ function cleanPrefix(prefix: string): string {
 }
 
 async function openKey(place: Place, settings: RepositorySettings): Promise<string> {
-  const { storage, password = "", formerPasswords = [], identity, create } = settings;
-  if (identity !== undefined) return readCopy(place, identity);
+  const { storage, password = "", formerPasswords = [], identity, create, versionsAt } = settings;
+  if (identity !== undefined) {
+    const advice = (await keyHolders(place)) === undefined ? await deletionAdvice(place) : undefined;
+    if (advice === undefined) return readCopy(place, identity);
+    throw new BackupError("backup-damaged", `the recovery keys in ${place.description} are missing: ${advice}`);
+  }
   const key =
     (await readKeyText(place, password).catch((error: unknown) => {
       if (formerPasswords.length > 0 && error instanceof BackupError && error.code === "backup-wrong-key") {
-        return rekey(place, password, formerPasswords);
+        return rekey(place, password, formerPasswords, versionsAt !== undefined);
       }
       throw error;
     })) ?? (await firstKey(place, password, create));
@@ -94,9 +129,10 @@ async function firstKey(place: Place, password: string, create: boolean): Promis
   const newest = await newestRecord(place);
   // A new key beside backups of a lost one would hide the loss.
   if (newest?.encrypted === true) {
+    const advice = (await deletionAdvice(place)) ?? "put it back from a copy, or name another place";
     throw new BackupError(
       "backup-damaged",
-      `the object ${keyName} in ${place.description} is missing, without which nothing opens ${newest.name} and the other backups there: put it back from a copy, or name another place`,
+      `the object ${keyName} in ${place.description} is missing, without which nothing opens ${newest.name} and the other backups there: ${advice}`,
     );
   }
   if (create) return createKey(place, password);
@@ -107,22 +143,34 @@ async function firstKey(place: Place, password: string, create: boolean): Promis
   );
 }
 
+/** Bounds the time that an outage takes to report. */
+const maxRecordsTried = 10;
+
+/** Skips unreadable records. @throws BackupError if none is readable, since it is then unknown whether a key was lost */
 async function newestRecord(place: Place): Promise<{ readonly name: string; readonly encrypted: boolean } | undefined> {
   const records = (await Promise.all(["full", "delta"].map((folder) => place.list(folder))))
     .flat()
     .filter(({ name }) => name.endsWith(".json"))
     .sort((one, other) => (one.name < other.name ? -1 : 1));
-  const newest = records.at(-1);
-  const stored = newest && (await place.get(newest.name));
-  if (newest === undefined || stored === undefined) return undefined;
-  return { name: newest.name, encrypted: isEncrypted(await gather(stored, newest.sizeBytes)) };
+  let failure: BackupError | undefined;
+  for (const { name, sizeBytes } of records.slice(-maxRecordsTried).reverse()) {
+    try {
+      const stored = await place.get(name);
+      if (stored !== undefined) return { name, encrypted: isEncrypted(await gather(stored, sizeBytes)) };
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      failure ??= error;
+    }
+  }
+  if (failure !== undefined) throw failure;
+  return undefined;
 }
 
-function nothingAt(place: Place): BackupError {
-  return new BackupError(
-    "backup-not-found",
-    `there are no backups in ${place.description}: check backup.storage, or make one with quorumkit-node backup-data`,
-  );
+function nothingAt(
+  place: Place,
+  advice = "check backup.storage, or make one with quorumkit-node backup-data",
+): BackupError {
+  return new BackupError("backup-not-found", `there are no backups in ${place.description}: ${advice}`);
 }
 
 // The key of a repository, encrypted with the password, in the object `key`.
@@ -143,10 +191,16 @@ export async function readKey(place: Place, password: string): Promise<Cipher | 
  * Reads the key with one of the passwords before, and encrypts it with the new one from now on: all backups stay readable.
  * @throws BackupError backup-wrong-key where none of them fits, backup-damaged, those of the place
  */
-async function rekey(place: Place, password: string, former: readonly string[]): Promise<string | undefined> {
+async function rekey(
+  place: Place,
+  password: string,
+  former: readonly string[],
+  readOnly: boolean,
+): Promise<string | undefined> {
   for (const each of former) {
     const key = await readKeyText(place, each).catch(ignoreWrongKey);
     if (key === undefined) continue;
+    if (readOnly) return key;
     await place.put(keyName, only(await encryptKey(key, password)));
     break;
   }

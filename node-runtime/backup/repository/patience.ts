@@ -1,6 +1,6 @@
 /** Ends what hangs: where nothing has moved between a node and a place for a while, what was asked of the place fails. */
 import { BackupError } from "../errors.ts";
-import type { Place, StoredObject } from "./place.ts";
+import type { ObjectVersion, Place, StoredObject } from "./place.ts";
 
 /** Longer than a bucket's own limits take with all attempts, and than a slow disk takes for what lies in memory. */
 const silenceMilliseconds = 300_000;
@@ -46,6 +46,10 @@ export class PatientPlace implements Place {
 
   list(folder: string): Promise<readonly StoredObject[]> {
     return this.#ask(`listing ${folder}`, () => this.#place.list(folder));
+  }
+
+  listVersions(start: string): Promise<readonly ObjectVersion[]> {
+    return this.#ask(`listing versions of ${start}`, async () => (await this.#place.listVersions?.(start)) ?? []);
   }
 
   remove(name: string): Promise<void> {

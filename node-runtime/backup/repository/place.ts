@@ -7,6 +7,17 @@ export interface StoredObject {
   readonly sizeBytes: number;
   /** Changes when the object is replaced. */
   readonly tag: string;
+  /** The listing suggests that reads fail, for example because of an archive storage class. Only a read can tell. */
+  readonly mayBeUnreadable?: boolean;
+}
+
+/** A version or a delete marker in a versioned bucket. */
+export interface ObjectVersion extends StoredObject {
+  readonly versionId: string;
+  /** When it was written, in milliseconds since the epoch, by the service's clock. */
+  readonly time: number;
+  readonly isLatest: boolean;
+  readonly isDeleteMarker: boolean;
 }
 
 /** Every method throws BackupError. */
@@ -23,6 +34,8 @@ export interface Place {
   get(name: string): Promise<AsyncIterable<Uint8Array> | undefined>;
   /** Whole objects whose names begin with a folder's name and `/`. */
   list(folder: string): Promise<readonly StoredObject[]>;
+  /** The history of the objects whose names begin with `start`. Only buckets have one. */
+  listVersions?(start: string): Promise<readonly ObjectVersion[]>;
   /** An object that isn't there counts as removed. */
   remove(name: string): Promise<void>;
   /** Removes what writers that were killed have left half-written in a folder. */
@@ -61,6 +74,8 @@ export interface RepositorySettings {
   readonly formerPasswords?: readonly string[];
   /** Makes the folder and the key where there are none. Without it a place that has none is backup-not-found. */
   readonly create: boolean;
+  /** Opens a read-only view of a versioned bucket as it was at this time. Nothing is written, whatever `create` says. */
+  readonly versionsAt?: Date;
 }
 
 /** Beside the data directory, by the cluster's name. */

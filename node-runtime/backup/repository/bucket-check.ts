@@ -1,0 +1,89 @@
+/** The part of `backup-data --check` that only buckets need. */
+import { randomBytes } from "node:crypto";
+import { DeleteObjectCommand, HeadObjectCommand } from "@aws-sdk/client-s3";
+import { BackupError } from "../errors.ts";
+import { type BucketPlace, partBytes } from "./bucket.ts";
+import type { BucketClient } from "./bucket-client.ts";
+import { download, readFrom } from "./bucket-download.ts";
+import { listVersions } from "./bucket-versions.ts";
+import { gather, only } from "./content.ts";
+
+export interface BucketFindings {
+  readonly warnings: string[];
+  readonly versioned: boolean;
+}
+
+/** Overwrites the test object `name` with a multipart upload, and reads it back. @throws BackupError if backups cannot work */
+export async function checkBucket(place: BucketPlace, name: string, bytes: number): Promise<BucketFindings> {
+  const { client } = place;
+  const warnings: string[] = [];
+  const warnIfFails = (consequence: string, work: () => Promise<unknown>): Promise<unknown> =>
+    work().catch((error: unknown) => {
+      if (!(error instanceof BackupError)) throw error;
+      warnings.push(`${consequence}: ${error.message}`);
+    });
+  const requireContent = async (stored: AsyncIterable<Uint8Array> | undefined, expected: Buffer): Promise<void> => {
+    if (stored !== undefined && expected.equals(await gather(stored, bytes))) return;
+    throw new BackupError("backup-damaged", `${place.description} does not return what was written to ${name}`);
+  };
+
+  // The last part may have any size, so the completed upload is tiny. Object lock would retain a large one.
+  const content = randomBytes(bytes);
+  await place.putMultipart(name, content);
+  await requireContent(await place.get(name), content);
+  await abortFullSizePart(place, name);
+  await warnIfFails("uploads that a killed node leaves open can't be ended, and go on costing money", () =>
+    place.endUnfinished(name.replace(/\/.*/s, "")),
+  );
+
+  const { ETag = "", VersionId: versionId = "null" } = await client.run(`reading ${name}`, () =>
+    client.s3.send(new HeadObjectCommand(client.address(name))),
+  );
+  await warnIfFails("interrupted downloads cannot be resumed", () =>
+    client.run(`reading a range of ${name}`, () =>
+      requireContent(readFrom(client, { name }, ETag, 1), content.subarray(1)),
+    ),
+  );
+  if (!(await place.supportsConditionalWrites(name))) {
+    warnings.push(
+      "the service does not support conditional writes (If-None-Match), so nodes use a lock object to create the encryption key. This is safe only if the service's listings are strongly consistent",
+    );
+  }
+  const versioned = versionId !== "null";
+  if (versioned) {
+    await warnIfFails("these credentials cannot restore deleted backups with --versions-at", async () => {
+      await listVersions(client, name);
+      await requireContent(await download(client, { name, versionId }), content);
+    });
+  }
+  return { warnings, versioned };
+}
+
+/** Shows that the service and any proxy accept a part of the real size. An aborted upload leaves no version. */
+async function abortFullSizePart(place: BucketPlace, name: string): Promise<void> {
+  const abort = new Error("the check aborts this upload");
+  async function* content(): AsyncGenerator<Uint8Array> {
+    yield* only(randomBytes(partBytes));
+    throw abort;
+  }
+  await place.put(name, content()).catch((error: unknown) => {
+    if (!(error instanceof BackupError && error.cause === abort)) throw error;
+  });
+}
+
+/**
+ * Deletes the versions of the check's own objects, if the credentials and the object lock allow it.
+ * @returns a sentence about what remains; undefined if nothing does
+ */
+export async function removeVersions(client: BucketClient, name: string): Promise<string | undefined> {
+  try {
+    const versions = await listVersions(client, name);
+    // Delete markers go last: without its marker, a locked version would become the current object again.
+    for (const version of versions.sort((a, b) => Number(a.isDeleteMarker) - Number(b.isDeleteMarker))) {
+      await client.s3.send(new DeleteObjectCommand({ ...client.address(version.name), VersionId: version.versionId }));
+    }
+    return undefined;
+  } catch {
+    return `The bucket is versioned, and object lock or missing permissions prevent a full cleanup. Noncurrent versions of ${name}* (less than 1 KiB in total) and their delete markers remain until a lifecycle rule expires them.`;
+  }
+}

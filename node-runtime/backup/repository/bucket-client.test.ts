@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { BackupStorage } from "./place.ts";
+import { MockS3, sendError } from "./test-s3.ts";
+
+test("the session token comes from the same source as the access key", async (t) => {
+  const s3 = await MockS3.start(t);
+  const tokenSent = async (storage: Partial<BackupStorage>, environment: Record<string, string>): Promise<unknown> => {
+    const original = process.env;
+    process.env = { AWS_EC2_METADATA_DISABLED: "true", ...environment };
+    try {
+      await (await s3.place(storage)).prepare(false);
+    } finally {
+      process.env = original;
+    }
+    return s3.requests.at(-1)?.headers["x-amz-security-token"];
+  };
+  const keys = { AWS_ACCESS_KEY_ID: "env-key", AWS_SECRET_ACCESS_KEY: "env-secret" };
+  const temporary = { ...keys, AWS_SESSION_TOKEN: "env-token" };
+  assert.equal(await tokenSent({ sessionToken: "file-token" }, {}), "file-token");
+  assert.equal(await tokenSent({ accessKeyId: "env-key", sessionToken: "file-token" }, temporary), "env-token");
+  assert.equal(await tokenSent({ accessKeyId: "env-key", sessionToken: "file-token" }, keys), undefined);
+  assert.equal(await tokenSent({}, { AWS_SESSION_TOKEN: "env-token" }), undefined);
+  assert.equal(await tokenSent({ accessKeyId: undefined, secretAccessKey: undefined }, temporary), "env-token");
+});
+
+test("a reader follows a region redirect once, and a writer does not follow it", async (t) => {
+  const s3 = await MockS3.start(t);
+  s3.store("full/x.data", Buffer.from("x"));
+  let redirects = 0;
+  s3.intercept = ({ headers }, response) => {
+    if (headers.authorization?.includes("/us-east-2/") === true) return;
+    redirects += 1;
+    sendError(response.setHeader("x-amz-bucket-region", "us-east-2"), 301, "PermanentRedirect");
+  };
+  const reader = await s3.place({ region: "us-west-2" }, { create: false });
+  assert.equal(await reader.prepare(false), true);
+  assert.equal((await reader.list("full")).length, 1);
+  assert.equal(redirects, 1);
+  await assert.rejects(s3.repository({ region: "us-west-2" }), { code: "backup-config", message: /another region/ });
+});
+
+test("a listing may omit KeyCount and start with an empty page", async (t) => {
+  const s3 = await MockS3.start(t);
+  s3.intercept = ({ query }, response) => {
+    if (query.has("continuation-token")) return;
+    const more = "<IsTruncated>true</IsTruncated><NextContinuationToken>2</NextContinuationToken>";
+    response.end(`<ListBucketResult>${more}</ListBucketResult>`);
+  };
+  const place = await s3.place();
+  assert.equal(await place.prepare(false), false);
+  s3.store("full/x.data", Buffer.from("x"));
+  assert.equal(await place.prepare(false), true);
+  assert.equal((await place.list("full")).length, 1);
+});
+
+test("deleting a missing object succeeds, but deleting from a missing bucket fails", async (t) => {
+  const s3 = await MockS3.start(t);
+  let code = "NoSuchKey";
+  s3.intercept = (_request, response) => {
+    sendError(response, 404, code);
+  };
+  const place = await s3.place();
+  await place.remove("full/x.json");
+  code = "NoSuchBucket";
+  await assert.rejects(place.remove("full/x.json"), { code: "backup-config" });
+});
