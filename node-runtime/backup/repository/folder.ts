@@ -107,7 +107,9 @@ export class FolderPlace implements Place {
       for (const file of await this.#files(folder)) {
         if (file.startsWith(".")) continue;
         const name = `${folder}/${file}`;
-        const found = await this.#stat(name);
+        const found = await this.#stat(name).catch(() => null);
+        // It stays in the listing: without its record, a backup would count as unfinished and be deleted.
+        if (found === null) objects.push({ name, sizeBytes: 0, tag: "", mayBeUnreadable: true });
         if (found?.isFile() !== true) continue;
         objects.push({ name, sizeBytes: found.size, tag: `${found.ino}-${found.mtimeMs}-${found.size}` });
       }

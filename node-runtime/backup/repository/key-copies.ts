@@ -27,20 +27,26 @@ export async function writeCopies(place: Place, key: string, recipients: readonl
 
 /** @throws BackupError backup-wrong-key where none of the private keys opens the repository */
 export async function readCopy(place: Place, { file, keys }: Identity): Promise<string> {
+  let failure: BackupError | undefined;
   for (const { name } of await place.list(folder)) {
-    const stored = await place.get(name);
-    if (stored === undefined) continue;
-    const bytes = await gather(stored, mostBytes);
     try {
+      const stored = await place.get(name);
+      if (stored === undefined) continue;
+      const bytes = await gather(stored, mostBytes);
       const key = await inThread({ kind: "decrypt", by: { identities: keys }, bytes });
       return new TextDecoder().decode(key).trim();
     } catch (error) {
       if (isUnfitting(error)) continue;
-      throw new BackupError("backup-damaged", `the object ${name} in ${place.description} is damaged`, {
-        cause: error,
-      });
+      // This may be the copy of a different recipient, so try the others first.
+      failure ??=
+        error instanceof BackupError
+          ? error
+          : new BackupError("backup-damaged", `the object ${name} in ${place.description} is damaged`, {
+              cause: error,
+            });
     }
   }
+  if (failure !== undefined) throw failure;
   const others = await keyHolders(place);
   throw new BackupError(
     "backup-wrong-key",

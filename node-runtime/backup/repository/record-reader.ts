@@ -3,7 +3,7 @@ import { BackupError, type BackupErrorCode } from "../errors.ts";
 import type { BackupListing, BackupProblem, BackupRecord } from "../types.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { gather, only } from "./content.ts";
-import type { Source, StoredObject } from "./place.ts";
+import type { Place, Source, StoredObject } from "./place.ts";
 import { decodeRecord, mostRecordBytes, objectNames, parseRecordId } from "./record.ts";
 
 /** Records that are read at the same time. */
@@ -39,12 +39,27 @@ export class RecordReader {
     const waiting = ids.values();
     const reader = async (): Promise<void> => {
       for (const id of waiting) {
-        const one = await this.#read(id, objects);
+        const one = await this.#readOrReport(id, objects);
         if (one !== undefined) found.push(one);
       }
     };
     await Promise.all(Array.from({ length: readers }, reader));
     return found;
+  }
+
+  /** Reports a read error as a problem of this backup only. It is not cached, because the object may become readable. */
+  async #readOrReport(id: string, objects: ReadonlyMap<string, StoredObject>): Promise<Found | undefined> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await this.#read(id, objects);
+      } catch (error) {
+        if (!(error instanceof BackupError)) throw error;
+        const archived = error.code === "backup-archived";
+        if (!archived) await requireReadableStorage(this.#source.place);
+        // The second attempt covers an outage that ended just before the storage was probed.
+        if (archived || attempt === 2) return problem(id, `backup ${id} cannot be read: ${error.message}`, error.code);
+      }
+    }
   }
 
   /** Undefined where it was removed meanwhile. */
@@ -66,6 +81,7 @@ export class RecordReader {
     this.#known.set(record.name, { tag: record.tag, found });
     if ("reason" in found) return found;
     if (content === undefined) return problem(id, `backup ${id} is damaged: its content is missing; it can't be used`);
+    if (content.mayBeUnreadable === true) await readFirstBlock(this.#source.place, content.name);
     if (content.sizeBytes !== found.sizeBytes) {
       const sizes = `its content has ${content.sizeBytes} bytes, not the ${found.sizeBytes} that were stored`;
       return problem(id, `backup ${id} is damaged: ${sizes}; it can't be used`);
@@ -95,6 +111,19 @@ export class RecordReader {
       );
     }
   }
+}
+
+/** Tells an outage from one bad object by reading a different object. "Not found" is a valid response. @throws BackupError */
+async function requireReadableStorage(place: Place): Promise<void> {
+  await readFirstBlock(place, "key").catch((error: unknown) => {
+    if (!(error instanceof BackupError && error.code === "backup-archived")) throw error;
+  });
+}
+
+async function readFirstBlock(place: Place, name: string): Promise<void> {
+  const blocks = (await place.get(name))?.[Symbol.asyncIterator]();
+  await blocks?.next();
+  await blocks?.return?.();
 }
 
 function checkEncryption(id: string, bytes: Uint8Array, expected: boolean): void {
