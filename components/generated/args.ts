@@ -866,16 +866,18 @@ export interface BackupStorageArgs {
   bucket?: Input<string>;
   /** Put before the names of all objects; the name of the cluster where none is given. A change is applied: hot. No Output on: global. Since 0.1.0. */
   prefix?: Input<string>;
-  /** Region of the bucket. A change is applied: hot. Since 0.1.0. */
+  /** Region of the bucket. Reads for a restore follow a redirect to a different region; writes do not. A change is applied: hot. Since 0.1.0. */
   region?: Input<string>;
   /** Address of an S3-compatible service that is not Amazon's. A change is applied: hot. Since 0.1.0. */
   endpoint?: Input<string>;
   /** Sends CRC32 checksums along with what goes to the bucket. Some services refuse them, and some ask for them; Amazon's gets them and an endpoint doesn't where nothing is given. A change is applied: hot. Since 0.1.0. */
   checksums?: Input<boolean>;
-  /** Access key; that of the machine's role where none is given. A change is applied: hot. Secret. Since 0.1.0. */
+  /** Access key. If it is not set, the AWS SDK's default credential chain is used (profile, SSO, web identity, container or instance role). A change is applied: hot. Secret. Since 0.1.0. */
   accessKeyId?: Input<string>;
   /** Secret of the access key. A change is applied: hot. Secret. Since 0.1.0. */
   secretAccessKey?: Input<string>;
+  /** Session token of a temporary access key. It is not refreshed, so prefer a role for a running cluster. If the access key comes from AWS_ACCESS_KEY_ID, AWS_SESSION_TOKEN is used instead. A change is applied: hot. Secret. Since 0.1.0. */
+  sessionToken?: Input<string>;
   /** Encrypts backups before they leave the node. Default: true. A change is applied: hot. Since 0.1.0. */
   encryption?: Input<boolean>;
   /** File with the password of encrypted backups; the components make one, kept as a stack secret, where none is given. A change is applied: hot. Since 0.1.0. */
