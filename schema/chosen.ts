@@ -1,5 +1,6 @@
 /** What a node goes by where an option without a default has no value: to write that down changes nothing. */
 import { tlsPortOf } from "./concerns/api.ts";
+import { defaultMinimumBackups } from "./concerns/backup.ts";
 import { defaultEnginePorts, engineOf } from "./concerns/consensus.ts";
 import { parseSize } from "./kit/size.ts";
 import type { NodeConfig } from "./node-config.ts";
@@ -55,6 +56,7 @@ export const chosenValues: Readonly<Record<string, (config: NodeConfig) => unkno
   "security.addressRateLimit.burstSize": ({ security: { addressRateLimit } }) =>
     addressRateLimit.requestsPerSecond && 2 * addressRateLimit.requestsPerSecond,
   "monitoring.metricsHost": ({ api }) => api.host,
+  "backup.keep.minimum": () => defaultMinimumBackups,
   "backup.storage.path": (config) => byData(config, "-backups"),
   "backup.storage.prefix": ({ cluster }) => cluster.name,
   "recovery.dir": (config) => byData(config, "/recovery"),

@@ -45,6 +45,8 @@ export { withoutPlannedDefaults } from "./kit/limits.ts";
 export { isMap, layer, mapAt, without } from "./kit/maps.ts";
 export { camelCase, fromWire, snakeCase, toWire, wirePath } from "./kit/naming.ts";
 export { defaultTlsPort, tlsPortOf } from "./concerns/api.ts";
+export { defaultMinimumBackups } from "./concerns/backup.ts";
+export { backupConflict, restoreFailure } from "./concerns/restore.ts";
 export { defaultEnginePorts, engineOf } from "./concerns/consensus.ts";
 export { isLoopback } from "./concerns/loopback.ts";
 export { commonHostOf, leastStopSeconds, stopPhasesSeconds } from "./concerns/kubernetes.ts";

@@ -10,6 +10,7 @@ import { network } from "./concerns/networking.ts";
 import { p2p } from "./concerns/p2p.ts";
 import { replication } from "./concerns/replication.ts";
 import { gc, resources } from "./concerns/resources.ts";
+import { restore } from "./concerns/restore.ts";
 import { security } from "./concerns/security.ts";
 import { storage } from "./concerns/storage.ts";
 import { tasks } from "./concerns/tasks.ts";
@@ -27,6 +28,7 @@ export const sharedSections = {
   network: network.prefault({}),
   monitoring: monitoring.prefault({}),
   backup: backup.prefault({}),
+  restore: restore.optional(),
   recovery: recovery.prefault({}),
   resources: resources.prefault({}),
   gc: gc.prefault({}),

@@ -27,6 +27,7 @@ export interface ClusterArgs {
   network?: Input<NetworkArgs>;
   monitoring?: Input<MonitoringArgs>;
   backup?: Input<BackupArgs>;
+  restore?: Input<RestoreArgs>;
   recovery?: Input<RecoveryArgs>;
   resources?: Input<ResourcesArgs>;
   gc?: Input<GcArgs>;
@@ -818,7 +819,7 @@ export interface BackupArgs {
   enabled?: Input<boolean>;
   /** When, in UTC. Default: "0 2 * * *". A change is applied: hot. Since 0.1.0. */
   schedule?: Input<string>;
-  /** How long a backup is kept at most. The newest one, and the newest one that was verified, are never removed. Default: "30d". Range: 1d to 3650d. A change is applied: hot. Since 0.1.0. */
+  /** Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time in which the cluster misses its schedule does not count. Default: "30d". Range: 1d to 3650d. A change is applied: hot. Since 0.1.0. */
   retention?: Input<string>;
   keep?: Input<BackupKeepArgs>;
   delta?: Input<BackupDeltaArgs>;
@@ -828,6 +829,8 @@ export interface BackupArgs {
 
 /** Which full backups stay, of those younger than backup.retention. One that is the newest of its day, week or month counts for each of them (UTC; weeks begin on Monday). */
 export interface BackupKeepArgs {
+  /** Number of newest full backups that are kept whatever their age; 3 if not set. Range: 1 to 1000. Unit: backups. A change is applied: hot. Since 0.1.0. */
+  minimum?: Input<number>;
   /** Days with a backup of which the newest one stays. Default: 7. Range: 1 to 3650. Unit: backups. A change is applied: hot. Since 0.1.0. */
   daily?: Input<number>;
   /** Weeks with a backup of which the newest one stays. Default: 4. Range: 0 to 520. Unit: backups. A change is applied: hot. Since 0.1.0. */
@@ -884,6 +887,28 @@ export interface BackupStorageArgs {
   passwordFile?: Input<string>;
   /** Public keys of age whose private keys open encrypted backups, too: for one that is kept away from the cluster. A change is applied: hot. Since 0.1.0. */
   recoveryRecipients?: Input<Input<string>[]>;
+}
+
+/** Bootstraps a cluster that has no data from a backup. The cluster serves nothing until the restore is complete. Once it has data, this section has no effect. */
+export interface RestoreArgs {
+  /** Location of the backups, including their prefix. A bucket is read with the endpoint and credentials of backup.storage. A change is applied: hot. Since 0.1.0. */
+  from: Input<string>;
+  /** The point in time to restore, or latest for everything that was backed up. Default: "latest". A change is applied: hot. Since 0.1.0. */
+  at?: Input<"latest" | string>;
+  /** The exact revision to restore, instead of a time. Range: 1 to . A change is applied: hot. Since 0.1.0. */
+  revision?: Input<number>;
+  /** The timeline to restore; if not set, the newest one that reaches back to the target. A change is applied: hot. Since 0.1.0. */
+  timeline?: Input<string>;
+  /** Password of the backups: the backupPassword output of the cluster that wrote them. If not set, this cluster's own backup password is used. A change is applied: hot. Secret. Since 0.1.0. */
+  password?: Input<string>;
+  /** Private age key of one of backup.storage.recovery_recipients, instead of the password. A change is applied: hot. Secret. Since 0.1.0. */
+  recoveryKey?: Input<string>;
+  /** Region of the bucket, if it is not backup.storage.region. A change is applied: hot. Since 0.1.0. */
+  region?: Input<string>;
+  /** The location is a replica whose objects arrive in any order, so latest means the newest complete state instead of an error at a gap. Default: false. A change is applied: hot. Since 0.1.0. */
+  copied?: Input<boolean>;
+  /** Reads a versioned bucket as it was at this time, to recover backups that were deleted or overwritten. A change is applied: hot. Since 0.1.0. */
+  versionsAt?: Input<string>;
 }
 
 /** Checkpoints to go back to, and what a crashed node does. */

@@ -2,10 +2,10 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { drillResult } from "../backup/latest.ts";
+import { drillResult, readLatestBackup } from "../backup/latest.ts";
 import { recordFields } from "../backup/repository/record.ts";
 import type { BackupRecord } from "../backup/types.ts";
-import { BackupError } from "../backup/errors.ts";
+import { BackupError, TimelineConflictError } from "../backup/errors.ts";
 import { PeerRefusedError, PeerUnreachableError } from "../cluster/peer-auth/peer-client.ts";
 import { apiUrlOfNode } from "../cluster/peer-auth/peer-tls.ts";
 import { ApiProblem, problemAnswers, type ProblemCode, problemCodes } from "../http/problem.ts";
@@ -19,6 +19,8 @@ export const backupAnswer = z.object({
   kind: z.enum(["full", "delta"]),
   cluster: z.string(),
   system: z.string(),
+  timeline: z.string().describe("The history that it belongs to; every restore starts a new one"),
+  parent: z.string().nullable().describe("Id of the backup that it follows; null for the first backup of a cluster"),
   node_id: z.string().describe("Node that made it"),
   version: z.string(),
   from_revision: z.int().describe("First revision of its changes; that of the state for a full one"),
@@ -50,6 +52,7 @@ const latestAnswer = z.object({
 export const backupsAnswer = z.object({
   place: z.string().describe("Where they are: a folder, or s3://bucket/prefix"),
   encrypted: z.boolean(),
+  timeline: z.string().describe("The timeline that the cluster writes"),
   made_by: z.string().describe("Node that makes the backups of the cluster, and sees this"),
   total: z.int().describe("Backups in the storage, also those that limit leaves out"),
   backups: z.array(backupAnswer).describe("Newest first"),
@@ -121,6 +124,7 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
       return {
         place: own.place,
         encrypted: own.encrypted,
+        timeline: own.timeline,
         made_by: deps.identity.nodeId,
         total: chosen.length,
         backups: chosen.slice(-query.limit).reverse().map(backupBody),
@@ -172,6 +176,8 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
+const conflictMembers = { timeline_conflict: true };
+
 /** @throws ApiProblem for what backups say is wrong */
 async function attempt<Result>({ config: live, state }: AppDeps, work: () => Promise<Result>): Promise<Result> {
   if (!live.current.backup.enabled) {
@@ -182,7 +188,8 @@ async function attempt<Result>({ config: live, state }: AppDeps, work: () => Pro
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     if (state.phase === "draining") throw new ApiProblem("not-ready", "the node stops", { cause: error });
-    throw new ApiProblem("backup-failed", error.message, { members: { backup_code: error.code }, cause: error });
+    const members = { backup_code: error.code, ...(error instanceof TimelineConflictError && conflictMembers) };
+    throw new ApiProblem("backup-failed", error.message, { members, cause: error });
   }
 }
 
@@ -212,13 +219,14 @@ async function askMaker<Answer>(
     const url = apiUrlOfNode(live.current, { nodeId: maker, address });
     return (await peers.call({ url, ...request })).answer;
   } catch (error) {
-    throw passedOn(maker, error);
+    const { conflict } = await readLatestBackup(deps.store);
+    throw passedOn(maker, error, conflict === null ? {} : conflictMembers);
   }
 }
 
 /** What the other node refused with, as this node's own answer. */
-function passedOn(maker: string, error: unknown): unknown {
-  const members = { leader: maker };
+function passedOn(maker: string, error: unknown, more: object): unknown {
+  const members = { leader: maker, ...more };
   if (error instanceof PeerRefusedError && isProblemCode(error.code)) {
     return new ApiProblem(error.code, `${maker}: ${error.message}`, { members, cause: error });
   }

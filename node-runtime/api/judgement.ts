@@ -1,4 +1,6 @@
 /** Judges the health of the node: one place, so that probes, status and metrics never disagree. */
+import { backupConflict } from "@quorumkit/schema";
+import { readLatestBackup } from "../backup/latest.ts";
 import { clockCheck } from "../cluster/clock.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
 import { type LiveConfig, refusalForReaders } from "../config/live-config.ts";
@@ -47,6 +49,17 @@ function clockOf({ cluster }: Pick<HealthSources, "cluster">): HealthCheck {
   return clockCheck(cluster?.current?.clockLead() ?? 0);
 }
 
+/** Health is unauthenticated, so the reason names no location. */
+async function backupCheck({ config, store }: Pick<HealthSources, "config" | "store">): Promise<HealthCheck[]> {
+  if (!config.current.backup.enabled || store.opened === undefined) return [];
+  const latest = await within(readLatestBackup(store.opened), checkLimitMilliseconds).catch(() => undefined);
+  return latest?.conflict == null ? [] : [{ name: "backups", status: "degraded", reason: backupConflict }];
+}
+
+function reasonsOf(checks: readonly HealthCheck[]): string[] {
+  return checks.flatMap(({ reason }) => reason ?? []);
+}
+
 /** Failures that all nodes share: none would take the write, and each can be read. */
 const sharedFailures: ReadonlySet<string> = new Set(["no_space", "corrupt_alarm"]);
 
@@ -69,6 +82,7 @@ export async function judge(sources: HealthSources): Promise<{ ready: boolean; r
       const { engine, lastError } = found.status;
       const isShared = engine === "embedded" || sharedFailures.has(lastError?.code ?? "");
       if (reason !== undefined) (isShared ? mild : blocking).push(reason);
+      mild.push(...reasonsOf(await backupCheck(sources)));
     }
   }
   if (!slot.available) mild.push(slot.reason);
@@ -97,6 +111,7 @@ export async function livenessOf(
       const reason = unhealthyReason(found.status);
       const closed = found.status.lastError?.code === "store_closed";
       if (reason !== undefined) (closed ? fatal : mild).push(reason);
+      mild.push(...reasonsOf(await backupCheck(sources)));
     }
     const { reason: clock } = clockOf(sources);
     if (clock !== undefined) mild.push(clock);
@@ -128,6 +143,7 @@ export async function allChecks(sources: HealthSources): Promise<HealthCheck[]> 
   } else {
     checks.push({ name: "config", status: "healthy", details: { generation: config.generation } });
   }
+  checks.push(...(await backupCheck(sources)));
   const certificates = sources.certificates.health();
   if (certificates !== undefined) checks.push(certificates);
   const quorum = sources.cluster?.current?.quorumCheck();

@@ -14,7 +14,11 @@ export type BackupErrorCode =
   /** The password doesn't open it. */
   | "backup-wrong-key"
   | "backup-other-cluster"
-  /** Made by a newer release, or its time has not come yet. */
+  /** The location holds backups of an unrelated timeline, or the request matches several timelines. */
+  | "backup-other-timeline"
+  /** The backups cannot tell which writes were acknowledged before the target time. */
+  | "backup-uncertain-time"
+  /** Written by a newer release. */
   | "backup-from-future"
   /** The storage has no room. */
   | "backup-storage-full"
@@ -41,3 +45,6 @@ export class BackupError extends Error {
     this.code = code;
   }
 }
+
+/** The cluster must not write to its backup location until the operator decides what happens there. */
+export class TimelineConflictError extends BackupError {}

@@ -63,6 +63,7 @@ export function registerBackupGauges(
   single(nodeMetrics.backupLastSuccess, (record) => secondsOf(record.last_success));
   single(nodeMetrics.backupCoveredUntil, (record) => secondsOf(record.covered_until));
   single(nodeMetrics.backupLastVerified, (record) => secondsOf(record.last_verified));
+  single(nodeMetrics.backupTimelineConflict, (record) => (record.conflict === null ? 0 : 1));
   ofKinds(nodeMetrics.backupSize, (record, kind) => record.size_bytes[kind]);
   ofKinds(nodeMetrics.backupDuration, ({ took_ms: took }, kind) => (took[kind] === null ? null : took[kind] / 1000));
   ofKinds(nodeMetrics.backupCount, (record, kind) => record.stored[kind]);

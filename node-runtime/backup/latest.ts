@@ -4,6 +4,7 @@ import { z } from "zod";
 import type { ClusterEvent } from "../cluster/events/event.ts";
 import type { Entry, Store } from "../store/store.ts";
 import type { Coverage } from "./making/recorder.ts";
+import { isInFuture } from "./repository/timelines.ts";
 import type { BackupKind, BackupRecord } from "./types.ts";
 
 /** What a restore drill found out. In JSON as it is here: printed by the command, kept in the store, sent to the API. */
@@ -40,6 +41,8 @@ const latestBackupRecord = z.object({
   covered_revision: z.int().nullable().catch(null),
   /** Revision that the backups end with; nothing of the state has changed from there to `covered_revision`. */
   stored_revision: z.int().nullable().catch(null),
+  /** Why the cluster must not write to its backup location; null if it may. */
+  conflict: z.string().nullable().catch(null),
   /** The storage that this is about, for people. */
   place: z.string().nullable().catch(null),
   /** Of the latest backup of each kind. */
@@ -61,6 +64,7 @@ export const noBackup: LatestBackup = {
   covered_until: null,
   covered_revision: null,
   stored_revision: null,
+  conflict: null,
   place: null,
   size_bytes: { full: null, delta: null },
   took_ms: { full: null, delta: null },
@@ -114,6 +118,12 @@ function read(entry: Pick<Entry, "value"> | null): LatestBackup | undefined {
   }
 }
 
+/** Records a conflict at the backup location, or its end, so that every node reports it. @throws StoreError */
+export async function recordConflict(store: Pick<Store, "get" | "txn">, conflict: string | null): Promise<void> {
+  if ((await readLatestBackup(store)).conflict === conflict) return;
+  await updateLatestBackup(store, (before) => ({ ...before, conflict }));
+}
+
 /** What is new; `undefined` where nothing is. */
 interface News {
   readonly latest: Partial<Record<BackupKind, BackupRecord>>;
@@ -154,7 +164,10 @@ export class LatestKeeper {
 
 const nothingCovered = { covered_until: null, covered_revision: null, stored_revision: null };
 
-/** Pure. What is covered never goes back, since two nodes may write for a moment; of another storage nothing is kept. */
+/**
+ * Pure. Coverage never goes back to a lower revision, since two nodes may write for a moment. Its time may, because a clock
+ * that was ahead gets corrected. Of another storage nothing is kept.
+ */
 function withNews(
   before: LatestBackup,
   place: string,
@@ -162,8 +175,7 @@ function withNews(
 ): LatestBackup {
   const { full, delta } = latest;
   const known = before.place === place ? before : { ...before, ...nothingCovered };
-  const ahead =
-    coverage !== undefined && (known.covered_until === null || coverage.at.getTime() > Date.parse(known.covered_until));
+  const ahead = coverage !== undefined && coverage.revision >= (known.covered_revision ?? 0);
   return {
     ...known,
     place,
@@ -184,21 +196,23 @@ interface DrillRecordOptions {
   store: Pick<Store, "get" | "txn">;
   nodeId: string;
   note: (event: ClusterEvent) => void;
+  now?: () => number;
 }
 
 /** Writes down what a restore drill found out: once, whoever tells it and however often. @throws StoreError */
 export async function recordDrill(
-  { store, nodeId, note }: DrillRecordOptions,
+  { store, nodeId, note, now = Date.now }: DrillRecordOptions,
   result: DrillResult,
 ): Promise<LatestBackup> {
-  const latest = await updateLatestBackup(store, (before) => withDrill(before, result));
+  const latest = await updateLatestBackup(store, (before) => withDrill(before, result, now()));
   note(drillEvent(result, nodeId));
   return latest;
 }
 
-/** Pure. An older drill than the one that is known changes nothing. */
-function withDrill(before: LatestBackup, drill: DrillResult): LatestBackup {
-  if (before.drill !== null && Date.parse(before.drill.at) > Date.parse(drill.at)) return before;
+/** Pure. An older drill than the one that is known changes nothing, unless that one is dated in the future. */
+function withDrill(before: LatestBackup, drill: DrillResult, now: number): LatestBackup {
+  const known = before.drill === null ? 0 : Date.parse(before.drill.at);
+  if (known > Date.parse(drill.at) && !isInFuture(known, now)) return before;
   return { ...before, drill, ...(drill.succeeded ? { last_verified: drill.at, verified: drill.backup } : {}) };
 }
 

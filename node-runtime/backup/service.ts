@@ -8,6 +8,7 @@ import type { Store } from "../store/store.ts";
 import { Checkpoints } from "./making/checkpoints.ts";
 import { type DrillResult, type LatestBackup, readLatestBackup, recordDrill } from "./latest.ts";
 import type { RepositorySettings } from "./repository/place.ts";
+import type { LocationSurvey } from "./repository/survey.ts";
 import { type BackupOperation, Failures } from "./making/failures.ts";
 import { BackupKeeper } from "./making/keeper.ts";
 import type { RunningBackup } from "./making/session.ts";
@@ -44,6 +45,7 @@ interface BackupsOptions {
 interface BackupOverview extends BackupListing {
   readonly place: string;
   readonly encrypted: boolean;
+  readonly timeline: string;
   readonly latest: LatestBackup;
   /** When the next full backup is due. */
   readonly nextAt: Date | null;
@@ -81,12 +83,13 @@ export class Backups {
     const common = {
       config: () => config.current,
       source,
+      store,
       open: openStorage,
       maker: { cluster, system, nodeId, version, now },
       failures: this.#failures,
     };
     const keeper = new BackupKeeper({
-      ...{ ...common, store, drill, log, note: this.#note, settings: backupSettings },
+      ...{ ...common, drill, log, note: this.#note, settings: backupSettings, survey: surveyStorage },
       hasDuty: () => this.maker === nodeId,
       recordDrill: (result) => this.recordDrill(result),
     });
@@ -150,6 +153,7 @@ export class Backups {
     return {
       ...listing,
       place: session.place,
+      timeline: session.timeline,
       encrypted: backup.storage.encryption,
       latest,
       nextAt: nextSlot(backup.schedule, new Date(now())),
@@ -159,8 +163,8 @@ export class Backups {
 
   /** @throws StoreError */
   recordDrill(result: DrillResult): Promise<LatestBackup> {
-    const { store, identity } = this.#options;
-    return recordDrill({ store, nodeId: identity.nodeId, note: this.#note }, result);
+    const { store, identity, now } = this.#options;
+    return recordDrill({ store, nodeId: identity.nodeId, note: this.#note, now }, result);
   }
 }
 
@@ -168,4 +172,9 @@ export class Backups {
 async function openStorage(settings: RepositorySettings): Promise<BackupRepository> {
   const { openRepository } = await import("./repository/open.ts");
   return openRepository(settings);
+}
+
+async function surveyStorage(settings: RepositorySettings): Promise<LocationSurvey> {
+  const { surveyLocation } = await import("./repository/survey.ts");
+  return surveyLocation(settings);
 }

@@ -15,8 +15,10 @@ export interface StateEntry {
 /** The whole state as of one revision. */
 export interface StateImage {
   readonly revision: number;
-  /** When that revision was the current one. */
+  /** When the revision was read. */
   readonly at: Date;
+  /** When the read began: the image has every write acknowledged before. Default: `at`. */
+  readonly began?: Date;
   /** Pages, ascending by key (UTF-8 bytes). Can be iterated once. @throws StoreError */
   entries(): AsyncIterable<readonly StateEntry[]>;
   /** Releases what holds the revision. */
@@ -26,8 +28,10 @@ export interface StateImage {
 /** All that one revision changed; a key is there once. */
 export interface StateChange {
   readonly revision: number;
-  /** When this node saw it, milliseconds since the epoch. */
+  /** When the node recorded it, in milliseconds since the epoch. It was committed at that time or earlier. */
   readonly at: number;
+  /** It was acknowledged at this time or later. Null if the node replayed it from the store's history. */
+  readonly earliest: number | null;
   /** A value of null: the key is gone. */
   readonly changes: readonly { readonly key: string; readonly value: string | null }[];
 }
@@ -38,6 +42,8 @@ export interface SeenChanges {
   readonly revision: number;
   /** Milliseconds since the epoch. */
   readonly at: number;
+  /** Every write acknowledged before this time is in an earlier batch. Null if that is not known. */
+  readonly earliest: number | null;
   /** Revisions that change the state: how many, the first and the last; 0 where there is none. */
   readonly count: number;
   readonly firstRevision: number;
@@ -66,8 +72,21 @@ export interface StateOwner {
 
 export type BackupKind = "full" | "delta";
 
+/** One history of a cluster. A restore starts a new timeline, and so does a new cluster with the same name. */
+export interface Timeline {
+  readonly timeline: string;
+  /** Orders the timelines at a location without a clock: the one that wrote there last has the highest. */
+  readonly generation: number;
+  /** The timelines that it was restored from, nearest first. */
+  readonly ancestors: readonly string[];
+}
+
 /** What is known of a backup without reading its content. In files as JSON, snake_case, encrypted like the content. */
-export interface BackupRecord extends StateOwner {
+export interface BackupRecord extends StateOwner, Timeline {
+  /** 1: written before timelines existed. */
+  readonly format: 1 | 2;
+  /** Id of the backup that it follows. Null for the first backup of a new cluster, and in format 1. */
+  readonly parent: string | null;
   /** `full-20261121T020000Z-4711-9f2c`: kind, time of its state in UTC, last revision in it, and four random digits. */
   readonly id: string;
   readonly kind: BackupKind;
@@ -77,9 +96,14 @@ export interface BackupRecord extends StateOwner {
   /** First revision of its changes; that of the image for a full one. */
   readonly fromRevision: number;
   readonly toRevision: number;
-  /** Times of these revisions. */
+  /** No change in a delta was acknowledged before this time. */
   readonly fromTime: Date;
+  /** Every write acknowledged before this time is in the backup or in its predecessors. */
   readonly toTime: Date;
+  /** Every change in it was committed by this time. */
+  readonly recordedAt: Date;
+  /** Of a full backup: the time up to it that does not count as age in retention (see retention.ts). */
+  readonly uncountedMilliseconds: number;
   /** Entries of a full one, changes of a delta. */
   readonly items: number;
   /**
@@ -102,6 +126,8 @@ export interface RestorePoint extends StateOwner {
   /** The last revision in it, and its time. */
   readonly revision: number;
   readonly at: Date;
+  /** What the operator has to know before relying on it. */
+  readonly warnings: readonly string[];
 }
 
 /** A restore point that was read: checked against the digests in its records while it is iterated. */
@@ -113,6 +139,7 @@ export interface RestoredState {
 
 /** Everything up to a time is in the storage, though nothing was stored for it. */
 export interface StoredCoverage extends StateOwner {
+  readonly timeline: string;
   /** Nothing of the state has changed after this revision, */
   readonly storedRevision: number;
   /** up to this one, */
@@ -121,10 +148,9 @@ export interface StoredCoverage extends StateOwner {
   readonly at: Date;
 }
 
-/** The cluster that makes the backups of a place. One that was restored from them has its name, and another life. */
+/** The cluster that writes backups to a location. A cluster restored from them has the same name and a new timeline. */
 export interface PlaceOwner extends StateOwner {
-  /** Drawn by the cluster for itself; not in its backups. */
-  readonly life: string;
+  readonly timeline: string;
   /** When it last said that it makes them. */
   readonly at: Date;
 }
@@ -134,7 +160,13 @@ export interface RestoreRequest {
   /** Id of a full backup, or `latest`. With `latest` the changes after it are taken along, with an id none. */
   readonly backupId: string;
   /** The state of this time instead. */
-  readonly at?: Date;
+  readonly at?: Date | undefined;
+  /** The state of this revision instead. */
+  readonly revision?: number | undefined;
+  /** Default: the newest timeline that reaches back to the target. */
+  readonly timeline?: string | undefined;
+  /** If several clusters share the location, this one's backups are used. */
+  readonly owner?: StateOwner | undefined;
   /** The place is a copy, whose files arrive in any order: `latest` is the newest state that is whole. */
   readonly copied?: boolean | undefined;
 }
@@ -142,9 +174,9 @@ export interface RestoreRequest {
 /** Where backups lie. */
 export interface BackupRepository {
   /** Stores a full backup; it is listed once it is complete. @throws BackupError */
-  writeFull(image: StateImage, maker: BackupMaker): Promise<BackupRecord>;
+  writeFull(image: StateImage, writer: BackupWriter, links?: FullBackupLinks): Promise<BackupRecord>;
   /** Stores changes of consecutive revisions (those without a change may be left out). @throws BackupError */
-  writeDelta(changes: DeltaContent, maker: BackupMaker): Promise<BackupRecord>;
+  writeDelta(changes: DeltaContent, writer: BackupWriter): Promise<BackupRecord>;
   /** Remembers that nothing has changed; one before is forgotten. @throws BackupError */
   markCovered(coverage: StoredCoverage): Promise<void>;
   /** Undefined where no cluster of that name has said so. @throws BackupError */
@@ -156,7 +188,7 @@ export interface BackupRepository {
   /** Whether a backup is still there. @throws BackupError */
   has(id: string): Promise<boolean>;
   /**
-   * Oldest first. What is not complete, or can't be read, comes as a problem.
+   * Ordered by generation and revision. What is not complete, or can't be read, comes as a problem.
    * @throws BackupError when nothing can be listed
    */
   list(): Promise<BackupListing>;
@@ -177,13 +209,15 @@ export interface BackupMaker extends StateOwner {
   readonly now: () => number;
 }
 
-export interface DeltaContent {
+export type BackupWriter = BackupMaker & Timeline;
+
+export type FullBackupLinks = Pick<BackupRecord, "parent" | "uncountedMilliseconds">;
+
+export interface DeltaContent extends Pick<BackupRecord, "parent" | "fromTime" | "toTime" | "recordedAt"> {
   /** The revision after the last one that is stored already. */
   readonly fromRevision: number;
   /** All changes up to this revision are in it, also where the last ones changed nothing of the state. */
   readonly toRevision: number;
-  readonly fromTime: Date;
-  readonly toTime: Date;
   /** In the order of their revisions; one after the other. Their memory is written over once they are stored. */
   readonly changes: readonly EncodedChanges[];
 }

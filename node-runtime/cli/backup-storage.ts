@@ -2,14 +2,12 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import { recordFields } from "../backup/repository/record.ts";
 import { checkPlace } from "../backup/repository/check.ts";
-import { openRepository } from "../backup/repository/open.ts";
 import { readBackupPassword } from "../backup/repository/password.ts";
 import { storageDefaults } from "../backup/repository/place.ts";
-import { sourceSettings } from "../backup/restore/restore-data.ts";
-import { describeStored } from "./backups.ts";
+import { type BackupsCommand, describeStored } from "./backups.ts";
 import { configOfNode } from "./node-client.ts";
 import { count, type Output, printResult } from "./output.ts";
-import { tellingCodes } from "./restore.ts";
+import { openFlaggedSource, tellingCodes } from "./restore.ts";
 
 /** @throws ConfigError, CommandError that says which option or right is missing */
 export async function checkStorageCommand(files: readonly string[], output: Output): Promise<void> {
@@ -32,11 +30,11 @@ export async function checkStorageCommand(files: readonly string[], output: Outp
 /** @throws CommandError */
 export async function storedBackupsCommand(
   config: NodeConfig,
-  { full, identity }: { full: boolean; identity: string | undefined },
+  { full, ...source }: BackupsCommand,
   output: Output,
 ): Promise<void> {
   const { place, backups, problems } = await tellingCodes(async () => {
-    const repository = await openRepository(await sourceSettings(config, undefined, identity));
+    const repository = await openFlaggedSource(config, source);
     try {
       return { place: repository.place, ...(await repository.list()) };
     } finally {

@@ -4,6 +4,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { formatSize } from "../common/format-size.ts";
 import { backupAnswer, backupsAnswer } from "../api/backups.ts";
+import { isInFuture } from "../backup/repository/timelines.ts";
 import { Loop } from "../common/loop.ts";
 import { configOfNode, readFromNode } from "./node-client.ts";
 import { CommandError, count, formatTable, type Output, printResult } from "./output.ts";
@@ -27,37 +28,52 @@ export function listBackups(
   return readFromNode(config, request, backupsAnswer);
 }
 
+/** The flags that say where backups are read from, in place of `backup.storage`. */
+export interface SourceFlags {
+  from?: string;
+  fromRegion?: string;
+  versionsAt?: Date;
+  identity?: string;
+}
+
+export interface BackupsCommand extends SourceFlags {
+  config: readonly string[];
+  full: boolean;
+}
+
 /** @throws ConfigError, CommandError */
-export async function backupsCommand(
-  { config: files, full, identity }: { config: readonly string[]; full: boolean; identity?: string },
-  output: Output,
-): Promise<void> {
+export async function backupsCommand(options: BackupsCommand, output: Output): Promise<void> {
+  const { config: files, full, from, fromRegion, versionsAt, identity } = options;
   const config = await configOfNode(files, output);
   const fromStorage = async (): Promise<void> => {
     const { storedBackupsCommand } = await import("./backup-storage.ts");
-    await storedBackupsCommand(config, { full, identity }, output);
+    await storedBackupsCommand(config, options, output);
   };
-  if (identity !== undefined) return fromStorage();
+  if ((from ?? fromRegion ?? versionsAt ?? identity) !== undefined) return fromStorage();
   let list: BackupList;
   try {
     list = await listBackups(config, { full });
   } catch (error) {
     // Whoever restores a cluster that is gone wants to know what there is.
-    if (!isAway(error) || !config.backup.enabled) throw error;
+    if (!(error instanceof CommandError) || !(isAway(error) || isConflict(error))) throw error;
     output.err(error.message);
     output.err("this is what the storage itself has:");
     return fromStorage().catch((cause: unknown) => {
-      throw cause instanceof CommandError ? cause : error;
+      throw cause instanceof CommandError && config.backup.enabled ? cause : error;
     });
   }
   printResult(output, { ok: true, ...list }, describeBackups(list, Date.now(), output));
 }
 
 /** Whether no node answers, or none that could know. */
-function isAway(error: unknown): error is CommandError {
-  if (!(error instanceof CommandError)) return false;
+function isAway(error: CommandError): boolean {
   const { url, problem } = error.document as { url?: string; problem?: { status?: number } };
   return url !== undefined || problem?.status === 503;
+}
+
+/** Whether the cluster refuses its backup location because another timeline is there. */
+export function isConflict({ document }: CommandError): boolean {
+  return (document as { problem?: { timeline_conflict?: boolean } }).problem?.timeline_conflict === true;
 }
 
 /** A line for each backup, then the problems and what is known of them all. */
@@ -78,6 +94,8 @@ export function describeStored(
   const columns = [
     { title: "ID" },
     { title: "KIND" },
+    { title: "TIMELINE" },
+    { title: "REVISION", right: true },
     { title: "TIME" },
     { title: "SIZE", right: true },
     { title: "ENTRIES", right: true },
@@ -105,10 +123,12 @@ function rowOf(backup: ListedBackup, now: number): string[] {
   return [
     backup.id,
     backup.kind,
+    backup.timeline,
+    String(backup.to_revision),
     backup.to_time,
     formatSize(backup.size_bytes),
     String(backup.items),
-    formatAge(now - Date.parse(backup.to_time)),
+    isInFuture(Date.parse(backup.to_time), now) ? "future" : formatAge(now - Date.parse(backup.to_time)),
   ];
 }
 
@@ -119,12 +139,17 @@ function summaryOf(
   const covered = latest.covered_until;
   return [
     `${count(total, "backup")} in ${place}, ${encrypted ? "encrypted" : "not encrypted"}, made by ${maker}`,
-    covered === null ? undefined : `changes of up to ${formatAge(now - Date.parse(covered))} ago are stored`,
+    covered === null ? undefined : `changes of up to ${describeAge(new Date(covered), now)} are stored`,
     latest.last_verified === null ? "none was restored to check it yet" : `last checked ${latest.last_verified}`,
     next === null ? undefined : `next full backup ${next}`,
   ]
     .filter((part) => part !== undefined)
     .join("; ");
+}
+
+/** `45 s ago`. A wrong clock must not look like a fresh backup. */
+export function describeAge(time: Date, now: number): string {
+  return isInFuture(time, now) ? `${formatAge(+time - now)} in the future` : `${formatAge(now - +time)} ago`;
 }
 
 /** `45 s`, `12 min`, `7 h`, `3 d`. */

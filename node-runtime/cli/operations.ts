@@ -1,6 +1,7 @@
 /** The commands that look after a cluster: backups, restores, the monitor, recovery. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { z } from "zod";
+import type { BackupsCommand } from "./backups.ts";
 import type { MonitorOptions } from "./monitor/monitor.ts";
 import { addCommand, anyNode, configOption, duration, examples, further, httpOrigin, layered } from "./options.ts";
 import { CommandError, exitCode, type Output } from "./output.ts";
@@ -14,6 +15,15 @@ const identity = [
   "--identity <file>",
   "open backup.storage from here with a private key (backup.storage.recovery_recipients), without the password",
 ] as const;
+
+/** The options that say where backups are read from. */
+function withSource(command: Command): Command {
+  return command
+    .option("--from <place>", "a folder or s3://bucket/prefix with backups, in place of backup.storage")
+    .option("--from-region <region>", "region of that bucket, if it is not backup.storage.region")
+    .option("--versions-at <time>", "read a versioned bucket as it was at this time, before objects were deleted", time)
+    .option(...identity);
+}
 
 export function addBackupCommands(program: Command, output: Output): void {
   addCommand(program, "backup-data", {
@@ -38,16 +48,23 @@ export function addBackupCommands(program: Command, output: Output): void {
       (await import("./backups.ts")).backupDataCommand(options, output),
     );
 
-  addCommand(program, "backups", {
+  const backups = addCommand(program, "backups", {
     description: "List the backups of the cluster, newest first, and those that can't be used.",
     config: anyNode,
-    lines: ["backups --config node.yaml", "backups --config node.yaml --full --json"],
-  })
+    lines: ["backups --config node.yaml", "backups --config node.yaml --from s3://backups/orders --full --json"],
+  });
+  withSource(backups)
     .option("--full", "only full backups, without those of changes", false)
-    .option(...identity)
-    .action(async (options: { config: string[]; full: boolean; identity?: string }) =>
-      (await import("./backups.ts")).backupsCommand(options, output),
-    );
+    .action(async (options: BackupsCommand) => (await import("./backups.ts")).backupsCommand(options, output));
+
+  addCommand(program, "check-bootstrap", {
+    description:
+      "Check what a node without data would do: which backup its restore section selects, or whether its backup location is in use. Changes nothing.",
+    config: "the node's config file",
+    lines: ["check-bootstrap --config node.yaml"],
+  }).action(async (options: { config: string[] }) =>
+    (await import("./check-bootstrap.ts")).checkBootstrapCommand(options, output),
+  );
 }
 
 const backupId = [
@@ -55,7 +72,10 @@ const backupId = [
   "id of a full backup, or latest: the newest one with all changes since",
   "latest",
 ] as const;
-const from = ["--from <place>", "a folder or s3://bucket/prefix with backups, in place of backup.storage"] as const;
+const timeline = [
+  "--timeline <id>",
+  "the timeline to use; by default the newest one that reaches back to the target",
+] as const;
 const copied = [
   "--copied",
   "the place is a copy whose files arrive in any order: take the newest state that is whole, and name what is passed over",
@@ -63,7 +83,7 @@ const copied = [
 
 /** `restore-data` and `drill`. */
 export function addRestoreCommands(program: Command, output: Output): void {
-  addCommand(program, "restore-data", {
+  const restore = addCommand(program, "restore-data", {
     description:
       "Put a backup in the place of the node's data. The node must be stopped. All keys are read back and compared before anything is replaced; old data is moved aside.",
     config: "the node's config file",
@@ -73,28 +93,36 @@ export function addRestoreCommands(program: Command, output: Output): void {
       "restore-data --config node.yaml --from s3://backups/orders",
       "restore-data --config node.yaml --from /var/lib/quorumkit/recovery/checkpoints --force",
     ],
-  })
+  });
+  withSource(restore)
     .option(...backupId)
     .option("--at <time>", "the state of this time instead, for example 2026-11-21T08:00:00Z", time)
-    .option(...from)
+    .addOption(
+      new Option("--revision <number>", "the state of this revision instead").argParser(revision).conflicts("at"),
+    )
+    .option(...timeline)
     .option(...copied)
-    .option(...identity)
     .option("--force", "move data that is there aside, and take backups of other clusters", false)
     .action(async (options: RestoreDataCommand) => (await import("./restore.ts")).restoreDataCommand(options, output));
 
-  addCommand(program, "drill", {
+  const drill = addCommand(program, "drill", {
     description:
       "Restore the newest backup into a throwaway node, compare all keys, and say how much would have been lost (RPO) and how long it took (RTO). Nothing of it stays.",
     config: "the config file of a node of the cluster",
     lines: ["drill --config node.yaml", "drill --config node.yaml --dir /mnt/spare --json"],
-  })
+  });
+  withSource(drill)
     .option(...backupId)
-    .option(...from)
+    .option(...timeline)
     .option(...copied)
-    .option(...identity)
     .option("--dir <folder>", "where the throwaway node's folder is made; the recovery directory where left out")
     .option("--no-report", "don't tell the running cluster what came of it")
     .action(async (options: DrillCommand) => (await import("./restore.ts")).drillCommand(options, output));
+}
+
+function revision(text: string): number {
+  if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("It must be a positive whole number.");
 }
 
 function time(text: string): Date {

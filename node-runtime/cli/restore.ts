@@ -3,12 +3,14 @@ import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { type DrillReport, runDrill } from "../backup/restore/drill.ts";
 import { BackupError } from "../backup/errors.ts";
 import type { DrillResult } from "../backup/latest.ts";
-import { openRepository } from "../backup/repository/open.ts";
+import { readIdentity } from "../backup/repository/password.ts";
 import { requireState } from "../backup/restore/guard.ts";
-import { restoreData, type RestoreReport, sourceSettings } from "../backup/restore/restore-data.ts";
+import { restoreData, type RestoreReport } from "../backup/restore/restore-data.ts";
+import { openSource } from "../backup/restore/source.ts";
+import type { BackupRepository, RestoreRequest } from "../backup/types.ts";
 import { loadConfig } from "../config/load.ts";
 import { detailOf } from "../recovery/gather/ask.ts";
-import { listBackups } from "./backups.ts";
+import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
 import { askNode } from "./node-client.ts";
 import { programName } from "./options.ts";
 import { CommandError, count, exitCode, type Output, printResult } from "./output.ts";
@@ -22,6 +24,13 @@ export async function tellingCodes<Result>(work: () => Promise<Result>): Promise
     const code = error.code === "backup-config" ? exitCode.badConfig : exitCode.failure;
     throw new CommandError(error.message, code, { code: error.code });
   }
+}
+
+/** @throws BackupError */
+export async function openFlaggedSource(config: NodeConfig, flags: SourceFlags): Promise<BackupRepository> {
+  const { from, fromRegion: region, versionsAt } = flags;
+  const identity = flags.identity === undefined ? undefined : await readIdentity(flags.identity);
+  return openSource(config, { from, region, versionsAt, identity });
 }
 
 /** Runs long work with a signal that SIGTERM and SIGINT abort, so that it can clean up. */
@@ -41,13 +50,8 @@ async function abortable<Result>(work: (signal: AbortSignal) => Promise<Result>)
 }
 
 /** What the command line says. */
-export interface RestoreDataCommand {
+export interface RestoreDataCommand extends SourceFlags, RestoreRequest {
   config: readonly string[];
-  backupId: string;
-  at?: Date;
-  from?: string;
-  copied?: boolean;
-  identity?: string;
   force: boolean;
 }
 
@@ -55,17 +59,16 @@ const askMilliseconds = 2_000;
 
 /** @throws ConfigError, CommandError */
 export async function restoreDataCommand(options: RestoreDataCommand, output: Output): Promise<void> {
-  const { config: files, backupId, at, from, copied, identity, force } = options;
+  const { config: files, backupId, at, revision, timeline, copied, force } = options;
   const { config, joinToken } = await loadConfig({ file: files, environment: process.env });
   const report = await tellingCodes(async () => {
     requireState(config);
     await requireSilent(config);
-    const repository = await openRepository(await sourceSettings(config, from, identity));
+    const repository = await openFlaggedSource(config, options);
     try {
       return await abortable((signal) =>
         restoreData({
-          ...{ config, repository, joinToken, backupId, copied, force, signal },
-          ...(at === undefined ? {} : { at }),
+          ...{ config, repository, joinToken, backupId, at, revision, timeline, copied, force, signal },
           onProgress: output.err,
         }),
       );
@@ -92,7 +95,9 @@ function documentOf(report: RestoreReport, config: NodeConfig): Record<string, u
   return {
     ok: true,
     backup: point.full.id,
+    timeline: point.full.timeline,
     deltas: point.deltas.map(({ id }) => id),
+    warnings: point.warnings,
     at: point.at.toISOString(),
     keys: built.keys,
     bytes: built.bytes,
@@ -115,6 +120,7 @@ function restoredText(report: RestoreReport, config: NodeConfig, files: readonly
   return [
     `restored ${point.full.id} to ${dataDirectory} in ${(tookMilliseconds / 1000).toFixed(1)} s: ` +
       `${built.keys} keys as of ${point.at.toISOString()}, all read back and the same (${built.digest})`,
+    `this is revision ${point.revision} of timeline ${point.full.timeline}; the cluster starts a new timeline`,
     ...(replaced === null ? [] : [`the old data is in ${replaced}`]),
     ...(claimedTasks === 0
       ? []
@@ -134,12 +140,11 @@ function othersOf({ cluster }: NodeConfig): string[] {
 }
 
 /** What the command line says. */
-export interface DrillCommand {
+export interface DrillCommand extends SourceFlags {
   config: readonly string[];
   backupId: string;
-  from?: string;
+  timeline?: string;
   copied?: boolean;
-  identity?: string;
   dir?: string;
   report: boolean;
 }
@@ -148,22 +153,22 @@ const reportMilliseconds = 10_000;
 
 /** @throws ConfigError, CommandError */
 export async function drillCommand(options: DrillCommand, output: Output): Promise<void> {
-  const { config: files, backupId, from, copied, identity, dir } = options;
+  const { config: files, backupId, from, copied, dir } = options;
   const { config } = await loadConfig({ file: files, environment: process.env });
-  const coveredUntil = from === undefined ? await coveredUntilOf(config) : null;
+  const running = await runningBackups(config);
+  const coveredUntil = from === undefined ? running.coveredUntil : null;
+  // The cluster keeps the result as proof that its own data can be restored.
+  const timeline = options.timeline ?? (backupId === "latest" && from === undefined ? running.timeline : undefined);
+  const openRepository = (): Promise<BackupRepository> =>
+    running.conflict !== undefined && options.report
+      ? Promise.reject(
+          new BackupError("backup-other-timeline", `${running.conflict}. To drill those backups, add --no-report`),
+        )
+      : openFlaggedSource(config, options);
   const report = await abortable((signal) =>
     runDrill({
-      ...{
-        config,
-        backupId,
-        copied,
-        coveredUntil,
-        signal,
-        directory: dir,
-        environment: process.env,
-        onProgress: output.err,
-      },
-      openRepository: async () => openRepository(await sourceSettings(config, from, identity)),
+      ...{ config, backupId, timeline, copied, coveredUntil, openRepository, signal },
+      ...{ directory: dir, environment: process.env, onProgress: output.err },
     }),
   );
   const { result } = report;
@@ -186,14 +191,20 @@ function drillText({ result, keys, digest, deltas }: DrillReport): string {
   ].join("\n");
 }
 
-/** What the running cluster says; null where it doesn't run, or has none. */
-async function coveredUntilOf(config: NodeConfig): Promise<Date | null> {
+interface RunningBackups {
+  coveredUntil: Date | null;
+  timeline?: string;
+  conflict?: string;
+}
+
+/** What the running cluster says of its backups; nothing if it does not run. */
+async function runningBackups(config: NodeConfig): Promise<RunningBackups> {
   try {
-    const { latest } = await listBackups(config, { limit: 1 });
-    return latest.covered_until === null ? null : new Date(latest.covered_until);
+    const { latest, timeline } = await listBackups(config, { limit: 1 });
+    return { coveredUntil: latest.covered_until === null ? null : new Date(latest.covered_until), timeline };
   } catch (error) {
-    if (error instanceof CommandError) return null;
-    throw error;
+    if (!(error instanceof CommandError)) throw error;
+    return { coveredUntil: null, ...(isConflict(error) ? { conflict: error.message } : {}) };
   }
 }
 

@@ -24,3 +24,8 @@ export function eventKey(sequence: number): string {
 export function sequenceOf(key: string): number {
   return Number(key.slice(eventsPrefix.length));
 }
+
+/** Whether a key belongs to the event log. */
+export function isEventKey(key: string): boolean {
+  return key.startsWith(eventsPrefix) || key.startsWith(eventIdsPrefix);
+}

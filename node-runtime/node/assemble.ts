@@ -172,7 +172,9 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     quotaBytes: () => (engineOfNode(config) === "etcd" ? quotaOf(config) : null),
   });
   const backups = new Backups({
-    ...{ identity, config: live, store, openPeers, log, now },
+    ...{ identity, config: live, store, openPeers, log },
+    // One member with a wrong clock must not misdate the cluster's backups.
+    now: () => now() - Math.round(clockLead()),
     cluster: () => clusterOf(deps),
     count: countBackupFailure,
     drill: drillOf(options, live, log),

@@ -1,8 +1,11 @@
 /** The phases of a node. The API listens before the store is open, so that probes are answered from the first moment. */
 import { engineOfNode, isLoopback, parseDuration } from "@quorumkit/schema";
+import { dataPlacesOf, findData } from "../backup/restore/data-places.ts";
+import { markIfEmpty } from "../backup/restore/empty-store.ts";
 import { ownNamesOf } from "../common/own-names.ts";
 import type { StartPhase } from "../common/phases.ts";
 import type { Engine } from "./engine/engine.ts";
+import { prepareDataDirectory, restoreAtStart } from "./engine/restore-at-start.ts";
 import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import { startMetricsServer } from "../metrics/server.ts";
 import { p2pPhase } from "../p2p/phase.ts";
@@ -15,7 +18,7 @@ import { securityPhase } from "./security-phase.ts";
 
 /** After the store is open, and before it closes. */
 function backupsPhase(node: NodeParts): StartPhase {
-  const { backups } = node.deps;
+  const { backups, config, store } = node.deps;
   return {
     name: "backups",
     startLimitMilliseconds: 1_000,
@@ -25,7 +28,26 @@ function backupsPhase(node: NodeParts): StartPhase {
       if (node.engine !== undefined) backups.start(node.engine.source);
       return Promise.resolve();
     },
-    stop: () => backups.close(),
+    stop: async () => {
+      await backups.close();
+      await markIfEmpty(config.current, store);
+    },
+  };
+}
+
+/** Members of an etcd cluster restore later, once they know that no other member has data. */
+function restorePhase(node: NodeParts): StartPhase {
+  return {
+    name: "restore",
+    startLimitMilliseconds: Number.POSITIVE_INFINITY,
+    stopLimitMilliseconds: 1_000,
+    start: async () => {
+      const config = node.deps.config.current;
+      await prepareDataDirectory(node);
+      if (config.restore === undefined || engineOfNode(config) === "etcd") return;
+      if ((await findData(dataPlacesOf(config))).length === 0) await restoreAtStart(node, config.restore);
+    },
+    stop: () => Promise.resolve(),
   };
 }
 
@@ -74,6 +96,7 @@ export function phasesOf(node: NodeParts): StartPhase[] {
     metricsPhase(node),
     apiPhase(node),
     p2pPhase(node.deps.p2p),
+    restorePhase(node),
     storePhase(node),
     faultTolerancePhase(node.deps.faultTolerance),
     backupsPhase(node),

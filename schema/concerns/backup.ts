@@ -86,6 +86,9 @@ const storage = section(
   },
 );
 
+/** The default of `backup.keep.minimum`. */
+export const defaultMinimumBackups = 3;
+
 const keep = section(
   {
     title: "Kept backups",
@@ -93,6 +96,12 @@ const keep = section(
       "Which full backups stay, of those younger than backup.retention. One that is the newest of its day, week or month counts for each of them (UTC; weeks begin on Monday).",
   },
   {
+    minimum: option(z.int().min(1).max(1_000).optional(), {
+      description: `Number of newest full backups that are kept whatever their age; ${defaultMinimumBackups} if not set.`,
+      unit: "backups",
+      apply: "hot",
+      example: 5,
+    }),
     daily: option(z.int().min(1).max(3_650).default(7), {
       description: "Days with a backup of which the newest one stays.",
       unit: "backups",
@@ -168,7 +177,7 @@ export const backup = section(
     }),
     retention: option(duration({ min: "1d", max: "3650d" }).default("30d"), {
       description:
-        "How long a backup is kept at most. The newest one, and the newest one that was verified, are never removed.",
+        "Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time in which the cluster misses its schedule does not count.",
       apply: "hot",
     }),
     keep: keep.prefault({}),

@@ -31,8 +31,14 @@ export const time = z.union(
   "a date, or a time with its zone, for example 2027-12-31 or 2027-12-31T23:59:59Z",
 );
 
+/** The target of a restore. */
+export const timeOrLatest = z.union(
+  [z.literal("latest"), z.iso.datetime({ offset: true })],
+  "latest, or a time with its zone, for example 2026-11-21T08:00:00Z",
+);
+
 /** Whether a schema is that of a moment. */
-export const isTime = (schema: z.core.$ZodType) => unwrap(schema) === time;
+export const isTime = (schema: z.core.$ZodType) => unwrap(schema) === time || unwrap(schema) === timeOrLatest;
 
 /** A libp2p multiaddr; peers are `/dns4/<name>/tcp/<port>/p2p/<id>`. */
 export const multiaddr = () =>

@@ -27,6 +27,12 @@ export const backupMetrics = {
     help: "When a backup was last restored to check it, in seconds since the epoch; 0 before the first, absent while not known.",
     labels: [],
   },
+  backupTimelineConflict: {
+    name: "backup_timeline_conflict",
+    type: "gauge",
+    help: "1 if the backup location holds another timeline, so that the cluster writes no backups; 0 if not; absent while not known.",
+    labels: [],
+  },
   backupSize: {
     name: "backup_size_bytes",
     type: "gauge",

@@ -15,6 +15,7 @@ import { nodeReachRules, reachRules } from "./reach.ts";
 import { regionDataRules } from "./region-data.ts";
 import { regionModeRules } from "./region-modes.ts";
 import { regionsRules } from "./regions.ts";
+import { restoreRules } from "./restore.ts";
 import type { Rule } from "./rule.ts";
 import { securityRules } from "./security.ts";
 import { storageRules } from "./storage.ts";
@@ -25,6 +26,7 @@ const shared = [
   ...networkingRules,
   ...storageRules,
   ...backupRules,
+  ...restoreRules,
   ...faultToleranceRules,
   ...securityRules,
   ...reachRules,

@@ -25,22 +25,19 @@ export function isExcluded(key: string): boolean {
 }
 
 /**
- * What each batch of a watch of all keys has changed, also where that is nothing: it tells how far the store is. Times never
- * go back.
- * @param add puts what an event does to the state into the lines
+ * What each batch of a watch of all keys has changed, also where that is nothing: it tells how far the store is.
+ * @param add puts the events of a batch into the lines, with their times
  * @param now milliseconds since the epoch
  * @throws RevisionCompactedError
  */
 export async function* stateChanges<Event>(
   watch: AsyncIterable<WatchBatch<Event>>,
-  add: (event: Event, lines: ChangeLines) => void,
+  add: (events: readonly Event[], lines: ChangeLines) => void,
   now: () => number,
 ): AsyncGenerator<SeenChanges, void> {
-  let at = 0;
   for await (const { revision, events } of watch) {
-    at = Math.max(at, now());
-    const lines = new ChangeLines(revision, at);
-    for (const event of events) add(event, lines);
+    const lines = new ChangeLines(revision, now());
+    add(events, lines);
     yield lines;
   }
 }

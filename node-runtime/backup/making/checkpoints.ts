@@ -1,15 +1,21 @@
 /** Checkpoints: full backups of the state that every node keeps for itself. */
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { Loop } from "../../common/loop.ts";
+import type { Store } from "../../store/store.ts";
+import { clusterTimeline } from "../identity.ts";
 import type { RepositorySettings } from "../repository/place.ts";
+import { legacyTimeline } from "../repository/record.ts";
+import { historiesOf, nextGeneration } from "../repository/timelines.ts";
 import { checkpointSettings } from "../settings.ts";
-import type { BackupMaker, BackupRecord, BackupRepository, StateSource } from "../types.ts";
+import type { BackupMaker, BackupRecord, BackupRepository, BackupWriter, StateSource } from "../types.ts";
+import { lineageOf } from "./admission.ts";
 import type { Failures } from "./failures.ts";
 import { makeFullBackup } from "./full-backup.ts";
 
 interface CheckpointOptions {
   config: () => NodeConfig;
   source: Pick<StateSource, "image">;
+  store: Pick<Store, "get" | "txn">;
   /** @throws BackupError */
   open: (settings: RepositorySettings) => Promise<BackupRepository>;
   maker: BackupMaker;
@@ -61,21 +67,48 @@ export class Checkpoints {
     }
     const interval = parseDuration(recovery.checkpointInterval);
     const repository = await this.#opened();
+    const listed = (await repository.list()).backups;
+    const writer = await this.#writerAmong(listed);
     // Also before there is another one: for want of room there may never be one.
-    const backups = await this.#keepNewest(repository, (await repository.list()).backups);
-    const since = maker.now() - (newestTime(backups) ?? 0);
+    const backups = await this.#keepNewest(repository, lineageOf(listed, writer));
+    const newest = backups.at(-1);
+    const since = maker.now() - (newest?.toTime.getTime() ?? 0);
     // After a restart, or a reload that came early.
     if (since >= 0 && since < interval) return interval - since;
-    const { record } = await makeFullBackup({ ...this.#options, repository, signal, onProgress: () => undefined });
+    const links = { parent: newest?.id ?? null, uncountedMilliseconds: 0 };
+    const { source } = this.#options;
+    const record = await makeFullBackup({
+      source,
+      repository,
+      maker: writer,
+      links,
+      signal,
+      onProgress: () => undefined,
+    });
     await this.#keepNewest(repository, [...backups, record]);
     return interval;
   }
 
-  /** @returns those that stay */
+  /**
+   * recovery.dir may outlive the data. Checkpoints of an unrelated timeline are kept and get no successor, so that a restore
+   * from the directory asks which timeline is wanted.
+   */
+  async #writerAmong(listed: readonly BackupRecord[]): Promise<BackupWriter> {
+    const { store, maker } = this.#options;
+    const { id, ancestors } = await clusterTimeline(store, maker.now());
+    const [newest] = historiesOf(listed);
+    const lineage = [...ancestors, legacyTimeline];
+    const isSuccessor = newest === undefined || listed.some(({ timeline }) => lineage.includes(timeline));
+    const generation = isSuccessor ? nextGeneration(listed, id) : Math.max(newest.generation, 1);
+    return { ...maker, timeline: id, generation, ancestors: lineage };
+  }
+
+  /** @param backups oldest first @returns those that stay */
   async #keepNewest(repository: BackupRepository, backups: readonly BackupRecord[]): Promise<BackupRecord[]> {
-    const surplus = surplusOf(backups, this.#options.config().recovery.maxCheckpoints);
+    const { maxCheckpoints } = this.#options.config().recovery;
+    const surplus = backups.slice(0, -maxCheckpoints).map(({ id }) => id);
     if (surplus.length > 0) await repository.remove(surplus);
-    const kept = backups.filter(({ id }) => !surplus.includes(id));
+    const kept = backups.slice(-maxCheckpoints);
     this.#kept = kept.length;
     return kept;
   }
@@ -91,16 +124,4 @@ export class Checkpoints {
     }
     return this.#repository.repository;
   }
-}
-
-function newestTime(backups: readonly BackupRecord[]): number | undefined {
-  return backups.length === 0 ? undefined : Math.max(...backups.map(({ toTime }) => toTime.getTime()));
-}
-
-/** Pure. Ids of the oldest ones above the number that is kept. */
-function surplusOf(backups: readonly BackupRecord[], kept: number): string[] {
-  return [...backups]
-    .sort((left, right) => right.toTime.getTime() - left.toTime.getTime())
-    .slice(kept)
-    .map(({ id }) => id);
 }

@@ -33,7 +33,7 @@ export class Drills {
     const { drill, maker } = this.#options;
     const now = new Date(maker.now());
     if (drill === undefined || this.#running !== null) return;
-    if (!isDue(schedule, past(this.#last, now) ?? oldestFull, now) || !this.#attempts.mayBegin(now.getTime())) return;
+    if (!isDue(schedule, past(this.#last ?? oldestFull, now), now) || !this.#attempts.mayBegin(now.getTime())) return;
     this.#running = this.#run(drill).finally(() => {
       this.#running = null;
     });

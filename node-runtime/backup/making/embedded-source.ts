@@ -15,7 +15,9 @@ const pageKeys = 200;
 const pageCharacters = 256 * 1024;
 
 interface EmbeddedSourceOptions {
-  store: { revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevisions>> };
+  store: {
+    revisions(from: number, signal: AbortSignal, now: () => number): AsyncIterable<WatchBatch<StoredRevisions>>;
+  };
   /** The database. */
   file: string;
   /** Milliseconds since the epoch. */
@@ -26,8 +28,16 @@ interface EmbeddedSourceOptions {
 export function embeddedSource({ store, file, now }: EmbeddedSourceOptions): StateSource {
   return {
     image: () => Promise.resolve().then(() => openImage(file, now)),
-    changes: (fromRevision, signal) => stateChanges(store.revisions(fromRevision, signal), addRows, now),
+    changes: (fromRevision, signal) => stateChanges(store.revisions(fromRevision, signal, now), addCommits, now),
   };
+}
+
+/** A commit is published before its writes are acknowledged, so that time is exact. */
+function addCommits(commits: readonly StoredRevisions[], lines: ChangeLines): void {
+  for (const stored of commits) {
+    lines.stamp(stored.publishedAt ?? lines.at, stored.publishedAt ?? null);
+    addRows(stored, lines);
+  }
 }
 
 /** Most writes go into a backup as the history has them: to decode and encode them takes 3 % of a busy node. */

@@ -1,11 +1,14 @@
 /** The state of etcd: read in pages at one revision, while writes go on. */
 import { RevisionCompactedError, StoreClosedError } from "../../store/errors.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
-import { everything } from "../../store/etcd/convert.ts";
+import { absentKey, everything } from "../../store/etcd/convert.ts";
 import { isCompacted, toReadError } from "../../store/etcd/failures.ts";
 import type { RangeRequest, RangeResponse } from "../../store/etcd/generated/messages.ts";
-import type { Store } from "../../store/store.ts";
-import type { StateEntry, StateImage, StateSource } from "../types.ts";
+import type { Store, WatchEvent } from "../../store/store.ts";
+import { revisionOf } from "../../store/watcher.ts";
+import type { ChangeLines } from "../repository/lines.ts";
+import type { SeenChanges, StateEntry, StateImage, StateSource } from "../types.ts";
+import { ReadBarriers } from "./barriers.ts";
 import { addEvent, isExcluded, stateChanges } from "./changes.ts";
 
 /** Bytes that a page should have, about. */
@@ -24,12 +27,29 @@ interface EtcdSourceOptions {
  * The pages of an image are read while it is iterated; where its revision is compacted meanwhile, that ends with a
  * RevisionCompactedError, and a new image is the way on.
  */
-export function etcdSource({ store, client, now }: EtcdSourceOptions): StateSource {
+export function etcdSource(options: EtcdSourceOptions): StateSource {
   return {
-    image: () => EtcdImage.open(client, now),
-    changes: (fromRevision, signal) =>
-      stateChanges(store.watch({ prefix: "", fromRevision, previousValue: true, joined: true, signal }), addEvent, now),
+    image: () => EtcdImage.open(options.client, options.now),
+    changes: (fromRevision, signal) => timedChanges(options, fromRevision, signal),
   };
+}
+
+async function* timedChanges(
+  { store, client, now }: EtcdSourceOptions,
+  fromRevision: number,
+  signal: AbortSignal,
+): AsyncGenerator<SeenChanges, void> {
+  const barriers = new ReadBarriers(async () => Number((await client.range({ key: absentKey })).header.revision), now);
+  const add = (events: readonly WatchEvent[], lines: ChangeLines): void => {
+    const [first] = events;
+    if (first !== undefined) lines.stamp(lines.at, barriers.earliest(revisionOf(first)));
+    for (const event of events) addEvent(event, lines);
+  };
+  try {
+    yield* stateChanges(store.watch({ prefix: "", fromRevision, previousValue: true, joined: true, signal }), add, now);
+  } finally {
+    barriers.close();
+  }
 }
 
 class EtcdImage implements StateImage {

@@ -74,7 +74,8 @@ export class Attempts {
 
   /** @param now milliseconds, as of every call */
   mayBegin(now: number): boolean {
-    return now >= this.#notBefore;
+    // A longer wait than any backoff means that the clock was set back.
+    return now >= this.#notBefore || this.#notBefore - now > waits.maxDelay;
   }
 
   failed(now: number): void {

@@ -1,13 +1,14 @@
 /** Makes one full backup, and says what there is to know of those that are stored. */
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { RevisionCompactedError } from "../../store/errors.ts";
+import { isFull } from "../repository/timelines.ts";
 import type {
   BackupKind,
-  BackupMaker,
   BackupRecord,
   BackupRepository,
+  BackupWriter,
+  FullBackupLinks,
   StateImage,
-  StateOwner,
   StateSource,
 } from "../types.ts";
 
@@ -17,21 +18,16 @@ const maximumBeginnings = 5;
 interface FullBackupOptions {
   source: Pick<StateSource, "image">;
   repository: Pick<BackupRepository, "writeFull">;
-  maker: BackupMaker;
+  maker: BackupWriter;
+  links?: FullBackupLinks;
   /** Ends it: the image is closed, and what reads it fails. */
   signal: AbortSignal;
   /** Told how many entries have been read. */
   onProgress: (entries: number) => void;
 }
 
-interface MadeBackup {
-  readonly record: BackupRecord;
-  /** All that was acknowledged before is in it. */
-  readonly began: Date;
-}
-
 /** @throws BackupError, StoreError */
-export async function makeFullBackup(options: FullBackupOptions): Promise<MadeBackup> {
+export async function makeFullBackup(options: FullBackupOptions): Promise<BackupRecord> {
   for (let beginning = 1; ; beginning += 1) {
     try {
       return await writeImage(options);
@@ -41,8 +37,8 @@ export async function makeFullBackup(options: FullBackupOptions): Promise<MadeBa
   }
 }
 
-async function writeImage(options: FullBackupOptions): Promise<MadeBackup> {
-  const { source, repository, maker, signal, onProgress } = options;
+async function writeImage(options: FullBackupOptions): Promise<BackupRecord> {
+  const { source, repository, maker, links, signal, onProgress } = options;
   signal.throwIfAborted();
   const began = new Date(maker.now());
   const image = await source.image();
@@ -51,7 +47,7 @@ async function writeImage(options: FullBackupOptions): Promise<MadeBackup> {
   };
   signal.addEventListener("abort", close);
   try {
-    return { record: await repository.writeFull(counted(image, onProgress), maker), began };
+    return await repository.writeFull({ ...counted(image, onProgress), began }, maker, links);
   } finally {
     signal.removeEventListener("abort", close);
     await image.close();
@@ -84,13 +80,8 @@ export function past(time: Date | null, now: Date): Date | null {
   return time !== null && time > now ? null : time;
 }
 
-/** Others may have theirs in the same place. */
-export function ownOf(backups: readonly BackupRecord[], { cluster, system }: StateOwner): BackupRecord[] {
-  return backups.filter((one) => one.cluster === cluster && one.system === system);
-}
-
 export function countKinds(backups: readonly BackupRecord[]): Record<BackupKind, number> {
-  const full = backups.filter(({ kind }) => kind === "full").length;
+  const full = backups.filter(isFull).length;
   return { full, delta: backups.length - full };
 }
 

@@ -2,8 +2,12 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
+import { BackupError, type BackupErrorCode, TimelineConflictError } from "../errors.ts";
+import { currentLatestBackup, recordConflict } from "../latest.ts";
 import type { RepositorySettings } from "../repository/place.ts";
+import type { LocationSurvey } from "../repository/survey.ts";
 import type { BackupRepository } from "../types.ts";
+import { admit, timelineConflict } from "./admission.ts";
 import type { Failures } from "./failures.ts";
 import { BackupSession, type SessionOptions } from "./session.ts";
 
@@ -15,17 +19,24 @@ interface KeeperOptions extends Omit<SessionOptions, "repository" | "config" | "
   settings: (config: NodeConfig) => Promise<RepositorySettings>;
   /** @throws BackupError */
   open: (settings: RepositorySettings) => Promise<BackupRepository>;
+  /** @throws BackupError */
+  survey: (settings: RepositorySettings) => Promise<LocationSurvey>;
   failures: Failures;
   log: Logger;
   /** How often duty and schedules are looked at. Default 1 s. */
   lookMilliseconds?: number;
 }
 
+/** Errors that say that the backups at a location were written with another key, or without one. */
+const foreignKeyCodes: readonly BackupErrorCode[] = ["backup-wrong-key", "backup-config", "backup-damaged"];
+
 export class BackupKeeper {
   readonly #options: KeeperOptions;
   readonly #loop: Loop;
   /** `of`: settings that it was opened with; with others it is opened anew. */
   #session: { of: string; config: NodeConfig; session: BackupSession } | undefined;
+  /** The last conflict, with the settings and backups that caused it: finding it again would read every record. */
+  #conflict: { cause: string; error: TimelineConflictError } | undefined;
   #turn: Promise<unknown> = Promise.resolve();
   #closed = false;
 
@@ -80,7 +91,7 @@ export class BackupKeeper {
   }
 
   async #keepNow(): Promise<BackupSession | undefined> {
-    const { config, hasDuty, settings: settingsOf, open, log } = this.#options;
+    const { config, hasDuty, settings: settingsOf, log } = this.#options;
     const now = config();
     if (this.#session?.session.lost === true) await this.#end();
     if (this.#closed || !now.backup.enabled || !hasDuty()) {
@@ -95,11 +106,50 @@ export class BackupKeeper {
       return this.#session.session;
     }
     await this.#end();
-    const repository = await open(settings);
-    const session = await BackupSession.open({ ...this.#options, repository });
+    const session = await this.#open(settings);
     this.#session = { of, config: now, session };
-    log.info({ place: repository.place, encrypted: settings.storage.encryption }, "this node makes the backups");
+    log.info({ place: session.place, encrypted: settings.storage.encryption }, "this node makes the backups");
     return session;
+  }
+
+  async #open(settings: RepositorySettings): Promise<BackupSession> {
+    const { store, open, log } = this.#options;
+    const report = (conflict: string | null): Promise<void> =>
+      recordConflict(store, conflict).catch((error: unknown) => {
+        log.warn({ err: error }, "the state of the backup location could not be recorded");
+      });
+    try {
+      await this.#checkNewLocation(settings);
+      const session = await BackupSession.open({ ...this.#options, repository: await open(settings) });
+      await report(null);
+      return session;
+    } catch (error) {
+      if (error instanceof TimelineConflictError) await report(error.message);
+      throw error;
+    }
+  }
+
+  /** Opening a location for writing changes its keys, so one that is new to the cluster is first opened read-only. */
+  async #checkNewLocation(settings: RepositorySettings): Promise<void> {
+    const { store, maker, open, survey } = this.#options;
+    const [{ location, fullBackups }, { record }] = await Promise.all([survey(settings), currentLatestBackup(store)]);
+    const newest = fullBackups.at(-1);
+    if (newest === undefined || record?.place === location) return;
+    const cause = JSON.stringify([settings, fullBackups]);
+    if (this.#conflict?.cause === cause) throw this.#conflict.error;
+    try {
+      const repository = await open({ ...settings, create: false }).catch((error: unknown) => {
+        if (!(error instanceof BackupError && foreignKeyCodes.includes(error.code))) throw error;
+        throw timelineConflict(
+          location,
+          `holds backups that this cluster's password does not open (newest: ${newest})`,
+        );
+      });
+      await admit({ store, repository, maker }).finally(() => repository.close());
+    } catch (error) {
+      if (error instanceof TimelineConflictError) this.#conflict = { cause, error };
+      throw error;
+    }
   }
 
   async #end(): Promise<void> {

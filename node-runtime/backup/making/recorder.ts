@@ -2,27 +2,34 @@
 import { Loop } from "../../common/loop.ts";
 import { RevisionCompactedError } from "../../store/errors.ts";
 import { EncodedChanges } from "../repository/lines.ts";
-import type { BackupMaker, BackupRecord, BackupRepository, DeltaContent, SeenChanges, StateSource } from "../types.ts";
+import type { BackupRecord, BackupRepository, BackupWriter, DeltaContent, SeenChanges, StateSource } from "../types.ts";
 import { retried, type RetryRules } from "./failures.ts";
+
+/** Where the backups in the storage end. */
+export interface ChainEnd extends Coverage {
+  /** Id of the last backup. */
+  readonly backup: string;
+}
 
 /** Changes that are not in the storage yet, and how far they reach. */
 class ChangeBuffer {
-  /** The last revision that is in the storage, and the time up to which. */
-  #stored: { revision: number; at: number };
-  /** The last revision that was seen, and when. */
-  #seen: { revision: number; at: number };
+  #stored: ChainEnd;
+  #seenRevision: number;
+  /** Every write that was acknowledged before this time has been seen. */
+  #completeUntil: number;
   /** What the storage was given, or shall be given next. */
   #sealed: EncodedChanges[] = [];
   /** Memory of the changes that were stored last, for the next ones. */
   readonly #spare: Buffer[] = [];
   #open = new EncodedChanges(this.#spare);
-  /** Of the last change in here. */
-  #lastAt: number | undefined;
+  /** The latest time of a change in here. It is the maximum, because the clock may have been set back. */
+  #recordedAt = { sealed: 0, open: 0 };
 
   /** @param seenRevision what was seen before; it changed nothing since `stored` */
-  constructor(stored: { revision: number; at: number }, seenRevision = stored.revision) {
+  constructor(stored: ChainEnd, seenRevision: number) {
     this.#stored = stored;
-    this.#seen = { revision: Math.max(seenRevision, stored.revision), at: stored.at };
+    this.#seenRevision = Math.max(seenRevision, stored.revision);
+    this.#completeUntil = stored.at.getTime();
   }
 
   /** As they go to the storage, before they are compressed. */
@@ -31,16 +38,17 @@ class ChangeBuffer {
   }
 
   get seenRevision(): number {
-    return this.#seen.revision;
+    return this.#seenRevision;
   }
 
   /** Takes what the watch gives; what is there already is left out. */
   add(changes: SeenChanges): void {
-    const { revision, at } = changes;
-    if (revision <= this.#seen.revision) return;
+    const { revision, at, earliest, count } = changes;
+    if (revision <= this.#seenRevision) return;
     this.#open.add(changes);
-    this.#seen = { revision, at };
-    if (changes.count > 0) this.#lastAt = at;
+    this.#seenRevision = revision;
+    this.#completeUntil = earliest ?? this.#completeUntil;
+    if (count > 0) this.#recordedAt.open = Math.max(this.#recordedAt.open, at);
   }
 
   /**
@@ -52,29 +60,36 @@ class ChangeBuffer {
       this.#open.trim();
       this.#sealed.push(this.#open);
       this.#open = new EncodedChanges(this.#spare);
+      this.#recordedAt = { sealed: Math.max(this.#recordedAt.sealed, this.#recordedAt.open), open: 0 };
     }
     // What a whole round didn't need is let go.
     this.#spare.length = 0;
-    const { revision, at } = this.#seen;
-    const last = this.#lastAt ?? at;
+    this.#completeUntil = coveredAt ?? this.#completeUntil;
     return {
+      parent: this.#stored.backup,
       fromRevision: this.#stored.revision + 1,
-      toRevision: revision,
-      fromTime: new Date(this.#stored.at),
-      toTime: new Date(Math.max(coveredAt ?? last, last)),
+      toRevision: this.#seenRevision,
+      fromTime: this.#stored.at,
+      toTime: new Date(this.#completeUntil),
+      recordedAt: new Date(this.#recordedAt.sealed),
       changes: [...this.#sealed],
     };
   }
 
   /** The latest {@link content} is in the storage now; nobody may read it any more. */
-  stored({ toRevision, toTime }: Pick<DeltaContent, "toRevision" | "toTime">): void {
-    this.#stored = { revision: toRevision, at: toTime.getTime() };
+  stored({ id, toRevision, toTime }: BackupRecord): void {
+    this.#stored = { backup: id, revision: toRevision, at: toTime };
     this.#spare.push(...this.#sealed.splice(0).flatMap((changes) => changes.release()));
-    if (this.bytes === 0) this.#lastAt = undefined;
+    this.#recordedAt.sealed = 0;
+  }
+
+  /** The latest {@link content} had no changes, so the next delta has none from before this time. */
+  idleUntil(at: Date): void {
+    this.#stored = { ...this.#stored, at };
   }
 }
 
-/** How far the storage has everything. */
+/** The storage has every write up to this revision, and every write that was acknowledged before this time. */
 export interface Coverage {
   readonly revision: number;
   readonly at: Date;
@@ -83,9 +98,8 @@ export interface Coverage {
 interface RecorderOptions {
   source: Pick<StateSource, "changes">;
   repository: Pick<BackupRepository, "writeDelta" | "markCovered">;
-  maker: BackupMaker;
-  /** Where the changes in the storage end. */
-  stored: Coverage;
+  maker: BackupWriter;
+  stored: ChainEnd;
   /** Up to here nothing more has changed; not below that of `stored`. */
   seenRevision: number;
   intervalMilliseconds: () => number;
@@ -129,8 +143,7 @@ export class Recorder {
   constructor(options: RecorderOptions) {
     this.#options = options;
     this.#flushBytes = options.flushBytes ?? usualFlushBytes;
-    const { revision, at } = options.stored;
-    this.#buffer = new ChangeBuffer({ revision, at: at.getTime() }, options.seenRevision);
+    this.#buffer = new ChangeBuffer(options.stored, options.seenRevision);
     this.#watching = new Loop({
       round: () => this.#watch(),
       onError: (error, row) => {
@@ -208,14 +221,15 @@ export class Recorder {
     const coverage: Coverage = { revision: content.toRevision, at: content.toTime };
     if (content.changes.length === 0) {
       if (coveredAt === undefined) return;
-      const { cluster, system } = maker;
-      const stored = { ...coverage, cluster, system, storedRevision: content.fromRevision - 1 };
+      this.#buffer.idleUntil(coverage.at);
+      const { cluster, system, timeline } = maker;
+      const stored = { ...coverage, cluster, system, timeline, storedRevision: content.fromRevision - 1 };
       await retried(() => repository.markCovered(stored), retries(), this.#cut.signal);
       await onStored(coverage, null);
       return;
     }
     const record = await retried(() => repository.writeDelta(content, maker), retries(), this.#cut.signal);
-    this.#buffer.stored(content);
+    this.#buffer.stored(record);
     this.#urged = false;
     this.#moved();
     await onStored(coverage, record);

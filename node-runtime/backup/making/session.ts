@@ -5,16 +5,18 @@ import type { Logger } from "pino";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { isDue } from "../../common/schedule.ts";
 import type { Store } from "../../store/store.ts";
-import { currentLatestBackup, type LatestBackup, LatestKeeper } from "../latest.ts";
-import { chainEnd, newestFull, oldestFull } from "../repository/restore-point.ts";
-import { abandoned, expiredBackups } from "../repository/retention.ts";
+import { currentLatestBackup, LatestKeeper } from "../latest.ts";
+import { chainEnd } from "../repository/chain.ts";
+import { expiredBackups, retentionPolicy, uncountedUntil } from "../repository/retention.ts";
+import { isFull } from "../repository/timelines.ts";
 import { BackupError } from "../errors.ts";
-import type { BackupKind, BackupListing, BackupRecord, BackupRepository, StateSource } from "../types.ts";
+import type { BackupKind, BackupListing, BackupRecord, BackupRepository, BackupWriter, StateSource } from "../types.ts";
+import { type Admission, admit, lineageOf } from "./admission.ts";
 import { Drills, type DrillsOptions } from "./drills.ts";
 import { Attempts, retried, retryRules } from "./failures.ts";
-import { countKinds, madeEvent, makeFullBackup, ownOf, past } from "./full-backup.ts";
+import { countKinds, madeEvent, makeFullBackup, past } from "./full-backup.ts";
 import { Ownership } from "./ownership.ts";
-import { Recorder, type Coverage } from "./recorder.ts";
+import { type ChainEnd, Recorder } from "./recorder.ts";
 
 export interface SessionOptions extends DrillsOptions {
   config: () => NodeConfig;
@@ -43,37 +45,40 @@ export class BackupSession {
   readonly #fullAttempts = new Attempts();
   readonly #drills: Drills;
   #recorder: Recorder | undefined;
+  readonly #writer: BackupWriter;
+  /** The parent of the timeline's first backup. */
+  readonly #restoredFrom: string | null;
   /** Where changes go on from; undefined before the first full backup. */
-  #end: (Coverage & { seenRevision: number }) | undefined;
+  #end: (ChainEnd & { seenRevision: number }) | undefined;
   /** What is stored can't be gone on from. */
   #needsFull: boolean;
-  #newestFull: BackupRecord | null;
+  /** Of an ancestor until the timeline has one of its own. */
+  #newestFull: BackupRecord | undefined;
   #oldestFull: Date | null;
   #stored: Record<BackupKind, number>;
   #full: { since: Date; entries: number; record: Promise<BackupRecord> } | null = null;
   /** Changes of what records changes, one after the other. */
   #turn: Promise<void> = Promise.resolve();
 
-  private constructor(
-    options: SessionOptions,
-    ownership: Ownership,
-    backups: readonly BackupRecord[],
-    latest: LatestBackup | null,
-  ) {
+  private constructor(options: SessionOptions, ownership: Ownership, admission: Admission) {
     const { repository, store, log } = options;
+    const { writer, listing, latest, restoredFrom } = admission;
+    const backups = lineageOf(listing.backups, writer);
     this.#options = options;
     this.#ownership = ownership;
+    this.#writer = writer;
+    this.#restoredFrom = restoredFrom;
     this.#latest = new LatestKeeper({ store, place: repository.place, log });
-    const end = chainEnd(backups);
-    const known = latest !== null && latest.place === repository.place && latest.covered_until !== null;
-    // A cluster that knows of no backups there is another than the one that made them, though it has its name.
-    this.#needsFull = end === undefined || !known;
-    // Nothing has changed since, if the changes in the storage still end where they did when that was written down.
-    const idle = known && latest.stored_revision === end?.revision ? latest.covered_revision : null;
-    this.#end =
-      end === undefined ? undefined : { revision: end.revision, at: end.at, seenRevision: idle ?? end.revision };
-    this.#newestFull = newestFull(backups) ?? null;
-    this.#oldestFull = oldestFull(backups)?.toTime ?? null;
+    const end = chainEnd(backups.filter(({ timeline }) => timeline === writer.timeline));
+    this.#needsFull = end?.generation !== writer.generation || latest?.place !== repository.place;
+    if (end !== undefined) {
+      // Nothing has changed since, if the changes in the storage still end where they did when that was written down.
+      const idle = latest?.stored_revision === end.toRevision ? latest : undefined;
+      const at = new Date(idle?.covered_until ?? end.toTime);
+      this.#end = { backup: end.id, revision: end.toRevision, at, seenRevision: idle?.covered_revision ?? 0 };
+    }
+    this.#newestFull = backups.findLast(isFull);
+    this.#oldestFull = backups.find(isFull)?.toTime ?? null;
     this.#drills = new Drills(options, latest?.drill ? new Date(latest.drill.at) : null, this.#stop.signal);
     this.#stored = countKinds(backups);
   }
@@ -81,18 +86,14 @@ export class BackupSession {
   /** @throws BackupError when the storage can't be listed, or is another cluster's; StoreError. The repository is closed then */
   static async open(options: SessionOptions): Promise<BackupSession> {
     try {
+      const admission = await admit(options);
       const ownership = new Ownership(options);
       await ownership.claim();
       // What can't be ended, for want of a right, is no reason to make no backups.
       await options.repository.endUnfinished().catch(() => undefined);
-      const [{ backups, problems }, { record }] = await Promise.all([
-        options.repository.list(),
-        currentLatestBackup(options.store),
-      ]);
+      const { problems } = admission.listing;
       if (problems.length > 0) options.log.warn({ problems }, "some of the backups in the storage can't be used");
-      const session = new BackupSession(options, ownership, ownOf(backups, options.maker), record);
-      await session.#tellStored();
-      return session;
+      return new BackupSession(options, ownership, admission);
     } catch (error) {
       await options.repository.close();
       throw error;
@@ -106,6 +107,10 @@ export class BackupSession {
 
   get place(): string {
     return this.#options.repository.place;
+  }
+
+  get timeline(): string {
+    return this.#writer.timeline;
   }
 
   /** @throws BackupError */
@@ -178,8 +183,14 @@ export class BackupSession {
     const onProgress = (entries: number): void => {
       if (this.#full !== null) this.#full.entries = entries;
     };
-    const make = () => makeFullBackup({ source, repository, maker, signal, onProgress });
-    const { record, began } = await retried(make, retryRules(config()), signal).catch(async (error: unknown) => {
+    const make = (): Promise<BackupRecord> => {
+      const links = {
+        parent: this.#end?.backup ?? this.#restoredFrom ?? this.#newestFull?.id ?? null,
+        uncountedMilliseconds: uncountedUntil(new Date(maker.now()), this.#newestFull, config().backup.schedule),
+      };
+      return makeFullBackup({ source, repository, maker: this.#writer, links, signal, onProgress });
+    };
+    const record = await retried(make, retryRules(config()), signal).catch(async (error: unknown) => {
       // Those that needn't be kept may be what takes the room.
       if (error instanceof BackupError && error.code === "backup-storage-full") await this.#tidy();
       throw error;
@@ -188,10 +199,10 @@ export class BackupSession {
     this.#newestFull = record;
     this.#oldestFull ??= record.toTime;
     this.#stored.full += 1;
-    const coverage = { revision: record.toRevision, at: began };
+    const coverage = { revision: record.toRevision, at: record.toTime };
     if (this.#needsFull || this.#recorder === undefined) {
       this.#needsFull = false;
-      this.#end = { ...coverage, seenRevision: record.toRevision };
+      this.#end = { ...coverage, backup: record.id, seenRevision: record.toRevision };
       this.#inTurn(async () => {
         await this.#recorder?.close();
         this.#recorder = undefined;
@@ -222,21 +233,24 @@ export class BackupSession {
     return this.#stop.signal.aborted;
   }
 
-  #startRecorder({ seenRevision, ...stored }: Coverage & { seenRevision: number }): Recorder {
-    const { source, repository, maker, config, store, failures, log } = this.#options;
+  #startRecorder({ seenRevision, ...stored }: ChainEnd & { seenRevision: number }): Recorder {
+    const { source, repository, config, store, failures, log } = this.#options;
     return new Recorder({
-      ...{ source, repository, maker, stored, seenRevision },
+      ...{ source, repository, maker: this.#writer, stored, seenRevision },
       intervalMilliseconds: () => parseDuration(config().backup.delta.interval),
       retries: () => retryRules(config()),
       currentRevision: async () => (await currentLatestBackup(store)).revision,
       onStored: async (coverage, record) => {
         failures.succeeded("delta");
         if (record !== null) this.#stored.delta += 1;
-        const before = this.#end ?? { ...coverage, seenRevision: 0 };
+        const before = this.#end ?? stored;
         // A full backup that goes further may have been made meanwhile.
         if (coverage.revision >= before.revision) {
           // Without a backup nothing of the state has changed: the next one begins where the last one ended.
-          this.#end = { ...(record === null ? before : coverage), seenRevision: coverage.revision };
+          this.#end = {
+            ...(record === null ? before : { ...coverage, backup: record.id }),
+            seenRevision: coverage.revision,
+          };
         }
         const latest = record === null ? {} : { delta: record };
         await this.#tell({ latest, coverage });
@@ -260,7 +274,7 @@ export class BackupSession {
   async #requireFull(): Promise<void> {
     const { repository } = this.#options;
     const full = this.#newestFull;
-    if (full === null || this.#needsFull || (await repository.has(full.id).catch(() => true))) return;
+    if (full === undefined || this.#needsFull || (await repository.has(full.id).catch(() => true))) return;
     this.#beginAnew(
       `the full backup ${full.id} is gone from ${repository.place}, without which the changes after it can't be used`,
     );
@@ -273,20 +287,16 @@ export class BackupSession {
     this.tick();
   }
 
-  /** A cluster that was restored knows of none, and those that are there count: they can be restored. */
-  async #tellStored(): Promise<void> {
-    if (this.#needsFull && this.#newestFull !== null) await this.#latest.tell({ latest: { full: this.#newestFull } });
-  }
-
   /** Removes what needn't be kept. Never fails. */
   async #tidy(): Promise<void> {
     const { repository, config, maker, store, failures, log } = this.#options;
     try {
       const [{ backups, problems }, { record }] = await Promise.all([repository.list(), currentLatestBackup(store)]);
-      const own = ownOf(backups, maker);
-      const now = new Date(maker.now());
-      const expired = expiredBackups(own, { backup: config().backup, now, verified: record?.verified ?? null });
-      const gone = [...expired, ...abandoned(problems, now)];
+      const own = lineageOf(backups, this.#writer);
+      const gone = expiredBackups(
+        { backups: own, problems },
+        { policy: retentionPolicy(config().backup), now: new Date(maker.now()), verified: record?.verified ?? null },
+      );
       if (gone.length > 0) {
         await repository.remove(gone);
         log.info({ removed: gone }, "old backups were removed");
@@ -294,7 +304,7 @@ export class BackupSession {
       failures.succeeded("retention");
       const kept = own.filter(({ id }) => !gone.includes(id));
       this.#stored = countKinds(kept);
-      this.#oldestFull = oldestFull(kept)?.toTime ?? this.#oldestFull;
+      this.#oldestFull = kept.find(isFull)?.toTime ?? this.#oldestFull;
       await this.#tell({});
     } catch (error) {
       if (!this.#stop.signal.aborted) failures.failed("retention", error);

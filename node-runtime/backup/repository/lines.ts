@@ -16,6 +16,8 @@ const changeLine = z.tuple([
   z.int().positive(),
   z.int().nonnegative(),
   z.array(z.tuple([z.string(), z.string().nullable()])),
+  // Absent in format 1.
+  z.int().nullable().optional(),
 ]);
 
 /** A full backup: `["key","value"]`. */
@@ -26,14 +28,21 @@ export function encodeEntry({ key, value }: StateEntry): string {
 /** A text of {@link ChangeLines} is full with so many characters: all in one could be more than a string holds. */
 const textCharacters = 16 * 1024;
 
-/** Lines of a backup of changes: `[revision,time in ms,[["key","value"],["gone",null]]]`. */
+/**
+ * Lines of a delta: `[revision,time in ms,[["key","value"],["gone",null]],lag]`. The revision was acknowledged at most `lag`
+ * milliseconds before that time; null if the lag is not known.
+ */
 export class ChangeLines implements SeenChanges {
   readonly revision: number;
   readonly at: number;
+  earliest: number | null = null;
   count = 0;
   firstRevision = 0;
   lastRevision = 0;
-  readonly #afterRevision: string;
+  #afterRevision = "";
+  /** The end of the lines that are added next, and of the open one. */
+  #nextEnd = "";
+  #end = "";
   readonly #full: string[] = [];
   /** Ends within its last line: the revision may change more. */
   #text = "";
@@ -41,7 +50,14 @@ export class ChangeLines implements SeenChanges {
   constructor(revision: number, at: number) {
     this.revision = revision;
     this.at = at;
+    this.stamp(at, null);
+  }
+
+  /** Sets the times of the revisions that are added next (see {@link StateChange}). */
+  stamp(at: number, earliest: number | null): void {
+    if (this.count === 0) this.earliest = earliest;
     this.#afterRevision = `,${at},[[`;
+    this.#nextEnd = `]],${earliest === null ? "null" : at - earliest}]\n`;
   }
 
   /** By ascending revisions. @param value null: the key is gone */
@@ -59,14 +75,15 @@ export class ChangeLines implements SeenChanges {
       this.#text += `],[${pair}`;
       return;
     }
-    this.#text += `${this.count === 0 ? "[" : "]]]\n["}${revision}${this.#afterRevision}${pair}`;
+    this.#text += `${this.#end}[${revision}${this.#afterRevision}${pair}`;
+    this.#end = this.#nextEnd;
     this.count += 1;
     if (this.count === 1) this.firstRevision = revision;
     this.lastRevision = revision;
   }
 
   get texts(): readonly string[] {
-    return this.count === 0 ? [] : [...this.#full, `${this.#text}]]]\n`];
+    return this.count === 0 ? [] : [...this.#full, this.#text + this.#end];
   }
 }
 
@@ -78,8 +95,13 @@ export function decodeEntry(line: string): StateEntry {
 
 /** @throws Error where it is no such line */
 export function decodeChange(line: string): StateChange {
-  const [revision, at, changes] = changeLine.parse(JSON.parse(line));
-  return { revision, at, changes: changes.map(([key, value]) => ({ key, value })) };
+  const [revision, at, changes, lag = 0] = changeLine.parse(JSON.parse(line));
+  return {
+    revision,
+    at,
+    earliest: lag === null ? null : at - lag,
+    changes: changes.map(([key, value]) => ({ key, value })),
+  };
 }
 
 /** Lines, one or several at a time, as blocks of bytes. */

@@ -8,6 +8,7 @@ import { BackupError } from "../errors.ts";
 import type { PlaceOwner, StateOwner, StoredCoverage } from "../types.ts";
 import { gather, only } from "./content.ts";
 import type { Source } from "./place.ts";
+import { isLegacy } from "./timelines.ts";
 
 const mostBytes = 4_096;
 const common = { format: z.literal(1), cluster: z.string(), system: z.string(), checksum: z.string() };
@@ -35,7 +36,11 @@ async function read<Note extends { checksum: string }>(
   }
 }
 
-const coverageName = "covered";
+/** Each timeline has its own, so that it can be restored up to its end after a later one has taken over. */
+function coverageName(timeline: string): string {
+  return isLegacy(timeline) ? "covered" : `covered-${timeline}`;
+}
+
 const coverageForm = z.object({
   ...common,
   stored_revision: z.int().nonnegative(),
@@ -45,19 +50,19 @@ const coverageForm = z.object({
 
 /** Replaced in each round without changes, so that a cluster at rest can be restored to any time, too. */
 export function writeCoverage(source: Source, coverage: StoredCoverage): Promise<void> {
-  const { cluster, system, storedRevision, revision, at } = coverage;
-  return write(source, coverageName, {
+  const { cluster, system, timeline, storedRevision, revision, at } = coverage;
+  return write(source, coverageName(timeline), {
     ...{ cluster, system, stored_revision: storedRevision, revision },
     at: at.toISOString(),
   });
 }
 
 /** Without one, what the backups say of themselves counts, which is never too much. */
-export async function readCoverage(source: Source): Promise<StoredCoverage | undefined> {
-  const note = await read(source, coverageName, coverageForm);
+export async function readCoverage(source: Source, timeline: string): Promise<StoredCoverage | undefined> {
+  const note = await read(source, coverageName(timeline), coverageForm);
   if (note === undefined) return undefined;
   const { cluster, system, stored_revision: storedRevision, revision, at } = note;
-  return { cluster, system, storedRevision, revision, at: new Date(at) };
+  return { cluster, system, timeline, storedRevision, revision, at: new Date(at) };
 }
 
 const ownerForm = z.object({ ...common, life: z.string(), at: z.iso.datetime() });
@@ -67,11 +72,11 @@ function ownerName({ cluster, system }: StateOwner): string {
   return `owners/${encodeURIComponent(cluster)}.${system}`;
 }
 
-export function writeOwner(source: Source, { cluster, system, life, at }: PlaceOwner): Promise<void> {
-  return write(source, ownerName({ cluster, system }), { cluster, system, life, at: at.toISOString() });
+export function writeOwner(source: Source, { cluster, system, timeline, at }: PlaceOwner): Promise<void> {
+  return write(source, ownerName({ cluster, system }), { cluster, system, life: timeline, at: at.toISOString() });
 }
 
 export async function readOwner(source: Source, owner: StateOwner): Promise<PlaceOwner | undefined> {
   const note = await read(source, ownerName(owner), ownerForm);
-  return note && { cluster: note.cluster, system: note.system, life: note.life, at: new Date(note.at) };
+  return note && { cluster: note.cluster, system: note.system, timeline: note.life, at: new Date(note.at) };
 }

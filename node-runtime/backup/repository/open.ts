@@ -2,12 +2,12 @@
 import { join } from "node:path";
 import { BackupError } from "../errors.ts";
 import type { BackupRepository } from "../types.ts";
-import { type Cipher, cipherOf, isEncrypted, newKey, noCipher } from "./cipher.ts";
-import { gather, only } from "./content.ts";
+import { cipherOf, isEncrypted, noCipher } from "./cipher.ts";
+import { gather } from "./content.ts";
 import { deletionAdvice } from "./deletions.ts";
 import { FolderPlace } from "./folder.ts";
+import { createKey, keyName, readKeyText, rekey, storePassword } from "./key.ts";
 import { keyHolders, readCopy, writeCopies } from "./key-copies.ts";
-import { inThread, isUnfitting } from "./password.ts";
 import { PatientPlace } from "./patience.ts";
 import type { Place, RepositorySettings } from "./place.ts";
 import { PlacedRepository } from "./repository.ts";
@@ -36,6 +36,21 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
   } catch (error) {
     await place.close();
     throw error;
+  }
+}
+
+/**
+ * Lets a further password open the backups at a location.
+ * @param settings with a password or identity that already does
+ * @throws BackupError backup-not-found if the location is empty, backup-wrong-key, those of the place
+ */
+export async function addPassword(settings: RepositorySettings, password: string): Promise<void> {
+  const place = new PatientPlace(await openPlace(settings));
+  try {
+    if (!(await place.prepare(false))) throw nothingAt(place);
+    await storePassword(place, await openKey(place, settings), password);
+  } finally {
+    await place.close();
   }
 }
 
@@ -171,86 +186,4 @@ function nothingAt(
   advice = "check backup.storage, or make one with quorumkit-node backup-data",
 ): BackupError {
   return new BackupError("backup-not-found", `there are no backups in ${place.description}: ${advice}`);
-}
-
-// The key of a repository, encrypted with the password, in the object `key`.
-
-const keyName = "key";
-const mostBytes = 64 * 1024;
-
-/**
- * Reads the key. Undefined where there is none.
- * @throws BackupError backup-wrong-key, backup-damaged, those of the place
- */
-export async function readKey(place: Place, password: string): Promise<Cipher | undefined> {
-  const key = await readKeyText(place, password);
-  return key === undefined ? undefined : cipherOf(key);
-}
-
-/**
- * Reads the key with one of the passwords before, and encrypts it with the new one from now on: all backups stay readable.
- * @throws BackupError backup-wrong-key where none of them fits, backup-damaged, those of the place
- */
-async function rekey(
-  place: Place,
-  password: string,
-  former: readonly string[],
-  readOnly: boolean,
-): Promise<string | undefined> {
-  for (const each of former) {
-    const key = await readKeyText(place, each).catch(ignoreWrongKey);
-    if (key === undefined) continue;
-    if (readOnly) return key;
-    await place.put(keyName, only(await encryptKey(key, password)));
-    break;
-  }
-  // Read back in any case: another node may have done the same, and what is stored is what others will use.
-  return readKeyText(place, password);
-}
-
-function ignoreWrongKey(error: unknown): undefined {
-  if (!(error instanceof BackupError && error.code === "backup-wrong-key")) throw error;
-}
-
-function encryptKey(key: string, passphrase: string): Promise<Uint8Array> {
-  return inThread({ kind: "encrypt", to: { passphrase }, bytes: new TextEncoder().encode(`${key}\n`) });
-}
-
-async function readKeyText(place: Place, passphrase: string): Promise<string | undefined> {
-  const stored = await place.get(keyName);
-  if (stored === undefined) return undefined;
-  const bytes = await gather(stored, mostBytes).catch((error: unknown) => {
-    throw error instanceof RangeError ? damaged(place, error) : error;
-  });
-  try {
-    return new TextDecoder().decode(await inThread({ kind: "decrypt", by: { passphrase }, bytes })).trim();
-  } catch (error) {
-    if (!isUnfitting(error)) throw damaged(place, error);
-    const others = await keyHolders(place);
-    throw new BackupError(
-      "backup-wrong-key",
-      `the password doesn't open the backups in ${place.description}: give the one that they were made with (backup.storage.password_file), or put back their object ${keyName} if that was changed${others === undefined ? "" : `; ${others} opens them, too`}`,
-      { cause: error },
-    );
-  }
-}
-
-/** Makes the key, unless another node has just made one: then that one counts. @throws BackupError */
-async function createKey(place: Place, password: string): Promise<string> {
-  await place.putNew(keyName, await encryptKey(newKey(), password));
-  // Read back in any case: the one that is stored is the one that others will use.
-  const key = await readKeyText(place, password);
-  if (key !== undefined) return key;
-  throw new BackupError(
-    "backup-storage-unavailable",
-    `the key that was just written to ${place.description} isn't there: check that nothing else clears that place`,
-  );
-}
-
-function damaged(place: Place, cause: unknown): BackupError {
-  return new BackupError(
-    "backup-damaged",
-    `the object ${keyName} in ${place.description} is damaged: put it back from a copy, since nothing opens the backups without it`,
-    { cause },
-  );
 }

@@ -47,11 +47,16 @@ export async function readIdentity(file: string): Promise<Identity> {
     const code = error instanceof Error && "code" in error ? String(error.code) : "unknown";
     throw new BackupError("backup-config", `--identity ${file} can't be read (${code})`, { cause: error });
   });
+  return parseIdentity(file, text, `--identity ${file}`);
+}
+
+/** @param file where the text is from, for messages. @throws BackupError backup-config */
+export function parseIdentity(file: string, text: string, name = file): Identity {
   const keys = text.split(/\s+/).filter((word) => /^AGE-SECRET-KEY-1[0-9A-Z]{58}$/.test(word));
   if (keys.length > 0) return { file, keys };
   throw new BackupError(
     "backup-config",
-    `--identity ${file} has no private key of age (AGE-SECRET-KEY-1…): give the file that age-keygen wrote, decrypted where it has a passphrase`,
+    `${name} has no private key of age (AGE-SECRET-KEY-1…): give the file that age-keygen wrote, decrypted where it has a passphrase`,
   );
 }
 

@@ -5,7 +5,6 @@ import type { BackupRecord, RestoredState, RestorePoint, StateChange, StateEntry
 import { damaged, readContent } from "./content.ts";
 import { decodeChange, decodeEntry, toPages } from "./lines.ts";
 import type { Source } from "./place.ts";
-import type { Chain } from "./restore-point.ts";
 import { StateDigest, StateOrderError } from "./state-digest.ts";
 
 /** The changes are read at once, the full backup while it is iterated. @throws BackupError */
@@ -17,32 +16,6 @@ export async function readPoint(source: Source, point: RestorePoint): Promise<Re
     }
   }
   return { point, entries: () => toPages(changes.merge(readEntries(source, point.full))) };
-}
-
-/**
- * The last revision up to a time, and the changes that are needed for it.
- * @throws BackupError
- */
-export async function revisionAt(
-  source: Source,
-  { full, deltas }: Chain,
-  at: Date,
-): Promise<Pick<RestorePoint, "full" | "deltas" | "revision" | "at">> {
-  const last = deltas.at(-1);
-  const before = deltas.at(-2) ?? full;
-  if (last === undefined) return { full, deltas, revision: full.toRevision, at: full.toTime };
-  if (last.toTime <= at) return { full, deltas, revision: last.toRevision, at: last.toTime };
-  let found = { revision: before.toRevision, at: before.toTime };
-  let over = false;
-  for await (const change of readChanges(source, last)) {
-    if (change.revision <= found.revision) continue;
-    // What came after a later change isn't taken, even if the clock of its node was behind.
-    over ||= change.at > at.getTime();
-    if (!over) found = { revision: change.revision, at: new Date(change.at) };
-  }
-  return found.revision > before.toRevision
-    ? { full, deltas, ...found }
-    : { full, deltas: deltas.slice(0, -1), ...found };
 }
 
 /** What became of each changed key: its last value, null where it is gone. Held in memory. */
@@ -112,7 +85,8 @@ async function* readEntries(source: Source, record: BackupRecord): AsyncGenerato
   check(record, digest.items, digest.finish());
 }
 
-async function* readChanges(source: Source, record: BackupRecord): AsyncGenerator<StateChange> {
+/** @throws BackupError backup-damaged if the content does not match the record */
+export async function* readChanges(source: Source, record: BackupRecord): AsyncGenerator<StateChange> {
   const digest = createHash("sha256");
   let items = 0;
   let previous = record.fromRevision - 1;

@@ -6,15 +6,18 @@ import { BackupError } from "../errors.ts";
 import type { BackupKind, BackupRecord } from "../types.ts";
 
 /** Grows when older releases can't read what is stored any more. */
-const recordFormat = 1;
+const recordFormat = 2;
+
+/** The timeline of records in format 1, which name none. */
+export const legacyTimeline = "legacy";
 
 /** No record is anywhere near as long, as stored. */
 export const mostRecordBytes = 256 * 1024;
 
 const hexDigest = z.string().regex(/^[0-9a-f]{64}$/, "a SHA-256 in hex");
 
-const wireRecord = z.object({
-  format: z.literal(recordFormat),
+const formatOne = z.object({
+  format: z.literal(1),
   id: z.string(),
   kind: z.enum(["full", "delta"]),
   cluster: z.string(),
@@ -34,6 +37,16 @@ const wireRecord = z.object({
   checksum: hexDigest,
 });
 
+const formatTwo = formatOne.extend({
+  format: z.literal(2),
+  timeline: z.string().regex(/^[0-9a-f]{16}$/),
+  generation: z.int().positive(),
+  ancestors: z.array(z.string()),
+  parent: z.string().nullable(),
+  recorded_at: z.iso.datetime(),
+  uncounted_milliseconds: z.int(),
+});
+
 /** A record in files and answers, without the time that it took, whose name differs there. */
 export function recordFields(record: BackupRecord) {
   return {
@@ -41,6 +54,8 @@ export function recordFields(record: BackupRecord) {
     kind: record.kind,
     cluster: record.cluster,
     system: record.system,
+    timeline: record.timeline,
+    parent: record.parent,
     node_id: record.nodeId,
     version: record.version,
     from_revision: record.fromRevision,
@@ -55,7 +70,15 @@ export function recordFields(record: BackupRecord) {
 }
 
 export function encodeRecord(record: BackupRecord): Buffer {
-  const fields = { format: recordFormat, ...recordFields(record), took_milliseconds: record.tookMilliseconds };
+  const fields = {
+    format: recordFormat,
+    ...recordFields(record),
+    generation: record.generation,
+    ancestors: record.ancestors,
+    recorded_at: record.recordedAt.toISOString(),
+    uncounted_milliseconds: record.uncountedMilliseconds,
+    took_milliseconds: record.tookMilliseconds,
+  };
   return Buffer.from(JSON.stringify({ ...fields, checksum: checksumOf(fields) }));
 }
 
@@ -76,7 +99,7 @@ export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
       `backup ${id} has format ${format}, which is newer than this release knows (${recordFormat}): use the release that made it, or a later one`,
     );
   }
-  const parsed = wireRecord.safeParse(value);
+  const parsed = (format === 1 ? formatOne : formatTwo).safeParse(value);
   if (!parsed.success) {
     const issue = parsed.error.issues[0];
     throw damaged(`${issue?.path.join(".") ?? ""}: ${issue?.message ?? "unknown"}`, parsed.error);
@@ -85,8 +108,16 @@ export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
   if (checksumOf({ ...(value as object), checksum: undefined }) !== fields.checksum)
     throw damaged("its checksum doesn't fit");
   if (fields.id !== id) throw damaged(`it is that of ${fields.id}`);
+  const added = fields.format === 2 ? fields : undefined;
   return {
     id,
+    format: fields.format,
+    timeline: added?.timeline ?? legacyTimeline,
+    generation: added?.generation ?? 0,
+    ancestors: added?.ancestors ?? [],
+    parent: added?.parent ?? null,
+    recordedAt: new Date(added?.recorded_at ?? fields.to_time),
+    uncountedMilliseconds: added?.uncounted_milliseconds ?? 0,
     kind: fields.kind,
     cluster: fields.cluster,
     system: fields.system,

@@ -2,10 +2,11 @@
 import { createHash, type Hash } from "node:crypto";
 import type {
   BackupListing,
-  BackupMaker,
   BackupRecord,
   BackupRepository,
+  BackupWriter,
   DeltaContent,
+  FullBackupLinks,
   PlaceOwner,
   RestoredState,
   RestorePoint,
@@ -18,11 +19,17 @@ import { checkStored, gather, only, writeContent } from "./content.ts";
 import { encodeEntry, toBlocks } from "./lines.ts";
 import { readCoverage, readOwner, writeCoverage, writeOwner } from "./notes.ts";
 import type { Source } from "./place.ts";
-import { readPoint, revisionAt } from "./point.ts";
+import { readChanges, readPoint } from "./point.ts";
 import { RecordReader } from "./record-reader.ts";
 import { encodeRecord, mostRecordBytes, newRecordId, objectNames } from "./record.ts";
-import { chooseChain } from "./restore-point.ts";
+import { findRestorePoint } from "./restore-point.ts";
 import { StateDigest } from "./state-digest.ts";
+import { inTimelineOrder } from "./timelines.ts";
+
+type Position = FullBackupLinks &
+  Pick<BackupRecord, "fromRevision" | "toRevision" | "fromTime" | "toTime" | "recordedAt">;
+
+const unlinked: FullBackupLinks = { parent: null, uncountedMilliseconds: 0 };
 
 export class PlacedRepository implements BackupRepository {
   readonly place: string;
@@ -37,22 +44,22 @@ export class PlacedRepository implements BackupRepository {
     this.#now = now;
   }
 
-  async writeFull(image: StateImage, maker: BackupMaker): Promise<BackupRecord> {
+  async writeFull(image: StateImage, writer: BackupWriter, links = unlinked): Promise<BackupRecord> {
     const digest = new StateDigest();
-    const { revision, at } = image;
-    const span = { fromRevision: revision, toRevision: revision, fromTime: at, toTime: at };
-    return this.#write("full", span, maker, toBlocks(entryLines(image, digest)), () => ({
+    const { revision, at, began = at } = image;
+    const position = { fromRevision: revision, toRevision: revision, fromTime: began, toTime: began, recordedAt: at };
+    return this.#write("full", { ...position, ...links }, writer, toBlocks(entryLines(image, digest)), () => ({
       items: digest.items,
       digest: digest.finish(),
     }));
   }
 
-  async writeDelta(content: DeltaContent, maker: BackupMaker): Promise<BackupRecord> {
+  async writeDelta(content: DeltaContent, writer: BackupWriter): Promise<BackupRecord> {
     checkRevisions(content);
-    const { fromRevision, toRevision, fromTime, toTime, changes } = content;
+    const { changes, ...position } = content;
     const digest = createHash("sha256");
     const blocks = digestedBlocks(changes, digest);
-    return this.#write("delta", { fromRevision, toRevision, fromTime, toTime }, maker, blocks, () => ({
+    return this.#write("delta", { ...position, uncountedMilliseconds: 0 }, writer, blocks, () => ({
       items: changes.reduce((sum, { count }) => sum + count, 0),
       digest: digest.digest("hex"),
     }));
@@ -80,18 +87,17 @@ export class PlacedRepository implements BackupRepository {
     return record !== undefined;
   }
 
-  list(): Promise<BackupListing> {
-    return this.#records.list();
+  async list(): Promise<BackupListing> {
+    const { backups, problems } = await this.#records.list();
+    return { backups: inTimelineOrder(backups), problems };
   }
 
   async find(request: RestoreRequest): Promise<RestorePoint> {
-    const covered = request.at === undefined ? undefined : await readCoverage(this.#source);
-    const chain = chooseChain(await this.list(), request, new Date(this.#now()), covered);
-    const { full } = chain;
-    const owner = { cluster: full.cluster, system: full.system };
-    if (request.at !== undefined) return { ...owner, ...(await revisionAt(this.#source, chain, request.at)) };
-    const last = chain.deltas.at(-1) ?? full;
-    return { ...owner, ...chain, revision: last.toRevision, at: last.toTime };
+    return findRestorePoint(await this.list(), request, {
+      now: new Date(this.#now()),
+      changesOf: (delta) => readChanges(this.#source, delta),
+      coverageOf: (timeline) => readCoverage(this.#source, timeline),
+    });
   }
 
   open(point: RestorePoint): Promise<RestoredState> {
@@ -114,13 +120,13 @@ export class PlacedRepository implements BackupRepository {
 
   async #write(
     kind: BackupRecord["kind"],
-    span: Pick<BackupRecord, "fromRevision" | "toRevision" | "fromTime" | "toTime">,
-    { cluster, system, nodeId, version, now }: BackupMaker,
+    position: Position,
+    { cluster, system, timeline, generation, ancestors, nodeId, version, now }: BackupWriter,
     blocks: AsyncGenerator<Uint8Array>,
     summary: () => Pick<BackupRecord, "items" | "digest">,
   ): Promise<BackupRecord> {
     const began = now();
-    const id = newRecordId({ kind, ...span });
+    const id = newRecordId({ kind, ...position });
     const names = objectNames(id);
     const { place, cipher, spool } = this.#source;
     // Changes are in memory already.
@@ -129,8 +135,17 @@ export class PlacedRepository implements BackupRepository {
     try {
       await checkStored(this.#source, names.content, stored);
       const tookMilliseconds = Math.max(0, now() - began);
-      const owner = { cluster, system, nodeId, version };
-      const record = { id, kind, ...owner, ...span, ...summary(), ...stored, tookMilliseconds };
+      const owner = { cluster, system, timeline, generation, ancestors, nodeId, version };
+      const record: BackupRecord = {
+        format: 2,
+        id,
+        kind,
+        ...owner,
+        ...position,
+        ...summary(),
+        ...stored,
+        tookMilliseconds,
+      };
       await place.put(names.record, cipher.encrypt(only(encodeRecord(record))));
       return record;
     } catch (error) {

@@ -1,241 +1,188 @@
-/** Which backups together give a wanted state. Pure. */
+/** Chooses the timeline, the full backup and the deltas for a restore request. */
 import { BackupError } from "../errors.ts";
-import type { BackupListing, BackupRecord, RestoreRequest, StateOwner, StoredCoverage } from "../types.ts";
+import type { BackupListing, BackupRecord, RestorePoint, RestoreRequest, StoredCoverage } from "../types.ts";
+import {
+  type Chain,
+  chainUpTo,
+  lastOf,
+  longestChain,
+  requireNoGap,
+  type TimelineListing,
+  unreachable,
+} from "./chain.ts";
+import { type Cut, resolutionMilliseconds, revisionAt, type TimeSources } from "./point-in-time.ts";
 import { parseRecordId } from "./record.ts";
+import { describeHistory, hasOwner, historiesOf, type History, isFull, isInFuture } from "./timelines.ts";
 
-/** A full backup and the backups of changes to read after it, in this order. */
-export interface Chain {
-  readonly full: BackupRecord;
-  readonly deltas: readonly BackupRecord[];
+interface Sources extends Omit<TimeSources, "coverage"> {
+  readonly coverageOf: (timeline: string) => Promise<StoredCoverage | undefined>;
 }
 
-/** Clocks of nodes differ by this much at most. */
-const clockToleranceMilliseconds = 5 * 60_000;
-
 /**
- * Segments of changes may overlap: each is taken that goes on where the ones before end.
- * @param coverage how long nothing has changed; needed for times after the last change only
- * @throws BackupError backup-not-found, backup-gap, backup-damaged, backup-from-future, backup-config
+ * @param listing in timeline order
+ * @throws BackupError backup-not-found, backup-gap, backup-damaged, backup-other-timeline, backup-uncertain-time, backup-config
  */
-export function chooseChain(
+export async function findRestorePoint(
   listing: BackupListing,
   request: RestoreRequest,
-  now: Date,
-  coverage?: StoredCoverage,
-): Chain {
-  const { at, backupId, copied } = request;
+  sources: Sources,
+): Promise<RestorePoint> {
+  const { backupId, at, revision } = request;
   if (at !== undefined && Number.isNaN(at.getTime())) {
     throw new BackupError("backup-config", "the time to restore is none: write it like 2026-11-21T02:00:00Z");
   }
-  const full = backupId === "latest" ? fullFor(listing, at) : fullWithId(listing, backupId);
-  if (at === undefined && backupId !== "latest") return checked({ full, deltas: [] }, now);
-  if (at !== undefined && full.toTime > at) {
+  if (at !== undefined && revision !== undefined) {
+    throw new BackupError("backup-config", "a restore takes a time or a revision, not both");
+  }
+  const histories = historiesOf(listing.backups);
+  const full = backupId === "latest" ? newestBase(histories, listing, request) : namedBase(listing, request);
+  const own = listingOf(full, histories, listing, request);
+  const isAlone = backupId !== "latest" && at === undefined && revision === undefined;
+  const longest = isAlone ? { full, deltas: [] } : longestChain(full, own.backups);
+  const cut = await cutOf(longest, isAlone ? { backups: [], problems: [] } : own, request, sources);
+  const chain = chainUpTo(longest, cut.revision);
+  const misdated = [full, ...chain.deltas].find(({ toTime }) => isInFuture(toTime, sources.now));
+  const warnings = misdated
+    ? [`${misdated.id} is dated in the future: the clock of its node was wrong, or this host's clock is`]
+    : [];
+  return { cluster: full.cluster, system: full.system, ...chain, ...cut, warnings: [...cut.warnings, ...warnings] };
+}
+
+async function cutOf(chain: Chain, listing: TimelineListing, request: RestoreRequest, sources: Sources): Promise<Cut> {
+  const { at, revision, copied } = request;
+  if (at !== undefined || revision !== undefined) {
+    const note = await sources.coverageOf(chain.full.timeline);
+    const timed = { ...sources, coverage: note !== undefined && hasOwner(note, chain.full) ? note : undefined };
+    if (at !== undefined) return revisionAt(chain, listing, at, timed);
+    if (revision !== undefined) return cutAtRevision(chain, listing, revision, timed);
+  }
+  if (copied !== true) requireNoGap(chain, listing);
+  const { backups, problems } = unreachable(chain, listing);
+  const skipped = [
+    ...problems.map(({ reason }) => reason),
+    ...backups.map(({ id }) => `backup ${id} is whole, but changes before it are missing`),
+  ];
+  const warnings = skipped.map((reason) => (copied === true ? `passed over: ${reason}` : reason));
+  return { revision: lastOf(chain).toRevision, at: lastOf(chain).toTime, warnings };
+}
+
+async function cutAtRevision(
+  chain: Chain,
+  listing: TimelineListing,
+  revision: number,
+  { coverage, changesOf }: TimeSources,
+): Promise<Cut> {
+  const last = lastOf(chainUpTo(chain, revision));
+  if (revision > last.toRevision) {
+    // Revisions that changed nothing of the state are in no delta.
+    const idleUntil = coverage !== undefined && coverage.storedRevision <= last.toRevision ? coverage.revision : 0;
+    if (revision > idleUntil) {
+      requireNoGap(chain, listing);
+      const highest = Math.max(last.toRevision, idleUntil);
+      throw new BackupError("backup-not-found", `no backup reaches revision ${revision}: the last one is ${highest}`);
+    }
+  }
+  if (revision >= last.toRevision) return { revision, at: last.toTime, warnings: [] };
+  let at = last.fromTime;
+  for await (const change of changesOf(last)) if (change.revision <= revision) at = new Date(change.at);
+  return { revision, at, warnings: [] };
+}
+
+/** Whether a full backup is old enough to be the base for the target. */
+function precedes(full: BackupRecord, { at, revision }: RestoreRequest): boolean {
+  if (at === undefined) return revision === undefined || full.toRevision <= revision;
+  return full.toTime <= at && Number(full.recordedAt) <= Number(at) + resolutionMilliseconds;
+}
+
+/** The newest full backup before the target, from the newest timeline that has one. */
+function newestBase(all: readonly History[], { problems }: BackupListing, request: RestoreRequest): BackupRecord {
+  const { at, revision, copied } = request;
+  const histories = candidates(all, request);
+  const hasBase = ({ backups }: History): boolean => backups.some((one) => isFull(one) && precedes(one, request));
+  // For `latest` an older timeline must not stand in for a newer one whose full backup is missing.
+  const isLatest = at === undefined && revision === undefined && copied !== true;
+  const [newest, ...others] = isLatest ? histories : histories.filter(hasBase);
+  const rivals = others.filter((other) => other.generation === newest?.generation || !hasOwner(other, newest ?? other));
+  if (newest !== undefined && rivals.length > 0) {
     throw new BackupError(
-      "backup-not-found",
-      `backup ${full.id} is of ${full.toTime.toISOString()}, after ${at.toISOString()}: name an earlier backup`,
+      "backup-other-timeline",
+      `this location holds unrelated timelines: ${[newest, ...rivals].map(describeHistory).join(", ")}. Choose one with --timeline or restore.timeline`,
     );
   }
-  const { deltas, rest } = follow(full, listing.backups);
-  const wanted = at === undefined ? deltas : until(full, deltas, at);
-  const chain = checked({ full, deltas: wanted }, now);
-  if (at === undefined && copied === true) return chain;
-  if (at === undefined) refuseGap(chain, rest, listing);
-  else if (coveredUntil(chain, listing.backups, coverage) < at) refuseShort(chain, rest, listing, at, coverage);
-  return chain;
-}
-
-/** A sentence for each backup that goes further than a chain, and is of no use yet. */
-export function passedOver(chain: Chain, { backups, problems }: BackupListing): string[] {
-  const reached = reachedBy(chain);
-  return [
-    ...problems.filter(({ id }) => (parseRecordId(id)?.toRevision ?? 0) > reached).map(({ reason }) => reason),
-    ...follow(chain.full, backups).rest.map(({ id }) => `backup ${id} is whole, but changes before it are missing`),
-  ].map((reason) => `passed over: ${reason}`);
-}
-
-/** The newest full backup, of those up to a time. */
-function fullFor({ backups, problems }: BackupListing, at: Date | undefined): BackupRecord {
-  const fulls = fullOnes(backups);
-  const full = fulls.findLast(({ toTime }) => at === undefined || toTime <= at);
+  const full = newest?.backups.findLast((one) => isFull(one) && precedes(one, request));
   if (full !== undefined) return full;
   const broken = problems.find(({ id }) => parseRecordId(id)?.kind === "full");
   if (broken !== undefined) throw new BackupError(broken.code, broken.reason);
-  const earliest = fulls[0]?.toTime;
-  if (at === undefined || earliest === undefined) {
-    throw new BackupError(
-      "backup-not-found",
-      "there is no full backup here: check where backups are stored, or make one",
-    );
-  }
-  throw new BackupError(
-    "backup-not-found",
-    `no backup reaches back to ${at.toISOString()}: the earliest time that can be restored is ${earliest.toISOString()}`,
-  );
+  const earliest = histories.findLast(({ backups }) => backups.some(isFull))?.backups.find(isFull);
+  throw new BackupError("backup-not-found", earliest ? tooEarly(earliest, newest, request) : noFullBackup);
 }
 
-function fullWithId({ backups, problems }: BackupListing, id: string): BackupRecord {
+const noFullBackup = "there is no full backup here: check where backups are stored, or make one";
+
+function tooEarly(earliest: BackupRecord, newest: History | undefined, { at, revision }: RestoreRequest): string {
+  if (newest !== undefined) {
+    return `the newest timeline, ${describeHistory(newest)}, has no full backup; choose an older one, such as ${earliest.timeline}, with --timeline or restore.timeline`;
+  }
+  return at === undefined
+    ? `no backup reaches back to revision ${String(revision)}: the earliest revision that can be restored is ${earliest.toRevision}`
+    : `no backup reaches back to ${at.toISOString()}: the earliest time that can be restored is ${earliest.toTime.toISOString()}`;
+}
+
+function candidates(all: readonly History[], { timeline, owner }: RestoreRequest): readonly History[] {
+  const named = all.filter((history) => timeline === undefined || history.timeline === timeline);
+  if (named.length === 0 && all.length > 0) {
+    const known = all.map(describeHistory).join(", ");
+    throw new BackupError("backup-not-found", `there is no timeline ${String(timeline)} here, only ${known}`);
+  }
+  const own = named.filter((history) => owner !== undefined && hasOwner(history, owner));
+  return own.length > 0 ? own : named;
+}
+
+function namedBase({ backups, problems }: BackupListing, request: RestoreRequest): BackupRecord {
+  const { backupId: id, at, revision, timeline } = request;
   const record = backups.find((backup) => backup.id === id);
-  if (record?.kind === "full") return record;
-  if (record !== undefined) {
+  if (record === undefined) {
+    const problem = problems.find((one) => one.id === id);
+    if (problem !== undefined) throw new BackupError(problem.code, problem.reason);
+    const ids = backups.filter(isFull).map((backup) => backup.id);
+    const others =
+      ids.length === 0 ? ", nor any other full backup" : `: the newest ones are ${ids.slice(-3).join(", ")}`;
+    throw new BackupError("backup-not-found", `there is no backup ${id}${others}`);
+  }
+  if (!isFull(record)) {
     throw new BackupError(
       "backup-config",
       `${id} holds changes only: name a full backup, or latest with the time ${record.toTime.toISOString()}`,
     );
   }
-  const problem = problems.find((one) => one.id === id);
-  if (problem !== undefined) throw new BackupError(problem.code, problem.reason);
-  const ids = backups.filter(({ kind }) => kind === "full").map((backup) => backup.id);
+  if (timeline !== undefined && record.timeline !== timeline) {
+    throw new BackupError("backup-other-timeline", `${id} belongs to timeline ${record.timeline}, not ${timeline}`);
+  }
+  if (precedes(record, request)) return record;
+  const target = at?.toISOString() ?? `revision ${String(revision)}`;
   throw new BackupError(
     "backup-not-found",
-    ids.length === 0
-      ? `there is no backup ${id}, nor any other full backup`
-      : `there is no backup ${id}: the newest ones are ${ids.slice(-3).join(", ")}`,
+    `backup ${id} is of ${record.toTime.toISOString()} (revision ${record.toRevision}), after ${target}: name an earlier backup`,
   );
 }
 
-/** The backups of changes that go on from a full one without a gap, and those of later revisions that don't. */
-function follow(
+function listingOf(
   full: BackupRecord,
-  backups: readonly BackupRecord[],
-): { readonly deltas: readonly BackupRecord[]; readonly rest: readonly BackupRecord[] } {
-  // Of a former life of the cluster, before a restore, there may be higher revisions: they are older.
-  const earliest = Number(full.toTime) - clockToleranceMilliseconds;
-  let rest = backups
-    .filter((backup) => backup.kind === "delta" && sameOwner(backup, full))
-    .filter(({ toRevision, toTime }) => toRevision > full.toRevision && Number(toTime) >= earliest)
-    .sort((one, other) => one.fromRevision - other.fromRevision || one.toRevision - other.toRevision);
-  const deltas: BackupRecord[] = [];
-  let reached = full.toRevision;
-  for (;;) {
-    const next = furthest(rest, reached);
-    if (next === undefined) return { deltas, rest };
-    deltas.push(next);
-    reached = next.toRevision;
-    rest = rest.filter(({ toRevision }) => toRevision > reached);
-  }
-}
-
-/** Of the ordered segments that begin in time, the one that goes furthest. */
-function furthest(segments: readonly BackupRecord[], reached: number): BackupRecord | undefined {
-  let best: BackupRecord | undefined;
-  for (const segment of segments) {
-    if (segment.fromRevision > reached + 1) break;
-    if (best === undefined || segment.toRevision > best.toRevision) best = segment;
-  }
-  return best;
-}
-
-/** Those that are needed for a time: up to the first one that reaches it. */
-function until(full: BackupRecord, deltas: readonly BackupRecord[], at: Date): readonly BackupRecord[] {
-  if (full.toTime >= at) return [];
-  const last = deltas.findIndex(({ toTime }) => toTime >= at);
-  return last < 0 ? deltas : deltas.slice(0, last + 1);
-}
-
-function sameOwner(one: StateOwner, other: StateOwner): boolean {
-  return one.cluster === other.cluster && one.system === other.system;
-}
-
-/** The time up to which everything is known. */
-function coveredUntil(chain: Chain, backups: readonly BackupRecord[] = [], coverage?: StoredCoverage): Date {
-  const { full, deltas } = chain;
-  const last = deltas.at(-1)?.toTime ?? full.toTime;
-  const reached = reachedBy(chain);
-  const goesOn =
-    coverage !== undefined &&
-    sameOwner(coverage, full) &&
-    coverage.storedRevision <= reached &&
-    reached <= coverage.revision;
-  // A full backup may have been made between the last change and the backup of changes which says how long it was the last.
-  const ends = backups.filter((one) => one.kind === "delta" && sameOwner(one, full) && one.toRevision === reached);
-  // Of a former life of the cluster, whose revisions may be the same, all is older.
-  const times = [last, ...ends.map(({ toTime }) => toTime), ...(goesOn ? [coverage.at] : [])];
-  return new Date(Math.max(...times.map(Number)));
-}
-
-function reachedBy({ full, deltas }: Chain): number {
-  return deltas.at(-1)?.toRevision ?? full.toRevision;
-}
-
-/** Later changes that can't be reached must not get lost without a word. */
-function refuseGap(chain: Chain, rest: readonly BackupRecord[], listing: BackupListing): void {
-  refuseUnreadable(chain, listing, undefined);
-  const [next] = rest;
-  if (next !== undefined) throw gap(chain, next);
-}
-
-function refuseShort(
-  chain: Chain,
-  rest: readonly BackupRecord[],
-  listing: BackupListing,
-  at: Date,
-  coverage: StoredCoverage | undefined,
-): never {
-  refuseUnreadable(chain, listing, at);
-  const later = [...rest, ...listing.backups.filter((backup) => backup.kind === "full" && backup.toTime >= at)];
-  const [next] = later.filter((backup) => sameOwner(backup, chain.full));
-  if (next !== undefined) throw gap(chain, next);
-  throw new BackupError(
-    "backup-not-found",
-    `no backup reaches ${at.toISOString()}: everything up to ${coveredUntil(chain, listing.backups, coverage).toISOString()} can be restored; take that time, or latest`,
+  histories: readonly History[],
+  { problems }: BackupListing,
+  { backupId }: RestoreRequest,
+): TimelineListing {
+  const related = histories.filter((history) => hasOwner(history, full));
+  const own = related.find(({ timeline }) => timeline === full.timeline);
+  // An unreadable record names no timeline. A restored timeline starts far above the revisions of its parent.
+  const end = Math.min(
+    ...related
+      .filter(({ generation }) => generation > (own?.generation ?? 0))
+      .map(({ backups }) => backups[0]?.fromRevision ?? Infinity),
   );
-}
-
-/** A backup that can't be read, and that goes further than what can be. */
-function refuseUnreadable(chain: Chain, { problems }: BackupListing, at: Date | undefined): void {
-  for (const { id, code, reason } of problems) {
-    const about = parseRecordId(id);
-    // Nobody was told that what a node left half-made is stored.
-    if (code === "backup-unfinished" || about === undefined || about.toRevision <= reachedBy(chain)) continue;
-    if (at !== undefined && about.kind === "full" && about.toTime > at) continue;
-    throw new BackupError(
-      code,
-      `${reason}; without it the state of ${coveredUntil(chain).toISOString()} can be restored: ask for that time`,
-    );
-  }
-}
-
-function gap(chain: Chain, next: BackupRecord): BackupError {
-  const covered = coveredUntil(chain).toISOString();
-  return new BackupError(
-    "backup-gap",
-    `the changes of revisions ${reachedBy(chain) + 1} to ${next.fromRevision - 1} are missing (${covered} to ${next.fromTime.toISOString()}, before ${next.id}): what can be restored is the state of ${covered}, or a full backup by its id`,
-  );
-}
-
-function checked(chain: Chain, now: Date): Chain {
-  for (const record of [chain.full, ...chain.deltas]) {
-    if (Number(record.toTime) <= Number(now) + clockToleranceMilliseconds) continue;
-    throw new BackupError(
-      "backup-from-future",
-      `backup ${record.id} is of ${record.toTime.toISOString()}, which has not come yet: set this machine's clock, or name an older backup`,
-    );
-  }
-  return chain;
-}
-
-/**
- * Where the changes in the storage end that go on from the newest full backup.
- * @returns undefined without a full backup
- */
-export function chainEnd(backups: readonly BackupRecord[]): { revision: number; at: Date } | undefined {
-  const full = newestFull(backups);
-  if (full === undefined) return undefined;
-  const last = follow(full, backups).deltas.at(-1) ?? full;
-  return { revision: last.toRevision, at: last.toTime };
-}
-
-export function newestFull(backups: readonly BackupRecord[]): BackupRecord | undefined {
-  return fullOnes(backups).at(-1);
-}
-
-export function oldestFull(backups: readonly BackupRecord[]): BackupRecord | undefined {
-  return fullOnes(backups)[0];
-}
-
-/** Oldest first. */
-function fullOnes(backups: readonly BackupRecord[]): BackupRecord[] {
-  return backups
-    .filter(({ kind }) => kind === "full")
-    .sort((one, other) => Number(one.toTime) - Number(other.toTime) || one.toRevision - other.toRevision);
+  return {
+    // Naming a full backup also says that the dates of earlier backups do not matter.
+    backups: (own?.backups ?? []).filter(({ toRevision }) => backupId === "latest" || toRevision >= full.toRevision),
+    problems: problems.filter(({ id }) => (parseRecordId(id)?.toRevision ?? 0) < end),
+  };
 }

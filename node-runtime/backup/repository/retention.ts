@@ -1,111 +1,110 @@
-/** Which backups have had their time. Pure. */
-import { parseDuration, type NodeConfig } from "@quorumkit/schema";
+/**
+ * Decides which backups have expired. Pure.
+ *
+ * A clock that jumps looks the same as a long outage, and neither may cost backups. So a backup only ages while the cluster
+ * keeps to its schedule: an interval between two full backups that skips a slot, or runs backwards, does not count.
+ */
+import { defaultMinimumBackups, parseDuration, type NodeConfig } from "@quorumkit/schema";
+import { nextSlot } from "../../common/schedule.ts";
 import type { BackupListing, BackupRecord } from "../types.ts";
 import { parseRecordId } from "./record.ts";
+import { isFull, isInFuture } from "./timelines.ts";
 
 export interface RetentionPolicy {
-  /** No full backup is kept longer, but for the newest one and the newest that was verified. Milliseconds. */
+  readonly schedule: string;
+  /** Age in milliseconds at which a full backup expires, unless it is protected. */
   readonly retention: number;
+  /** The number of newest full backups that never expire. */
+  readonly minimum: number;
   /** Days, weeks and months (UTC; weeks begin on Monday) with a backup of which the newest one stays. */
   readonly daily: number;
   readonly weekly: number;
   readonly monthly: number;
-  /** How far back any minute can be restored. Milliseconds. */
+  /** The window of point-in-time recovery, in milliseconds. */
   readonly deltaRetention: number;
 }
 
 interface RetentionOptions {
   readonly policy: RetentionPolicy;
   readonly now: Date;
-  /** The newest full backup that was verified; null before the first. */
+  /** The newest full backup that passed a drill; it never expires. */
   readonly verified: string | null;
 }
 
-interface Removal {
-  readonly id: string;
-  /** Half a sentence, e.g. `older than backup.retention`. */
-  readonly reason: string;
+const dayMilliseconds = 86_400_000;
+/** On a schedule of minutes, a restart is enough to skip a slot. */
+const graceMilliseconds = 3_600_000;
+
+export function retentionPolicy({ schedule, retention, keep, delta }: NodeConfig["backup"]): RetentionPolicy {
+  return {
+    ...keep,
+    schedule,
+    minimum: keep.minimum ?? defaultMinimumBackups,
+    retention: parseDuration(retention),
+    deltaRetention: parseDuration(delta.retention),
+  };
 }
 
-/** Nobody is at a backup for so long. */
-const longestMaking = 86_400_000;
-
-/** Ids of backups that nodes have left half-made. */
-export function abandoned(problems: BackupListing["problems"], now: Date): string[] {
-  const left = problems.filter(({ code }) => code === "backup-unfinished").map(({ id }) => id);
-  return left.filter((id) => Number(now) - Number(parseRecordId(id)?.toTime ?? now) > longestMaking);
+/** The total time up to `now` that does not count as age. @param previous the newest full backup */
+export function uncountedUntil(now: Date, previous: BackupRecord | undefined, schedule: string): number {
+  if (previous === undefined) return 0;
+  const finished = Number(previous.toTime) + previous.tookMilliseconds;
+  const due = nextSlot(schedule, new Date(finished));
+  const skipped = Number((due && nextSlot(schedule, due)) ?? Infinity);
+  const isPlausible = !isInFuture(previous.toTime, now) && +now < Math.max(skipped, finished + graceMilliseconds);
+  return previous.uncountedMilliseconds + (isPlausible ? 0 : Number(now) - Number(previous.toTime));
 }
 
-/** Ids of what the config lets go, oldest first. */
-export function expiredBackups(
-  backups: readonly BackupRecord[],
-  { backup, now, verified }: { backup: NodeConfig["backup"]; now: Date; verified: string | null },
-): readonly string[] {
-  return backupsToRemove(backups, { policy: retentionPolicy(backup), now, verified }).map(({ id }) => id);
-}
+/**
+ * The ids to delete, oldest first.
+ * @param listing the backups of the cluster's timeline and of its ancestors, in timeline order
+ */
+export function expiredBackups({ backups, problems }: BackupListing, options: RetentionOptions): string[] {
+  const { policy, now, verified } = options;
+  const fulls = backups.filter(isFull);
+  const uncounted = uncountedUntil(now, fulls.at(-1), policy.schedule);
+  const ageOf = (full: BackupRecord): number => +now - uncounted - (+full.toTime - full.uncountedMilliseconds);
+  // After a jump, backups with wrong dates would displace daily and weekly ones. Alerts get a day to be noticed.
+  const sinceJump = fulls.findLast((full) => full.uncountedMilliseconds !== uncounted);
+  if (sinceJump !== undefined && ageOf(sinceJump) < dayMilliseconds) return [];
 
-/** The policy of `backup` of the config. */
-function retentionPolicy({ retention, keep, delta }: NodeConfig["backup"]): RetentionPolicy {
-  return { retention: parseDuration(retention), ...keep, deltaRetention: parseDuration(delta.retention) };
-}
-
-/** Backups to remove, oldest first. Clusters that share a place are judged each by itself. */
-export function backupsToRemove(backups: readonly BackupRecord[], options: RetentionOptions): readonly Removal[] {
-  const ordered = [...backups].sort(
-    (one, other) => Number(one.toTime) - Number(other.toTime) || one.toRevision - other.toRevision,
-  );
-  const owners = Map.groupBy(ordered, ({ cluster, system }) => JSON.stringify([cluster, system]));
-  const removals = new Map([...owners.values()].flatMap((own) => [...removalsOf(own, options)]));
-  return ordered.flatMap(({ id }) => {
-    const reason = removals.get(id);
-    return reason === undefined ? [] : [{ id, reason }];
-  });
-}
-
-/** @param own oldest first */
-function removalsOf(
-  own: readonly BackupRecord[],
-  { policy, now, verified }: RetentionOptions,
-): ReadonlyMap<string, string> {
-  const removals = new Map<string, string>();
-  const fulls = own.filter(({ kind }) => kind === "full");
-  const windowStart = new Date(Number(now) - policy.deltaRetention);
-  // From this one every minute since the start of the window can be reached.
-  const base = fulls.filter(({ toTime }) => toTime <= windowStart).at(-1);
-  const kept = keptByPolicy(fulls, policy, now);
-  for (const full of fulls) {
-    if (full === fulls.at(-1) || full.id === verified) continue;
-    if (Number(full.toTime) < Number(now) - policy.retention) {
-      removals.set(full.id, "older than backup.retention");
-    } else if (full.toTime < windowStart && full !== base && !kept.has(full)) {
-      removals.set(full.id, "not one of those that backup.keep asks for");
-    }
-  }
-  const keptFulls = fulls.filter(({ id }) => !removals.has(id));
-  for (const delta of own) {
-    if (delta.kind !== "delta") continue;
-    const begins = keptFulls.some(({ toTime, toRevision }) => toTime <= delta.toTime && toRevision < delta.toRevision);
-    if (!begins) {
-      removals.set(delta.id, "no full backup before it is left");
-    } else if (base !== undefined && delta.toRevision <= base.toRevision && delta.toTime <= base.toTime) {
-      removals.set(delta.id, "older than backup.delta.retention");
-    }
-  }
-  return removals;
-}
-
-/** @param fulls oldest first */
-function keptByPolicy(
-  fulls: readonly BackupRecord[],
-  { retention, daily, weekly, monthly }: RetentionPolicy,
-  now: Date,
-): ReadonlySet<BackupRecord> {
-  const young = fulls.filter(({ toTime }) => Number(toTime) >= Number(now) - retention);
-  return new Set([
-    ...newestOfEach(young, dayOf, daily),
-    ...newestOfEach(young, weekOf, weekly),
-    ...newestOfEach(young, monthOf, monthly),
+  const guaranteed = new Set(fulls.slice(-policy.minimum));
+  const young = fulls.filter((full) => ageOf(full) <= policy.retention);
+  const dated = young.filter(({ toTime }) => !isInFuture(toTime, now));
+  const periodic = new Set([
+    ...newestOfEach(dated, dayOf, policy.daily),
+    ...newestOfEach(dated, weekOf, policy.weekly),
+    ...newestOfEach(dated, monthOf, policy.monthly),
   ]);
+  // Recovery to the start of the window needs the last full backup before it.
+  const base = fulls.findLast((full) => ageOf(full) >= policy.deltaRetention);
+  const needed = young.filter((full) => full === base || ageOf(full) <= policy.deltaRetention || periodic.has(full));
+  const kept = fulls.filter((full) => needed.includes(full) || guaranteed.has(full) || full.id === verified);
+
+  const windowStart = base === undefined ? 0 : backups.indexOf(base);
+  // A full backup that is archived or unreadable now may be readable again, and then needs its deltas.
+  const unreadable = problems.flatMap(({ id, code }) =>
+    code === "backup-unfinished" ? [] : (parseRecordId(id) ?? []),
+  );
+  const bases = [...kept, ...unreadable.filter(({ kind }) => kind === "full").map((id) => ({ ...id, timeline: null }))];
+  const isKept = (backup: BackupRecord, index: number): boolean =>
+    isFull(backup)
+      ? kept.includes(backup)
+      : index >= windowStart &&
+        bases.some(
+          ({ timeline, toRevision }) =>
+            (timeline ?? backup.timeline) === backup.timeline && toRevision <= backup.toRevision,
+        );
+  return [
+    ...backups.filter((backup, index) => !isKept(backup, index)).map(({ id }) => id),
+    ...abandoned(problems, now),
+  ];
+}
+
+/** Uploads that a node left unfinished more than a day ago. */
+function abandoned(problems: BackupListing["problems"], now: Date): string[] {
+  const left = problems.filter(({ code }) => code === "backup-unfinished").map(({ id }) => id);
+  return left.filter((id) => Number(now) - Number(parseRecordId(id)?.toTime ?? now) > dayMilliseconds);
 }
 
 /** The newest one of each of the latest periods that have any. */
@@ -121,8 +120,6 @@ function newestOfEach(
   }
   return [...newest.values()].slice(0, count);
 }
-
-const dayMilliseconds = 86_400_000;
 
 function dayOf(time: Date): string {
   return time.toISOString().slice(0, 10);

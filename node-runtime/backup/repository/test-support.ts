@@ -2,8 +2,8 @@
 import { compareKeys } from "../../store/keys.ts";
 import type {
   BackupListing,
-  BackupMaker,
   BackupRecord,
+  BackupWriter,
   DeltaContent,
   SeenChanges,
   StateChange,
@@ -13,8 +13,12 @@ import type {
 import { ChangeLines, decodeChange, EncodedChanges } from "./lines.ts";
 import type { BackupStorage, RepositorySettings } from "./place.ts";
 import { newRecordId } from "./record.ts";
+import { inTimelineOrder } from "./timelines.ts";
 
-export const testMaker: BackupMaker = {
+export const testTimeline = { timeline: "00000000000000a1", generation: 1, ancestors: [] };
+
+export const testMaker: BackupWriter = {
+  ...testTimeline,
   cluster: "orders",
   system: "coordinator",
   nodeId: "orders-1",
@@ -60,8 +64,12 @@ export function sortedEntries(state: ReadonlyMap<string, string>): StateEntry[] 
   return [...state].map(([key, value]) => ({ key, value })).sort((one, other) => compareKeys(one.key, other.key));
 }
 
-export function asSeen({ revision, at, changes }: StateChange): SeenChanges {
+/** Without `earliest` its time is exact. */
+export type TestChange = Omit<StateChange, "earliest"> & Partial<StateChange>;
+
+export function asSeen({ revision, at, earliest = at, changes }: TestChange): SeenChanges {
   const lines = new ChangeLines(revision, at);
+  lines.stamp(at, earliest);
   for (const { key, value } of changes) lines.add(revision, key, value);
   return lines;
 }
@@ -71,17 +79,18 @@ export function changesIn({ texts }: SeenChanges): StateChange[] {
   return texts.join("").split("\n").slice(0, -1).map(decodeChange);
 }
 
-export function encodedChanges(changes: Iterable<StateChange>): EncodedChanges {
+export function encodedChanges(changes: Iterable<TestChange>): EncodedChanges {
   const encoded = new EncodedChanges();
   for (const change of changes) encoded.add(change.changes.length > 0 ? asSeen(change) : emptyLine(change));
   return encoded;
 }
 
 /** The format allows it, though no node writes one. */
-function emptyLine({ revision, at }: StateChange): SeenChanges {
+function emptyLine({ revision, at }: TestChange): SeenChanges {
   return {
     revision,
     at,
+    earliest: at,
     count: 1,
     firstRevision: revision,
     lastRevision: revision,
@@ -95,11 +104,14 @@ export function deltaOf(
   fromTime: Date,
   changes: readonly (readonly (readonly [string, string | null])[])[],
 ): DeltaContent {
+  const toTime = new Date(fromTime.getTime() + changes.length * 1_000);
   return {
+    parent: null,
     fromRevision,
     toRevision: fromRevision + changes.length - 1,
     fromTime,
-    toTime: new Date(fromTime.getTime() + changes.length * 1_000),
+    toTime,
+    recordedAt: toTime,
     changes: [
       encodedChanges(
         changes.map((keys, index) => ({
@@ -120,6 +132,10 @@ export async function allEntries(pages: AsyncIterable<readonly StateEntry[]>): P
 }
 
 const filler = {
+  format: 2 as const,
+  ...testTimeline,
+  parent: null,
+  uncountedMilliseconds: 0,
   cluster: "orders",
   system: "coordinator",
   nodeId: "orders-1",
@@ -134,7 +150,7 @@ const filler = {
 export function fullRecord(time: string | Date, revision: number, changes: Partial<BackupRecord> = {}): BackupRecord {
   const toTime = new Date(time);
   const id = newRecordId({ kind: "full", toTime, toRevision: revision });
-  const span = { fromRevision: revision, toRevision: revision, fromTime: toTime, toTime };
+  const span = { fromRevision: revision, toRevision: revision, fromTime: toTime, toTime, recordedAt: toTime };
   return { id, kind: "full", ...filler, ...span, ...changes };
 }
 
@@ -143,11 +159,11 @@ export function deltaRecord(
   [fromRevision, toRevision]: readonly [number, number],
   changes: Partial<BackupRecord> = {},
 ): BackupRecord {
-  const times = { fromTime: new Date(fromTime), toTime: new Date(toTime) };
+  const times = { fromTime: new Date(fromTime), toTime: new Date(toTime), recordedAt: new Date(toTime) };
   const id = newRecordId({ kind: "delta", toTime: times.toTime, toRevision });
   return { id, kind: "delta", ...filler, fromRevision, toRevision, ...times, ...changes };
 }
 
 export function listing(...backups: readonly BackupRecord[]): BackupListing {
-  return { backups, problems: [] };
+  return { backups: inTimelineOrder(backups), problems: [] };
 }

@@ -12,6 +12,8 @@ import { EmbeddedSeed } from "../../store/embedded/seed.ts";
 import { StoreError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { BackupError } from "../errors.ts";
+import { branchTimeline, type Origin } from "../identity.ts";
+import { lastOf } from "../repository/chain.ts";
 import { allEntries, type StateSum, StateSummer, sumOf } from "../repository/state-digest.ts";
 import type { RestoredState, StateEntry } from "../types.ts";
 import { buildEtcd } from "./build-etcd.ts";
@@ -54,10 +56,11 @@ async function buildEmbedded({ entries, directory, revisionBeyond, finish, signa
 }
 
 /**
- * Writes the restore into the log of events that came back. Terms begin anew in a new cluster: elections of the old one
+ * Starts a new timeline, and writes the restore into the log of events that came back. Terms begin anew in a new cluster: elections of the old one
  * must not pass for those of the new one, so the marks by which they would be known go.
  */
-export async function noteRestore(store: Store, event: ClusterEvent): Promise<void> {
+export async function noteRestore(store: Store, event: ClusterEvent, origin?: Origin): Promise<void> {
+  await branchTimeline(store, origin);
   await store.txn({ then: [{ operation: "deleteRange", prefix: `${eventIdsPrefix}election/` }] });
   await new EventLog({ store }).append([event]);
 }
@@ -125,14 +128,17 @@ function finisher({ state: { point }, config, now, onVerify }: StateBuild) {
         }
         const { revision } = await store.status();
         built = { ...wanted, revision };
-        await noteRestore(store, {
+        const { timeline, ancestors } = point.full;
+        const origin = { ancestors: [timeline, ...ancestors], backup: lastOf(point).id };
+        const event: ClusterEvent = {
           type: "backup-restored",
           id: `backup-restored/${randomBytes(8).toString("hex")}`,
           at: new Date(now()).toISOString(),
           written_by: config.node.id,
           backup: point.full.id,
           detail: `${found.keys} keys as of ${point.at.toISOString()} (revision ${point.revision} then, ${revision} now)`,
-        });
+        };
+        await noteRestore(store, event, origin);
       },
     },
     result: (): BuiltState => {

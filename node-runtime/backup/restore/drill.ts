@@ -8,14 +8,14 @@ import { limitFiles, limitIn } from "../../metrics/memory.ts";
 import { BackupError } from "../errors.ts";
 import type { DrillResult } from "../latest.ts";
 import { sumOf } from "../repository/state-digest.ts";
+import { isInFuture } from "../repository/timelines.ts";
 import { recoveryDirectory } from "../settings.ts";
 import type { BackupRepository, RestorePoint } from "../types.ts";
 import { buildState, type BuiltState } from "./build.ts";
 import { type Engine, inMebibytes, requireRoom, roomFor } from "./data-places.ts";
 import { freePorts } from "./private-etcd.ts";
 import { compareSamples, embeddedStateAt, etcdStateAt, Samples } from "./read-back.ts";
-import { passedOver } from "../repository/restore-point.ts";
-import { namesOf, requireKnown, requireOurs, revisionBeyond } from "./restore-data.ts";
+import { findOwnPoint, namesOf, revisionBeyond } from "./restore-data.ts";
 import { lowerPriority, startThrowaway, throwawayConfig } from "./throwaway-node.ts";
 
 interface DrillOptions {
@@ -24,6 +24,7 @@ interface DrillOptions {
   readonly openRepository: () => Promise<BackupRepository>;
   /** Id of a full backup, or latest. */
   readonly backupId: string;
+  readonly timeline?: string | undefined;
   /** The place is a copy, whose files arrive in any order. */
   readonly copied?: boolean | undefined;
   /** Until when the running cluster has stored all changes; null where nobody says. Idle clusters have no newer change. */
@@ -109,13 +110,11 @@ class Drill {
   }
 
   async #try(repository: BackupRepository, directory: string): Promise<void> {
-    const { config, backupId, copied, environment, onProgress, signal, now = Date.now } = this.#options;
+    const { config, backupId, timeline, copied, environment, onProgress, signal, now = Date.now } = this.#options;
     const listing = await repository.list();
-    requireKnown(listing, backupId);
-    const point = await repository.find({ backupId, copied });
-    if (copied === true) for (const reason of passedOver(point, listing)) onProgress(reason);
+    const point = await findOwnPoint(config, repository, { backupId, timeline, copied }, false);
+    for (const warning of point.warnings) onProgress(warning);
     this.#point = point;
-    requireOurs(point, { cluster: config.cluster.name, system: config.system }, false);
     const [api = 0, client = 0, peer = 0] = await freePorts(3);
     const throwaway = throwawayConfig(config, point, directory, { api, client, peer });
     const engine = engineOfNode(throwaway.config);
@@ -198,8 +197,10 @@ interface Recovered {
  * to lose.
  */
 export function recoveryPointOf({ startedAt, stateAt, coveredUntil, isLatest }: Recovered): number {
-  const covered = isLatest && coveredUntil !== null ? coveredUntil.getTime() : 0;
-  return Math.max(0, startedAt - Math.max(stateAt.getTime(), covered));
+  const times = [stateAt, ...(isLatest && coveredUntil !== null ? [coveredUntil] : [])].map(Number);
+  // A time in the future proves nothing, and must not pass for an RPO of zero.
+  const ages = times.map((time) => (isInFuture(time, startedAt) ? time - startedAt : Math.max(0, startedAt - time)));
+  return Math.min(...ages);
 }
 
 const mebibyte = 1024 * 1024;

@@ -1,13 +1,9 @@
 /** `restore-data`: puts a backup in the place of a node's data, or changes nothing. */
-import { mkdir, rm, stat } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { mkdir, rm } from "node:fs/promises";
+import { join } from "node:path";
 import { engineOfNode, nearest, type NodeConfig } from "@quorumkit/schema";
 import { ForeignDataError } from "../../cluster/claim.ts";
-import { readBackupPassword, readIdentity } from "../repository/password.ts";
 import { BackupError } from "../errors.ts";
-import { parseRecordId } from "../repository/record.ts";
-import { passedOver } from "../repository/restore-point.ts";
-import { type BackupStorage, type RepositorySettings, storageDefaults } from "../repository/place.ts";
 import type {
   BackupListing,
   BackupRepository,
@@ -32,40 +28,6 @@ import { discard, finishSwitch, planSwitch, switchData, workPlaces, type WorkPla
 /** More revisions than a cluster makes between a backup and its loss. */
 export const revisionGap = 1_000_000_000;
 
-/**
- * Where backups are read from. Nothing is made there.
- * @param from a folder or `s3://bucket/prefix`, in place of backup.storage
- * @param identityFile with private keys, in place of the password
- * @throws BackupError backup-config
- */
-export async function sourceSettings(
-  config: NodeConfig,
-  from: string | undefined,
-  identityFile?: string,
-): Promise<RepositorySettings> {
-  const storage = from === undefined ? config.backup.storage : await storageAt(config.backup.storage, from);
-  const common = { storage, defaults: storageDefaults(config), create: false };
-  if (identityFile === undefined) return { ...common, password: await readBackupPassword(storage) };
-  return { ...common, password: undefined, identity: await readIdentity(identityFile) };
-}
-
-async function storageAt(storage: BackupStorage, from: string): Promise<BackupStorage> {
-  if (!from.startsWith("s3://")) {
-    const path = resolve(from);
-    // Checkpoints aren't encrypted, whatever the config says of backups.
-    const encryption = await stat(join(path, "key")).then(
-      () => true,
-      () => false,
-    );
-    return { ...storage, type: "filesystem", path, prefix: "", encryption };
-  }
-  const [, bucket = "", prefix = ""] = /^s3:\/\/([^/]+)\/?(.*?)\/*$/.exec(from) ?? [];
-  if (bucket === "") {
-    throw new BackupError("backup-config", `--from ${from} names no bucket; write s3://bucket/prefix`);
-  }
-  return { ...storage, type: "s3", bucket, prefix };
-}
-
 /** What is restored, for people. */
 export function namesOf({ full, deltas }: RestorePoint): string {
   const changes = deltas.length === 1 ? "1 backup of changes" : `${deltas.length} backups of changes`;
@@ -73,8 +35,8 @@ export function namesOf({ full, deltas }: RestorePoint): string {
 }
 
 /** Suggests an id where one was mistyped. @throws BackupError backup-not-found */
-export function requireKnown({ backups, problems }: BackupListing, id: string): void {
-  if (id === "latest" || [...backups, ...problems].some((backup) => backup.id === id)) return;
+function requireKnown({ backups, problems }: BackupListing, id: string): void {
+  if ([...backups, ...problems].some((backup) => backup.id === id)) return;
   const ids = backups.filter(({ kind }) => kind === "full").map((backup) => backup.id);
   const close = nearest(id, ids);
   if (close === undefined) return;
@@ -84,11 +46,29 @@ export function requireKnown({ backups, problems }: BackupListing, id: string): 
 /** @throws BackupError backup-other-cluster */
 export function requireOurs(point: RestorePoint, { cluster, system }: StateOwner, force: boolean): void {
   if ((point.cluster === cluster && point.system === system) || force) return;
+  if (point.cluster === cluster) {
+    const message = `${point.full.id} is a backup of the system ${point.system}, and this cluster runs ${system}`;
+    throw new BackupError("backup-other-cluster", `${message}; choose a backup of that system`);
+  }
   throw new BackupError(
     "backup-other-cluster",
     `${point.full.id} is of the cluster ${point.cluster} (system ${point.system}), and this node belongs to ${cluster} ` +
       `(system ${system}); choose a backup of that cluster, or give --force to take this one all the same`,
   );
+}
+
+/** Finds a restore point of the config's cluster, or with `force` of any cluster. @throws BackupError */
+export async function findOwnPoint(
+  config: NodeConfig,
+  repository: BackupRepository,
+  request: RestoreRequest,
+  force: boolean,
+): Promise<RestorePoint> {
+  const owner = { cluster: config.cluster.name, system: config.system };
+  if (request.backupId !== "latest") requireKnown(await repository.list(), request.backupId);
+  const point = await repository.find({ ...request, owner });
+  requireOurs(point, owner, force);
+  return point;
 }
 
 /** A revision that the old cluster has not come to, as far as anybody can know. */
@@ -103,6 +83,10 @@ interface RestoreDataOptions extends RestoreRequest {
   readonly joinToken?: string | undefined;
   /** Moves data that is there aside, and takes backups of other clusters. */
   readonly force: boolean;
+  /** Restored in place of the request, if the caller has already found and checked it. */
+  readonly point?: RestorePoint;
+  /** Called when the new data is verified and not yet in place. */
+  readonly beforeSwitch?: () => Promise<void>;
   /** Told what is done now, a sentence for each step. */
   readonly onProgress: (text: string) => void;
   readonly now?: () => number;
@@ -135,14 +119,10 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
   }
   onProgress(`looking for the backup in ${repository.place}`);
   const listing = await repository.list();
-  requireKnown(listing, options.backupId);
-  const point = await repository.find(options);
-  requireOurs(point, { cluster: config.cluster.name, system: config.system }, force);
+  const point = options.point ?? (await findOwnPoint(config, repository, options, force));
   const engine = engineOfNode(config);
   await requireRoom(places.dataDirectory, roomFor(engine, point), "set storage.data_dir to a larger disk");
-  for (const reason of options.copied === true ? passedOver(point, listing) : unfinishedAfter(point, listing)) {
-    onProgress(reason);
-  }
+  for (const warning of point.warnings) onProgress(warning);
   onProgress(`restoring ${namesOf(point)}: the state of ${point.at.toISOString()}`);
 
   const lock = await lockData(places);
@@ -166,10 +146,13 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     });
     onProgress(`${built.keys} keys are the same (${built.digest.slice(0, 12)})`);
     signal?.throwIfAborted();
-    await lock.requireAlone().catch(async (error: unknown) => {
+    try {
+      await options.beforeSwitch?.();
+      await lock.requireAlone();
+    } catch (error) {
       await discard(work);
       throw error;
-    });
+    }
     const plan = await planSwitch(places, work, now());
     await switchData(places.dataDirectory, plan.note);
     replaced = plan.replaced;
@@ -183,12 +166,6 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     // The lock on the old store went with it, and its journal is looked for where it was.
     if (replaced !== null) await rm(join(replaced, "store", "lock.sqlite-journal"), { force: true });
   }
-}
-
-function unfinishedAfter({ revision }: RestorePoint, { problems }: BackupListing): string[] {
-  return problems
-    .filter(({ id, code }) => code === "backup-unfinished" && (parseRecordId(id)?.toRevision ?? 0) > revision)
-    .map(({ reason }) => reason);
 }
 
 async function* countingClaims(

@@ -6,6 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { ForeignDataError } from "../../cluster/claim.ts";
 import { writeDurably } from "../../cluster/durable-file.ts";
@@ -65,9 +66,11 @@ export async function finishSwitch(dataDirectory: string): Promise<boolean> {
  * begin without the data that was wanted.
  * @throws ForeignDataError
  */
-export async function settleRestore(config: Parameters<typeof dataPlacesOf>[0]): Promise<void> {
+export async function settleRestore(config: Pick<NodeConfig, "storage" | "recovery" | "restore">): Promise<void> {
   const places = dataPlacesOf(config);
   await finishSwitch(places.dataDirectory);
+  // The node restores again, which removes the leftovers.
+  if (config.restore !== undefined) return;
   const [left] = await findLeftovers(places);
   if (left === undefined || (await findData(places)).length > 0) return;
   throw new ForeignDataError(
@@ -100,7 +103,7 @@ async function onSameDisk(left: string, right: string): Promise<boolean> {
   return first.dev === second.dev;
 }
 
-async function syncDirectories(paths: readonly string[]): Promise<void> {
+export async function syncDirectories(paths: readonly string[]): Promise<void> {
   for (const path of new Set(paths)) {
     const directory = await open(path);
     await directory.sync().finally(() => directory.close());

@@ -50,6 +50,8 @@ type StartDecision =
   | { kind: "resume"; start: EtcdStart }
   /** Note that this node will found with these members, and ask again. */
   | { kind: "prepare"; formationId: string; initialCluster: readonly InitialMember[] }
+  /** No member has data, and this one is the first: it restores the backup, and the others then join it. */
+  | { kind: "restore" }
   | { kind: "found"; initialCluster: readonly InitialMember[] }
   /**
    * Ask one of these APIs to be let in. `knownByMajority`: it has no data, and a majority of the members says that it is
@@ -66,9 +68,11 @@ interface StartInputs {
   view: FormationView;
   /** One for each of the view's peers. */
   answers: readonly PeerAnswer[];
+  /** Whether `restore` is set: then an empty cluster is never bootstrapped. */
+  restores?: boolean;
 }
 
-export function decideStart({ own, view, answers }: StartInputs): StartDecision {
+export function decideStart({ own, view, answers, restores = false }: StartInputs): StartDecision {
   const differences = own.kind === "fresh" ? [] : differencesOf(recordOf(own), view);
   if (differences.length > 0) return { kind: "foreign", differences };
   switch (own.kind) {
@@ -83,8 +87,9 @@ export function decideStart({ own, view, answers }: StartInputs): StartDecision 
     case "joining":
       return joinOnly(view, answers, "it has been let into a cluster that it can't find now");
     case "fresh":
-      return decideFresh(view, answers);
+      return decideFresh(view, answers, restores);
     case "prepared":
+      if (restores && runningOf(view, answers).length === 0) return { kind: "wait", reasons: [preparedReason] };
       return decidePrepared(own.formation.formationId, own.formation.start, view, answers);
   }
 }
@@ -96,12 +101,24 @@ function resumedStart(first: EtcdStart | undefined, { nodeId, members }: Formati
   return first === undefined || now !== then ? { initialCluster: [], state: "existing" } : first;
 }
 
-function decideFresh(view: FormationView, answers: readonly PeerAnswer[]): StartDecision {
+const preparedReason =
+  "restore is set, but this node has already agreed to bootstrap an empty cluster; remove formation.json from " +
+  "storage.data_dir on every member and restart them";
+
+function decideFresh(view: FormationView, answers: readonly PeerAnswer[], restores: boolean): StartDecision {
   const running = runningOf(view, answers);
   if (view.joinAddress !== undefined || running.length > 0) {
     return joinThrough(view, running, isKnownByMajority(view, running));
   }
-  return decidePrepare(view, answers);
+  return restores ? decideRestore(view, answers) : decidePrepare(view, answers);
+}
+
+/** A member that does not respond may still have the cluster's data, so all of them have to say that they have none. */
+function decideRestore(view: FormationView, answers: readonly PeerAnswer[]): StartDecision {
+  const first = view.members[0]?.id ?? view.nodeId;
+  if (first !== view.nodeId) return { kind: "wait", reasons: [`waits for ${first} to restore the backup`] };
+  const reasons = answers.flatMap((answer) => reasonAgainst(view, answer, ["fresh"], undefined));
+  return reasons.length > 0 ? { kind: "wait", reasons } : { kind: "restore" };
 }
 
 function decidePrepared(

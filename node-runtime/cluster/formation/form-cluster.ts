@@ -1,7 +1,7 @@
 /** Finds out how etcd is to be started, and waits as long as that takes. */
 import { setTimeout as delay } from "node:timers/promises";
 import { ExponentialBackoff, halfJitterGenerator } from "cockatiel";
-import type { NodeConfig } from "@quorumkit/schema";
+import { type NodeConfig, restoreFailure } from "@quorumkit/schema";
 import { EtcdError } from "../../etcd/errors.ts";
 import type { EtcdStart } from "../../etcd/plan.ts";
 import type { PeerClient } from "../peer-auth/peer-client.ts";
@@ -26,6 +26,7 @@ import { isManagedMember, ownPeerUrl, viewOf, type FormationView } from "./view.
 /** A round is asked for again after 200 to 400 ms at first, after 1 to 2 s in the end. */
 const backoff = new ExponentialBackoff({ generator: halfJitterGenerator, initialDelay: 400, maxDelay: 2_000 });
 const shortestMilliseconds = 200;
+const restoreRetryMilliseconds = 30_000;
 
 interface FormClusterOptions {
   /** The config of now: peers and join_address may change while the node waits. */
@@ -39,6 +40,8 @@ interface FormClusterOptions {
   signal: AbortSignal;
   /** Told whenever it changes what is waited for, a sentence for each; none: it goes on. */
   onWaiting: (reasons: readonly string[]) => void;
+  /** Fills the empty data directory from a backup, as a cluster of one. Rejects without changing anything. */
+  restore?: (option: NonNullable<NodeConfig["restore"]>) => Promise<void>;
   /** Called before a cluster is asked to take this node in, which changes that cluster; rejects where etcd couldn't start. */
   beforeJoin?: () => Promise<void>;
   /** Milliseconds since the epoch. */
@@ -97,13 +100,13 @@ class Rounds {
   async next(): Promise<EtcdStart | undefined> {
     const { config, formation, signal, peers, version } = this.#options;
     signal.throwIfAborted();
-    const { storage } = config();
+    const { storage, restore } = config();
     const own = await readOwnData(storage);
     const view = viewOf(config());
     this.#wake = new AbortController();
     const answers = needsAnswers(own) && peers !== undefined ? await askPeers(peers, view, { signal }) : [];
     this.#absent = absentOf(answers);
-    const decision = decideStart({ own, view, answers: completed(view, answers) });
+    const decision = decideStart({ own, view, answers: completed(view, answers), restores: restore !== undefined });
     switch (decision.kind) {
       case "foreign":
         throw foreignData(storage.dataDir, decision.differences);
@@ -111,6 +114,8 @@ class Rounds {
         if (own.kind === "member" && peers !== undefined) await this.#requireCurrent(own, view, peers);
         formation.starting("formation" in own ? (own.formation?.formationId ?? null) : null);
         return decision.start;
+      case "restore":
+        return this.#restore(restore);
       case "found":
         formation.starting("formation" in own ? (own.formation?.formationId ?? null) : null);
         return { initialCluster: decision.initialCluster, state: "new" };
@@ -138,6 +143,25 @@ class Rounds {
       case "wait":
         return this.#waitFor(decision.reasons);
     }
+  }
+
+  /** A member of several stays up after a failure: its readiness then names the cause, and a reload can correct it. */
+  async #restore(option: NodeConfig["restore"]): Promise<undefined> {
+    const { config, formation, restore, signal, onWaiting } = this.#options;
+    if (option === undefined || restore === undefined) throw new Error("this node cannot restore a backup");
+    const tried = config();
+    try {
+      await restore(option);
+      formation.found(await readOwnData(tried.storage));
+    } catch (error) {
+      if (signal.aborted || tried.cluster.peers.length === 0) throw error;
+      this.#said = `${restoreFailure}${error instanceof Error ? error.message : String(error)}`;
+      onWaiting([this.#said]);
+      for (let waited = 0; waited < restoreRetryMilliseconds && config() === tried; waited += shortestMilliseconds) {
+        await delay(shortestMilliseconds, undefined, { signal });
+      }
+    }
+    return undefined;
   }
 
   /** @throws ForeignDataError */

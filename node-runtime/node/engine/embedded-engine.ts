@@ -4,7 +4,6 @@ import { parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { spacePrefix } from "../../api/key-value/space.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
-import { settleRestore } from "../../backup/restore/switch.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
 import { refuseOtherEngine } from "../../cluster/formation/records.ts";
 import { embeddedSource } from "../../backup/making/embedded-source.ts";
@@ -25,7 +24,6 @@ interface EmbeddedEngineOptions {
 export async function openEmbeddedEngine({ config: live, log, now }: EmbeddedEngineOptions): Promise<Engine> {
   const config = live.current;
   const directory = join(config.storage.dataDir, "store");
-  await settleRestore(config);
   await refuseOtherEngine(config);
   const store = await openEmbeddedStore({
     directory,

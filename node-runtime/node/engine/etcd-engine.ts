@@ -154,7 +154,7 @@ async function open(node: NodeParts, closers: Closers): Promise<Engine> {
   closers.add(() => handOver.close());
   return {
     store,
-    source: etcdSource({ store, client, now: deps.now }),
+    source: etcdSource({ store, client, now: () => deps.now() - Math.round(cluster.clockLead()) }),
     cluster,
     care,
     term: () => monitor.current?.term ?? 0,

@@ -1,5 +1,4 @@
 /** A member's way into its cluster: what it founds, joins or goes on with, and the etcd that is started on it. */
-import { settleRestore } from "../../backup/restore/switch.ts";
 import { memberUntil } from "../../cluster/formation/records.ts";
 import { formCluster, markRemoved } from "../../cluster/formation/form-cluster.ts";
 import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
@@ -11,6 +10,7 @@ import { type EtcdPlan, type EtcdStart, planEtcd } from "../../etcd/plan.ts";
 import type { ManagedEtcd } from "../../etcd/supervisor.ts";
 import type { MemberMonitor, MemberView } from "../../store/etcd/monitor.ts";
 import type { NodeParts } from "../assemble.ts";
+import { restoreAtStart } from "./restore-at-start.ts";
 
 type OnWaiting = (reasons: readonly string[]) => void;
 
@@ -29,7 +29,6 @@ export async function startMember(
   const { deps, formation, stop } = node;
   // A missing program is said at once, not when all others are there.
   await locateEtcd(deps.config.current.consensus.binary);
-  await settleRestore(deps.config.current);
   for (;;) {
     const { storage } = deps.config.current;
     const until = await memberUntil(storage);
@@ -61,6 +60,7 @@ async function startOnce(node: NodeParts, peers: PeerClient | undefined, onWaiti
     version: deps.identity.version,
     signal: stop,
     onWaiting,
+    restore: (option) => restoreAtStart(node, option),
     beforeJoin: () => requireStartable(planFor(node, { initialCluster: [], state: "existing" }), log),
     now,
   });

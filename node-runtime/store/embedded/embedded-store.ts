@@ -132,10 +132,14 @@ class EmbeddedStore implements Store {
   }
 
   /** A watch of everything that gives the rows of the history as they are; for backups. */
-  revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevisions>> {
+  revisions(
+    fromRevision: number,
+    signal: AbortSignal,
+    now: () => number = Date.now,
+  ): AsyncIterable<WatchBatch<StoredRevisions>> {
     this.#assertOpen();
     checkPositiveInteger("fromRevision", fromRevision);
-    return this.#parts.hub.revisions(fromRevision, signal);
+    return this.#parts.hub.revisions(fromRevision, signal, now);
   }
 
   grantLease(ttlMilliseconds: number): Promise<Lease> {

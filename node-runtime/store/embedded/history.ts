@@ -74,6 +74,8 @@ export class StoredRevisions {
   readonly first: number;
   readonly last: number;
   readonly rows: readonly string[];
+  /** When the commit was handed to the watches. Undefined for rows that a watch reads from the history later. */
+  publishedAt: number | undefined;
   readonly #events: (readonly StoredEvent[] | undefined)[] = [];
 
   constructor(last: number, rows: readonly string[]) {

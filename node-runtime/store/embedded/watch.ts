@@ -12,7 +12,8 @@ const historyStep = 256;
 
 /** One watch: follows the hub while it keeps up, and reads the history where it does not. */
 abstract class Watcher<Shown = unknown> extends StoreWatcher<Shown> {
-  abstract look(stored: StoredRevisions): void;
+  /** @param isLive whether the writers of these revisions still wait for their responses */
+  abstract look(stored: StoredRevisions, isLive: boolean): void;
 
   /** Whether keys that begin like this can be among those that are watched. */
   concerns(root: string): boolean {
@@ -32,9 +33,17 @@ class EventWatcher extends Watcher<WatchEvent> {
 
 /** Of all keys; its events are rows of the history, not decoded. */
 class RevisionWatcher extends Watcher<StoredRevisions> {
-  look(stored: StoredRevisions): void {
+  readonly #now: () => number;
+
+  constructor(now: () => number) {
+    super({ prefix: "", joined: true });
+    this.#now = now;
+  }
+
+  look(stored: StoredRevisions, isLive: boolean): void {
     const { first, last, rows } = stored;
     const unseen = this.cursor <= first ? stored : new StoredRevisions(last, rows.slice(this.cursor - first));
+    if (isLive) unseen.publishedAt = this.#now();
     this.lookAt(last, [unseen], anyKey, asItIs);
   }
 }
@@ -91,7 +100,7 @@ export class WatchHub {
 
   #show(watchers: readonly Watcher[], revisions: readonly StoredRevisions[], last: number): void {
     for (const stored of revisions) {
-      for (const watcher of watchers) watcher.look(stored);
+      for (const watcher of watchers) watcher.look(stored, true);
     }
     this.#passed(last);
   }
@@ -111,8 +120,12 @@ export class WatchHub {
     return this.#iterate(watcher, options.signal);
   }
 
-  revisions(fromRevision: number, signal: AbortSignal): AsyncIterable<WatchBatch<StoredRevisions>> {
-    const watcher = new RevisionWatcher({ prefix: "", joined: true });
+  revisions(
+    fromRevision: number,
+    signal: AbortSignal,
+    now: () => number = Date.now,
+  ): AsyncIterable<WatchBatch<StoredRevisions>> {
+    const watcher = new RevisionWatcher(now);
     watcher.begin(fromRevision);
     return this.#iterate(watcher, signal);
   }
@@ -162,7 +175,7 @@ export class WatchHub {
     if (watcher.cursor <= this.#tail) {
       const { revisions, compactRevision } = this.#reader.history(watcher.cursor, this.#tail, historyStep);
       if (watcher.cursor < compactRevision) throw new RevisionCompactedError(watcher.cursor, compactRevision);
-      for (const stored of revisions) watcher.look(stored);
+      for (const stored of revisions) watcher.look(stored, false);
       if (watcher.cursor <= this.#tail) {
         // A long history with few matches must not hold up the event loop.
         await nextTurn();

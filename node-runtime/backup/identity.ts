@@ -1,0 +1,75 @@
+/** The timeline that a cluster is on. It is kept in the store but not in backups, so a restore starts a new one. */
+import { randomBytes } from "node:crypto";
+import { z } from "zod";
+import { StoreUnavailableError } from "../store/errors.ts";
+import type { Operation, Store } from "../store/store.ts";
+
+type IdentityStore = Pick<Store, "get" | "txn">;
+
+const timelineKey = "backups/life";
+const timelineForm = z.object({ id: z.string(), since: z.iso.datetime() });
+
+const originKey = "backups/origin";
+const originForm = z.object({ ancestors: z.array(z.string()), backup: z.string().nullable() });
+const mostAncestors = 32;
+
+/** What a cluster was restored from: timelines, nearest first, and the last backup that was applied. */
+export type Origin = z.output<typeof originForm>;
+
+export interface ClusterTimeline extends Origin {
+  readonly id: string;
+  readonly since: Date;
+}
+
+/** Ids that could not be stored yet. They stay the same for the life of the process. */
+const proposals = new WeakMap<IdentityStore, z.output<typeof timelineForm>>();
+
+/** Reads the cluster's timeline, and creates it on first use. @throws StoreError */
+export async function clusterTimeline(store: IdentityStore, now: number): Promise<ClusterTimeline> {
+  const [stored, origin] = await Promise.all([store.get(timelineKey), readOrigin(store)]);
+  const { id, since } = stored === null ? await create(store, now) : timelineForm.parse(JSON.parse(stored.value));
+  return { id, since: new Date(since), ...origin };
+}
+
+async function create(store: IdentityStore, now: number): Promise<z.output<typeof timelineForm>> {
+  const proposal = proposals.get(store) ?? { id: randomBytes(8).toString("hex"), since: new Date(now).toISOString() };
+  proposals.set(store, proposal);
+  try {
+    const { results } = await store.txn({
+      compare: [{ key: timelineKey, target: "createRevision", operator: "=", value: 0 }],
+      then: [{ operation: "put", key: timelineKey, value: JSON.stringify(proposal) }],
+      else: [{ operation: "get", key: timelineKey }],
+    });
+    proposals.delete(store);
+    const [found] = results;
+    return found?.operation === "get" && found.entry ? timelineForm.parse(JSON.parse(found.entry.value)) : proposal;
+  } catch (error) {
+    // A full store refuses writes, and needs its backups all the more. The next call tries again.
+    if (error instanceof StoreUnavailableError && /no space|quota|full/i.test(error.message)) return proposal;
+    throw error;
+  }
+}
+
+async function readOrigin(store: IdentityStore): Promise<Origin> {
+  const entry = await store.get(originKey);
+  return entry === null ? { ancestors: [], backup: null } : originForm.parse(JSON.parse(entry.value));
+}
+
+/**
+ * Ends the store's timeline. The next one descends from `origin`; by default from the timeline that ends.
+ * @throws StoreError
+ */
+export async function branchTimeline(store: IdentityStore, origin?: Origin): Promise<void> {
+  const { ancestors, backup } = origin ?? (await ownOrigin(store));
+  const value = JSON.stringify({ ancestors: ancestors.slice(0, mostAncestors), backup });
+  const then: Operation[] = [
+    { operation: "delete", key: timelineKey },
+    { operation: "put", key: originKey, value },
+  ];
+  await store.txn({ then });
+}
+
+async function ownOrigin(store: IdentityStore): Promise<Origin> {
+  const { id, ancestors, backup } = await clusterTimeline(store, Date.now());
+  return { ancestors: [id, ...ancestors], backup };
+}

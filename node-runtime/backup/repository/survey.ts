@@ -1,0 +1,27 @@
+/** What can be told about a backup location without its key. */
+import { openPlace } from "./open.ts";
+import { PatientPlace } from "./patience.ts";
+import type { RepositorySettings } from "./place.ts";
+import { parseRecordId } from "./record.ts";
+
+export interface LocationSurvey {
+  /** For messages: a directory, or `s3://bucket/prefix`. */
+  readonly location: string;
+  /** Ids of the full backups, by their dates. */
+  readonly fullBackups: readonly string[];
+}
+
+/** Writes nothing. @throws BackupError */
+export async function surveyLocation(
+  settings: Pick<RepositorySettings, "storage" | "defaults">,
+): Promise<LocationSurvey> {
+  const place = new PatientPlace(await openPlace({ ...settings, create: false }));
+  try {
+    // This follows a redirect to the bucket's region.
+    await place.prepare(false);
+    const ids = (await place.list("full")).flatMap(({ name }) => /^full\/(.+)\.json$/.exec(name)?.[1] ?? []);
+    return { location: place.description, fullBackups: ids.filter((id) => parseRecordId(id) !== undefined).sort() };
+  } finally {
+    await place.close();
+  }
+}

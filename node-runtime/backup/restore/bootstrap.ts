@@ -1,0 +1,147 @@
+/** The `restore` option: a cluster without data is bootstrapped from a backup. */
+import type { NodeConfig } from "@quorumkit/schema";
+import { BackupError } from "../errors.ts";
+import { addPassword, openRepository } from "../repository/open.ts";
+import { parseIdentity, readBackupPassword } from "../repository/password.ts";
+import { describeHistory, hasOwner, historiesOf } from "../repository/timelines.ts";
+import type { BackupRepository, RestorePoint, RestoreRequest } from "../types.ts";
+import { requireOurs, restoreData, type RestoreReport } from "./restore-data.ts";
+import { openSource, type RestoreSource, sourceSettings } from "./source.ts";
+
+type RestoreOption = NonNullable<NodeConfig["restore"]>;
+
+interface BootstrapOptions {
+  readonly onProgress: (text: string) => void;
+  readonly now: () => number;
+  readonly signal: AbortSignal;
+}
+
+/** Finds the restore point, with every check that needs no data directory. Writes nothing. @throws BackupError */
+export function planBootstrap(
+  config: NodeConfig,
+  restore: RestoreOption,
+): Promise<RestorePoint & { location: string }> {
+  return withSource(config, restore, async (repository) => ({
+    ...(await findPoint(config, restore, repository)),
+    location: repository.place,
+  }));
+}
+
+/** The data directory must be empty, and no other member may have data. @throws BackupError; nothing was changed then */
+export function bootstrapFromBackup(
+  config: NodeConfig,
+  restore: RestoreOption,
+  options: BootstrapOptions,
+): Promise<RestoreReport> {
+  return withSource(config, restore, async (repository) => {
+    const point = await findPoint(config, restore, repository);
+    return restoreData({
+      ...{ config, repository, force: false, backupId: "latest", point, ...options },
+      beforeSwitch: () => shareKey(config, restore, options.onProgress),
+    });
+  });
+}
+
+async function withSource<Result>(
+  config: NodeConfig,
+  restore: RestoreOption,
+  work: (repository: BackupRepository) => Promise<Result>,
+): Promise<Result> {
+  const { from, region, versionsAt } = restore;
+  const source = { from, region, versionsAt: versionsAt === undefined ? undefined : new Date(versionsAt) };
+  const repository = await openSource(config, { ...source, ...secretOf(restore) }).catch(explainPassword(restore));
+  try {
+    return await work(repository);
+  } finally {
+    await repository.close();
+  }
+}
+
+function secretOf({ password, recoveryKey }: RestoreOption): RestoreSource {
+  return recoveryKey === undefined ? { password } : { identity: parseIdentity("restore.recovery_key", recoveryKey) };
+}
+
+/** The repository's own messages name `backup.storage.password_file`, which a spec rarely has. */
+function explainPassword({ from, password, recoveryKey }: RestoreOption): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof BackupError) || recoveryKey !== undefined) throw error;
+    const isMissing = error.code === "backup-config" && error.message.includes("password_file is missing");
+    if (error.code !== "backup-wrong-key" && !isMissing) throw error;
+    const cause =
+      password === undefined
+        ? `the backups in ${from} need the password of the cluster that wrote them`
+        : `restore.password is not the password of the backups in ${from}`;
+    const advice =
+      "set restore.password to that cluster's backupPassword output, or restore.recovery_key to a private key";
+    throw new BackupError("backup-wrong-key", `${cause}: ${advice}`, { cause: error });
+  };
+}
+
+async function findPoint(
+  config: NodeConfig,
+  restore: RestoreOption,
+  repository: BackupRepository,
+): Promise<RestorePoint> {
+  const { at, revision, timeline, copied } = restore;
+  const owner = { cluster: config.cluster.name, system: config.system };
+  const request: RestoreRequest = { backupId: "latest", revision, timeline, copied, owner };
+  const point = await repository.find(at === "latest" ? request : { ...request, at: new Date(at) });
+  // A clone may have another name.
+  requireOurs(point, { ...owner, cluster: point.cluster }, false);
+  if (timeline === undefined) await refuseRepeat(config, restore, point);
+  return point;
+}
+
+/**
+ * `restore` tends to stay in a spec. If the restored cluster later loses its disks, the same option must not silently
+ * bring back the old state and hide everything that was written since.
+ */
+async function refuseRepeat(config: NodeConfig, restore: RestoreOption, point: RestorePoint): Promise<void> {
+  const repository = await openOwn(config, restore);
+  if (repository === undefined) return;
+  try {
+    const owner = { cluster: config.cluster.name, system: config.system };
+    const [newest] = historiesOf((await repository.list()).backups.filter((backup) => hasOwner(backup, owner)));
+    if (newest === undefined || !newest.ancestors.includes(point.full.timeline)) return;
+    throw new BackupError(
+      "backup-other-timeline",
+      `this cluster was already restored from timeline ${point.full.timeline} and has newer backups in timeline ${describeHistory(newest)}. ` +
+        `To restore those, set restore.from to ${repository.place} and restore.at to latest. ` +
+        `To go back to the older timeline again, set restore.timeline to ${point.full.timeline}`,
+    );
+  } finally {
+    await repository.close();
+  }
+}
+
+/** The cluster's own backup location. Undefined if it is empty, or if no password at hand opens it. */
+async function openOwn(config: NodeConfig, restore: RestoreOption): Promise<BackupRepository | undefined> {
+  if (!config.backup.enabled) return undefined;
+  for (const source of [secretOf(restore), {}]) {
+    try {
+      return await openRepository(await sourceSettings(config, source));
+    } catch (error) {
+      if (!(error instanceof BackupError) || error.code === "backup-storage-unavailable") throw error;
+      if (error.code === "backup-not-found") return undefined;
+    }
+  }
+  return undefined;
+}
+
+/**
+ * A cluster that has lost its Pulumi state has a new backup password. That password gets access to the existing backups,
+ * so that the cluster can continue them. The old password keeps working.
+ */
+async function shareKey(config: NodeConfig, restore: RestoreOption, onProgress: (text: string) => void): Promise<void> {
+  const secret = secretOf(restore);
+  if (!config.backup.enabled || (secret.password ?? secret.identity) === undefined) return;
+  try {
+    const password = await readBackupPassword(config.backup.storage);
+    if (password !== undefined) await addPassword(await sourceSettings(config, secret), password);
+  } catch (error) {
+    if (!(error instanceof BackupError) || error.code === "backup-storage-unavailable") throw error;
+    // An empty location needs no key. Any other problem is reported by the first backup.
+    if (error.code !== "backup-not-found")
+      onProgress(`the cluster's backup location cannot be opened: ${error.message}`);
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * Lets `restore` replace a cluster that was started empty by mistake. A node cannot inspect its store before it starts it,
+ * so it leaves a marker at shutdown if the store has no data and the backup location holds another timeline.
+ */
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import type { NodeConfig } from "@quorumkit/schema";
+import { writeDurably } from "../../cluster/durable-file.ts";
+import { isEventKey } from "../../cluster/keys.ts";
+import type { Store } from "../../store/store.ts";
+import { readLatestBackup } from "../latest.ts";
+import { isExcluded } from "../making/changes.ts";
+import { dataPlacesOf, exists } from "./data-places.ts";
+import { planSwitch, switchData, syncDirectories, workPlaces } from "./switch.ts";
+
+/** Far more than the bookkeeping of an empty cluster. */
+const mostKeys = 5_000;
+
+function markerPath({ storage }: NodeConfig): string {
+  return join(storage.dataDir, "empty.json");
+}
+
+/** Call it when the node accepts no more requests. Needs no quorum. @throws StoreError, EtcdError */
+export async function markIfEmpty(config: NodeConfig, store: Pick<Store, "get" | "range">): Promise<void> {
+  if (!config.backup.enabled || (await readLatestBackup(store)).conflict === null) return;
+  const { entries, more } = await store.range({ prefix: "", keysOnly: true, limit: mostKeys, consistency: "stale" });
+  if (more || entries.some(({ key, lease }) => lease === null && !isExcluded(key) && !isEventKey(key))) return;
+  await writeDurably(markerPath(config), { at: new Date().toISOString() });
+}
+
+/**
+ * Call it before the store is opened. With `restore` set, a store that is marked as empty is moved aside.
+ * @returns where it is now; null if nothing was moved
+ */
+export async function discardIfEmpty(config: NodeConfig, now: number): Promise<string | null> {
+  if (!(await exists(markerPath(config)))) return null;
+  // First, so that the marker can never apply to a store that has run since.
+  await rm(markerPath(config));
+  await syncDirectories([config.storage.dataDir]);
+  if (config.restore === undefined) return null;
+  const places = dataPlacesOf(config);
+  const { note, replaced } = await planSwitch(places, workPlaces(places, "embedded"), now);
+  await switchData(places.dataDirectory, note);
+  return replaced;
+}

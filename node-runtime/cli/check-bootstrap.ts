@@ -1,0 +1,42 @@
+/** `check-bootstrap`: what a node with this config would find if it started without data. Previews run it. */
+import type { NodeConfig } from "@quorumkit/schema";
+import { timelineConflict } from "../backup/making/admission.ts";
+import { storageDefaults } from "../backup/repository/place.ts";
+import { surveyLocation } from "../backup/repository/survey.ts";
+import { planBootstrap } from "../backup/restore/bootstrap.ts";
+import { namesOf } from "../backup/restore/restore-data.ts";
+import { describeAge } from "./backups.ts";
+import { configOfNode } from "./node-client.ts";
+import { CommandError, exitCode, type Output, printResult } from "./output.ts";
+import { tellingCodes } from "./restore.ts";
+
+/** Changes nothing. @throws ConfigError; CommandError if the restore would fail, or backups would be refused */
+export async function checkBootstrapCommand(
+  { config: files }: { config: readonly string[] },
+  output: Output,
+): Promise<void> {
+  const config = await configOfNode(files, output);
+  const { restore } = config;
+  if (restore === undefined) {
+    const summary = await tellingCodes(() => checkEmptyLocation(config));
+    printResult(output, { ok: true, summary, warnings: [] }, summary);
+    return;
+  }
+  const point = await tellingCodes(() => planBootstrap(config, restore));
+  const { full, location, revision, at, warnings } = point;
+  const summary =
+    `restores ${namesOf(point)} from ${location}: cluster ${full.cluster}, timeline ${full.timeline}, ` +
+    `revision ${revision}, the state of ${at.toISOString()} (${describeAge(at, Date.now())})`;
+  const document = { ok: true, summary, warnings, backup: full.id, timeline: full.timeline, revision, at };
+  printResult(output, document, [summary, ...warnings].join("\n"));
+}
+
+async function checkEmptyLocation(config: NodeConfig): Promise<string> {
+  const { enabled, storage } = config.backup;
+  if (!enabled) return "starts an empty cluster without backups";
+  const { location, fullBackups } = await surveyLocation({ storage, defaults: storageDefaults(config) });
+  const newest = fullBackups.at(-1);
+  if (newest === undefined) return `starts an empty cluster that writes backups to ${location}`;
+  const { message, code } = timelineConflict(location, `holds the backups of an earlier cluster (newest: ${newest})`);
+  throw new CommandError(`the cluster starts empty. ${message}`, exitCode.failure, { code });
+}

@@ -1,0 +1,29 @@
+/** Applies the `restore` option while a node starts. The node is not ready, and serves nothing, until it is done. */
+import type { NodeConfig } from "@quorumkit/schema";
+import { discardIfEmpty } from "../../backup/restore/empty-store.ts";
+import { settleRestore } from "../../backup/restore/switch.ts";
+import type { NodeParts } from "../assemble.ts";
+
+/** Finishes an interrupted restore, and makes way for a new one if the store is empty. @throws ForeignDataError */
+export async function prepareDataDirectory({ deps: { config, log, now } }: NodeParts): Promise<void> {
+  await settleRestore(config.current);
+  const movedTo = await discardIfEmpty(config.current, now());
+  if (movedTo !== null) log.warn({ moved_to: movedTo }, "the store has no data and restore is set; it was moved aside");
+}
+
+/** @throws BackupError; the data directory is still empty then */
+export async function restoreAtStart(
+  { deps: { config, log, now, state }, stop }: NodeParts,
+  restore: NonNullable<NodeConfig["restore"]>,
+): Promise<void> {
+  const onProgress = (text: string): void => {
+    state.starting(`restore: ${text}`);
+    log.info({ component: "restore" }, text);
+  };
+  onProgress(`opening ${restore.from}`);
+  const { bootstrapFromBackup } = await import("../../backup/restore/bootstrap.ts");
+  const { point, built } = await bootstrapFromBackup(config.current, restore, { onProgress, now, signal: stop });
+  const { full, revision, at } = point;
+  log.info({ backup: full.id, timeline: full.timeline, revision, at, keys: built.keys }, "restored from backup");
+  state.starting("restored; opening the store");
+}

@@ -1,0 +1,82 @@
+/** Bootstrapping a new cluster from a backup. */
+import { z } from "zod";
+import { option, section } from "../kit/option.ts";
+import { time, timeOrLatest } from "../kit/text.ts";
+
+/** Starts the readiness reason of a member whose restore has failed. The provider stops waiting when it sees it. */
+export const restoreFailure = "restore failed: ";
+
+/** What health and readiness report if the backup location holds another timeline. Previews repeat it. */
+export const backupConflict =
+  "backups are stopped because the backup location holds another timeline: restore it (restore.from), or start a new history (an unused backup.storage.prefix)";
+
+const location = z
+  .string()
+  .regex(
+    /^(?:s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](?:\/[^\0]*)?|\/[^\0]*)$/,
+    "s3://bucket/prefix or an absolute path",
+  );
+
+/** `restore` in files. */
+export const restore = section(
+  {
+    title: "Restore",
+    description:
+      "Bootstraps a cluster that has no data from a backup. The cluster serves nothing until the restore is complete. Once it has data, this section has no effect.",
+  },
+  {
+    from: option(location, {
+      description:
+        "Location of the backups, including their prefix. A bucket is read with the endpoint and credentials of backup.storage.",
+      apply: "hot",
+      example: "s3://acme-backups/orders",
+    }),
+    at: option(timeOrLatest.default("latest"), {
+      description: "The point in time to restore, or latest for everything that was backed up.",
+      apply: "hot",
+    }),
+    revision: option(z.int().min(1).optional(), {
+      description: "The exact revision to restore, instead of a time.",
+      apply: "hot",
+      example: 4711,
+    }),
+    timeline: option(
+      z
+        .string()
+        .regex(/^(?:[0-9a-f]{16}|legacy(?:-\d+)?)$/, "the id of a timeline")
+        .optional(),
+      {
+        description: "The timeline to restore; if not set, the newest one that reaches back to the target.",
+        apply: "hot",
+        example: "9f2c41d07a3b55e1",
+      },
+    ),
+    password: option(z.string().min(1).optional(), {
+      description:
+        "Password of the backups: the backupPassword output of the cluster that wrote them. If not set, this cluster's own backup password is used.",
+      apply: "hot",
+      secret: true,
+    }),
+    recoveryKey: option(z.string().min(1).optional(), {
+      description: "Private age key of one of backup.storage.recovery_recipients, instead of the password.",
+      apply: "hot",
+      secret: true,
+    }),
+    region: option(z.string().min(1).max(63).optional(), {
+      description: "Region of the bucket, if it is not backup.storage.region.",
+      apply: "hot",
+      example: "us-east-2",
+    }),
+    copied: option(z.boolean().default(false), {
+      description:
+        "The location is a replica whose objects arrive in any order, so latest means the newest complete state instead of an error at a gap.",
+      apply: "hot",
+    }),
+    versionsAt: option(time.optional(), {
+      description:
+        "Reads a versioned bucket as it was at this time, to recover backups that were deleted or overwritten.",
+      apply: "hot",
+      example: "2026-11-21T08:00:00Z",
+    }),
+  },
+);
