@@ -1,4 +1,7 @@
 /** The resources of the provider, by type token. */
+import { bootstrapCheck } from "./backup/bootstrap-check.ts";
+import { inspectMembers } from "./backup/member-storage.ts";
+import { readBackups } from "./backup/read-backups.ts";
 import { fixedOptions } from "./cloud/fixed-options.ts";
 import { clusterMembers } from "./cluster/cluster-members.ts";
 import { leaderApi, leaderLast, lookAtNode } from "./cluster/leader-last.ts";
@@ -36,6 +39,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:docker:ServiceReady", serviceReady(containers)],
   ["quorumkit:security:RandomToken", randomToken],
   ["quorumkit:security:ClusterCertificates", clusterCertificates(Date.now)],
+  ["quorumkit:backup:BootstrapCheck", bootstrapCheck({ inspectMembers, readBackups })],
   ["quorumkit:cloud:FixedOptions", fixedOptions],
   ["quorumkit:cluster:ClusterMembers", clusterMembers(nodeApi)],
   ["quorumkit:cluster:LeaderLast", leaderLast({ connect: leaderApi, lookAt: lookAtNode, patience })],

@@ -22,6 +22,8 @@ export type Changes = Readonly<Record<string, unknown>>;
 export function pulumiEnvironment(directory: string): Record<string, string> {
   return {
     PATH: [join(root, "node_modules", ".bin"), process.env["PATH"] ?? ""].join(delimiter),
+    // Previews read backups with the SDK's credential chain, which must not ask the metadata service of this host.
+    AWS_EC2_METADATA_DISABLED: "true",
     PULUMI_BACKEND_URL: `file://${directory}/backend`,
     PULUMI_CONFIG_PASSPHRASE: "test",
     PULUMI_HOME: join(directory, "home"),

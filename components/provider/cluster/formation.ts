@@ -1,7 +1,10 @@
 /** Waits until nodes are one cluster. */
 import { setTimeout as delay } from "node:timers/promises";
+import { restoreFailure } from "@quorumkit/schema";
 import { type ReadyAnswer, refusalOf } from "../node/ready.ts";
 import type { ClusterNode, ClusterView, NodeApi } from "./node-api.ts";
+
+const restoreGraceMilliseconds = 2_000;
 
 /** What was found of a node. */
 export interface Sighting {
@@ -37,6 +40,15 @@ export function missing(sightings: readonly Sighting[]): string[] {
 export function handingOver(sightings: readonly Sighting[]): string[] {
   return sightings.flatMap(({ node, answer }) =>
     (answer?.handingOver ?? []).map((line) => `${node.id} still accepts keys that were replaced; ${line}`),
+  );
+}
+
+/** The members whose restore has failed with the planned config, with the causes. Pure. */
+export function failedRestores(sightings: readonly Sighting[]): string[] {
+  return sightings.flatMap(({ node, answer }) =>
+    (answer?.checksum === node.checksum ? answer.reasons : [])
+      .filter((reason) => reason.startsWith(restoreFailure))
+      .map((reason) => `${node.id}: ${reason}`),
   );
 }
 
@@ -103,12 +115,19 @@ export async function waitForCluster(
 ): Promise<string> {
   let deadline = Date.now() + milliseconds;
   let keys = "";
+  let failedSince: number | undefined;
   for (let pause = 50; ; pause = Math.min(pause * 1.5, 1_000)) {
     signal.throwIfAborted();
     const sightings = await lookAround(api, nodes, signal);
     const lines = missing(sightings);
     const view = sightings[0]?.view;
     if (lines.length === 0) return isView(view) ? view.clusterId : "";
+    const failures = failedRestores(sightings);
+    // A member that has just been given a corrected config may still report the previous failure.
+    failedSince = failures.length === 0 ? undefined : (failedSince ?? Date.now());
+    if (failedSince !== undefined && Date.now() - failedSince >= restoreGraceMilliseconds) {
+      throw new Error(`the cluster was not restored and serves nothing:\n${failures.join("\n")}`);
+    }
     const state = handingOver(sightings).join();
     // Members take new keys one after the other: the time is for each step of that.
     if (state !== keys) deadline = Date.now() + milliseconds;

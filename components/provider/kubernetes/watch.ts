@@ -1,6 +1,7 @@
 /** Looks at the members of a cluster on Kubernetes while they become what is planned. */
+import { restoreFailure } from "@quorumkit/schema";
 import { quorumOf } from "../../plan/clustered.ts";
-import { isReady, isView, leaderOf, lookAround, missing, type Sighting } from "../cluster/formation.ts";
+import { failedRestores, isReady, isView, leaderOf, lookAround, missing, type Sighting } from "../cluster/formation.ts";
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
 import { describeWaiting, type Elsewhere, neededForQuorum, waitsForOthers } from "./across-regions.ts";
 import type { Kubernetes } from "./connection.ts";
@@ -117,6 +118,7 @@ export class MembersWatch {
         const pod = pods[index];
         const memory = this.#remember(sighting, pod);
         const trouble = (await this.#machineTrouble(pod, signal)) ?? troubleOf(pod, wanted, memory.restarts);
+        if (trouble !== undefined && failedRestores([sighting]).length > 0) trouble.hope = "stuck";
         const text = trouble === undefined ? undefined : await this.#explain(sighting, trouble, signal);
         if (nudge && pod !== undefined && isNewest(pod, wanted)) await this.#nudge(sighting, memory, signal);
         return { id: sighting.node.id, trouble, text, hopeless: this.#isHopeless(memory, trouble) };
@@ -285,7 +287,9 @@ export class MembersWatch {
   async #nudge(sighting: Sighting, memory: Memory, signal: AbortSignal): Promise<void> {
     const { kubernetes, namespace, pace } = this.#watched;
     const { node, answer } = sighting;
-    if (!isReady(sighting) || answer?.checksum === node.checksum || Date.now() - memory.nudgedAt < pace.nudge) return;
+    // A member whose restore has failed waits for a corrected config.
+    const reloads = isReady(sighting) || answer?.reasons.some((reason) => reason.startsWith(restoreFailure)) === true;
+    if (!reloads || answer?.checksum === node.checksum || Date.now() - memory.nudgedAt < pace.nudge) return;
     memory.nudgedAt = Date.now();
     const annotations = { [nudgeAnnotation]: new Date().toISOString() };
     await kubernetes

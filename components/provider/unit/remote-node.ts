@@ -35,18 +35,22 @@ export async function lookAt(target: SshTarget, places: UnitPlaces): Promise<Rem
 }
 
 /** Asks the node on its host whether it is ready, with the Node.js that is installed there. */
-export async function askRemote(
+export function askRemote(target: SshTarget, places: UnitPlaces, config: NodeConfig): Promise<ReadyAnswer | undefined> {
+  return askRemoteAt(target, places.nodeBinary, apiAddress(config));
+}
+
+/** The same, by the URL of the API on that host. */
+export async function askRemoteAt(
   target: SshTarget,
-  places: UnitPlaces,
-  config: NodeConfig,
+  nodeBinary: string,
+  address: string,
 ): Promise<ReadyAnswer | undefined> {
-  const address = apiAddress(config);
   const module = address.startsWith("https:") ? "https" : "http";
   const program =
     `require("node:${module}").get(process.argv[1],{rejectUnauthorized:false,timeout:2000},(r)=>r.pipe(process.stdout))` +
     `.on("error",()=>process.exit(1)).on("timeout",()=>process.exit(1))`;
   const ask = async (path: string): Promise<unknown> => {
-    const command = [places.nodeBinary, "-e", program, `${address}${path}`].map(shellQuote).join(" ");
+    const command = [nodeBinary, "-e", program, `${address}${path}`].map(shellQuote).join(" ");
     const { code, stdout } = await runRemote(target, command);
     return code === 0 ? (JSON.parse(stdout) as unknown) : undefined;
   };

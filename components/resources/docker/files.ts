@@ -132,7 +132,11 @@ export function allTexts(
  * Makes volumes. They have no labels and nothing else that changes: another label would be another volume, without the
  * data. One that is kept outlives its resource, and is found again by its name.
  */
-export function createVolumes(job: ClusterJob, { volumes }: ServiceShape): docker.Volume[] {
+export function createVolumes(
+  job: ClusterJob,
+  { volumes }: ServiceShape,
+  dependsOn: readonly pulumi.Resource[] = [],
+): docker.Volume[] {
   return volumes.map(
     (volume) =>
       new docker.Volume(
@@ -141,7 +145,7 @@ export function createVolumes(job: ClusterJob, { volumes }: ServiceShape): docke
         {
           parent: job.component,
           provider: job.host.provider,
-          dependsOn: [job.host.check],
+          dependsOn: [job.host.check, ...dependsOn],
           retainOnDelete: volume.keep,
           deleteBeforeReplace: !volume.keep,
         },

@@ -117,7 +117,7 @@ function partsOf(job: NodesJob, node: NodeJob, image: docker.RemoteImage): Parts
     .filter((path) => path !== configDirectory)
     .map((path) => ({ path, resource: createFiles(job, { name: shape.name, path, service, provided }) }));
   const checksum = containerChecksum(job, "node", { service, image, files: mounted });
-  return { node, volumes: createVolumes(job, shape), mounted, checksum };
+  return { node, volumes: createVolumes(job, shape, job.dependsOn), mounted, checksum };
 }
 
 /** Where a node stands among the others. */

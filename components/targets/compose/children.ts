@@ -1,6 +1,8 @@
 /** Makes the resources beneath a ComposeCluster. */
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
+import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
+import { dataDirectory } from "../../resources/containers.ts";
 import { drawToken, issueCertificates, joinMembers, type Parent } from "../../resources/children.ts";
 import {
   createHost,
@@ -17,7 +19,8 @@ import {
 } from "../../resources/docker/index.ts";
 import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "../../resources/host/keys.ts";
 import type { ClusterMembers, ClusterPlace } from "../../resources/host/cluster.ts";
-import { backupPassword } from "../../plan/backups.ts";
+import { backupPassword, defaultBackupFolder } from "../../plan/backups.ts";
+import { dockerName } from "../../plan/docker-host.ts";
 import { adminToken, balancerSubject, clientNames } from "../../plan/credentials.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService } from "../../plan/service.ts";
@@ -46,7 +49,7 @@ export interface Children extends NodesChildren {
 }
 
 /** What children are made from. */
-interface Job extends Parent<ChildName> {
+interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
   /** Where the files that containers read are. */
   place: ClusterPlace;
   /** The plan where it is known beforehand. */
@@ -82,8 +85,17 @@ export function createChildren(job: Job): Children {
     startTimeout: target.startTimeout,
   };
   const nodeShapes = shapes.filter(({ kind }) => kind === "node");
+  const storage = pulumi.all([plan, place.origin]).apply(([{ spec, plan: planned }, stack]) => ({
+    docker: {
+      host: spec.target.compose.dockerHost,
+      volumes: planned.nodes.map(({ id }) => dockerName(stack, `${id}-data`)),
+    },
+    addresses: planned.nodes.map((node, position) => publishedAddress(spec, node, position)),
+  }));
+  const paths = { except: defaultBackupFolder(dataDirectory) };
   const made = createNodes({
     ...cluster,
+    dependsOn: checkBootstrap(job, { members: storage, paths, password: backups }),
     nodes: nodeShapes.map((shape) => {
       const modelServer = modelServerOf(job, shape);
       const node = nodeJob(

@@ -10,6 +10,7 @@ import { withoutWhatHolds } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { hasOwnCertificates, optionAt } from "../../plan/args/wire.ts";
 import { tryItOf } from "../../plan/credentials.ts";
+import { mayUseBackups } from "../../plan/restore.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { drawnBackupPassword, drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
 import { type ServiceShape, shapeOf } from "../../resources/docker/index.ts";
@@ -99,6 +100,7 @@ export class ComposeCluster extends ClusterComponent {
       known,
       plan,
       ...deciding,
+      usesBackups: mayUseBackups(cluster),
       overrides,
     });
 

@@ -13,6 +13,7 @@ import type { Place } from "../../plan/derive.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
 import { modelsDirectory, modelServerEnvironment, modelServerName, modelServerPort } from "../../plan/model-servers.ts";
 import type { Plan, PlannedNode } from "../../plan/plan.ts";
+import { restoreMounts } from "../../plan/restore.ts";
 import {
   balancerName,
   type PlannedService,
@@ -59,6 +60,7 @@ export function planNodeService(
 ): PlannedService {
   const { compose } = spec.target;
   const { id, config } = node;
+  const restored = restoreMounts(spec, defaultBackupFolder(dataDirectory));
   return {
     name: id,
     kind: "node",
@@ -73,7 +75,7 @@ export function planNodeService(
         reload: { kind: "signal", signal: "SIGHUP" },
       },
     ],
-    hostPaths: userFiles(config, configDirectory).map((path) => ({ host: path, path })),
+    hostPaths: [...userFiles(config, configDirectory).map((path) => ({ host: path, path })), ...restored],
     ...(backsUpToFolder(spec) && spec.backup.storage.path !== undefined
       ? { writtenPaths: [spec.backup.storage.path] }
       : {}),
@@ -90,7 +92,7 @@ export function planNodeService(
     stopTimeout: compose.stopTimeout,
     after: [],
     aliases: [],
-    checksum: node.coldChecksum,
+    checksum: restored.length === 0 ? node.coldChecksum : checksumOf([node.coldChecksum, restored]),
     labels: { "quorumkit.node": id },
   };
 }

@@ -5,6 +5,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
 import { authorityKey, type SharedToken, sharedToken } from "../../plan/regions/keys.ts";
 import type { Part } from "../../plan/regions/parts.ts";
+import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
 import { drawToken, issueCertificates, override, type Parent } from "../../resources/children.ts";
 import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
 import {
@@ -80,7 +81,7 @@ export interface Children {
 }
 
 /** What children are made from. */
-interface Job extends Parent<OtherChild> {
+interface Job extends Parent<OtherChild>, Pick<BackupsParent, "usesBackups"> {
   /** What exists. */
   shape: KubernetesPlan;
   /** The plan where it is known beforehand. */
@@ -104,6 +105,7 @@ export function createChildren(job: Job): Children {
     name: `${name}-witness`,
     overrides: Object.fromEntries(own.map(([key, value]) => [key.slice(witnessPrefix.length), value])),
     shape: shape.witness,
+    usesBackups: false,
     known: known?.witness,
     plan: plan.apply(({ witness }) => present(witness, "witness")),
   };
@@ -195,10 +197,15 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
         throw new Error(`nothing is known as ${wanted}`);
     }
   };
+  const storage = pulumi.output(membersOf(plan)).apply(({ connection, namespace, nodes }) => ({
+    kubernetes: { connection, namespace, members: nodes.map(({ id, port, secure }) => ({ id, port, secure })) },
+  }));
+  const checked = checkBootstrap(job, { members: storage, paths: "none", password: backupPassword });
   const objects: Children["objects"] = {};
   const make = (planned: PlannedObject, needed: pulumi.Resource[]) => {
     objects[planned.key] = declareObject(job, planned, valueOf, [
       ...first,
+      ...checked,
       ...needed,
       ...planned.after.flatMap((key) => objects[key] ?? []),
     ]);

@@ -16,6 +16,7 @@ import { argsPath } from "../../plan/args/wire.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
 import { clientNames, tryItOf } from "../../plan/credentials.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
+import { mayUseBackups } from "../../plan/restore.ts";
 import type { ClusterArgs } from "../../generated/args.ts";
 import type { Override } from "../../plan/args/overrides.ts";
 import { createChildren, type Children } from "./children.ts";
@@ -116,8 +117,9 @@ export class KubernetesCluster extends ClusterComponent {
       return planned;
     });
 
+    const usesBackups = mayUseBackups(cluster);
     this.resources = withShortTraces(() =>
-      createChildren({ component: this, name, overrides: hidden, lateValues: values, shape, known, plan }),
+      createChildren({ component: this, name, overrides: hidden, lateValues: values, shape, known, plan, usesBackups }),
     );
     const { objects, ready, password, address } = this.resources;
     this.namespace = plan.apply(({ spec }) => namespaceOf(spec));

@@ -8,6 +8,7 @@ import {
   override,
   type Parent,
 } from "../../resources/children.ts";
+import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
 import { nodeFiles } from "../../resources/node-files.ts";
 import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "../../resources/host/keys.ts";
 import {
@@ -41,7 +42,7 @@ export interface Children {
 }
 
 /** What children are made from. */
-interface Job extends Parent<ChildName> {
+interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
   /** Where the nodes have their files. */
   place: ClusterPlace;
   /** The plan where it is known beforehand. */
@@ -68,11 +69,16 @@ export function createChildren(job: Job): Children {
     override(job, "leader", leaderArgs(job, token), ["cluster", "nodes"]),
     parent,
   );
+  const storage = plan.apply(({ plan: { nodes } }) => ({
+    directories: nodes.map(({ dataDirectory }) => dataDirectory),
+    addresses: nodes.map(({ config }) => apiAddress(config)),
+  }));
+  const checked = checkBootstrap(job, { members: storage, paths: "all", password: backupPassword });
   const processes: NodeProcess[] = [];
   for (const [position, id] of ids.entries()) {
     const previous = processes.at(-1);
     const args = override(job, "process", processArgs(job, position, nodeFiles(plan, id, keys)), owned);
-    const options = { ...parent, dependsOn: [previous ?? leader] };
+    const options = { ...parent, dependsOn: [previous ?? leader, ...checked] };
     processes.push(new NodeProcess(`${name}-process-${position + 1}`, args, options));
   }
   const members = joinMembers(

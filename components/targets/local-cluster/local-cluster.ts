@@ -14,6 +14,7 @@ import { instancesOf } from "../../resources/host/resource-class.ts";
 import { tryItOf } from "../../plan/credentials.ts";
 import { apiAddress, metricsAddress } from "../../plan/endpoints.ts";
 import { nodeIdOf, type PlannedNode } from "../../plan/plan.ts";
+import { mayUseBackups } from "../../plan/restore.ts";
 import { childNames, type LocalClusterArgs, planLocalCluster } from "./spec.ts";
 import { createChildren, type Children } from "./children.ts";
 
@@ -83,6 +84,7 @@ export class LocalCluster extends ClusterComponent {
       known,
       plan,
       ids: Array.from({ length: cluster.members ?? 1 }, (_, index) => nodeIdOf(cluster.name, "member", index + 1)),
+      usesBackups: mayUseBackups(cluster),
       ownCertificates: hasOwnCertificates(cluster),
       overrides,
       runtime,

@@ -7,7 +7,10 @@ import * as pulumi from "@pulumi/pulumi";
 import { backsUpToFolder, defaultBackupFolder } from "../../plan/backups.ts";
 import { userFiles } from "../../plan/clustered.ts";
 import { clientNames } from "../../plan/credentials.ts";
+import { apiAddress } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
+import { restoreMounts } from "../../plan/restore.ts";
+import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
 import { configArgs, drawToken, issueCertificates, override, type Parent } from "../../resources/children.ts";
 import {
   configDirectory,
@@ -17,8 +20,9 @@ import {
   nodeTemporary,
 } from "../../resources/containers.ts";
 import { hardening, healthArgs, limitArgs, ownedKeys } from "../../resources/docker/container.ts";
-import { copiesOf, hostMounts } from "../../resources/docker/files.ts";
+import { copiesOf, hostMounts, isCopied } from "../../resources/docker/files.ts";
 import { dockerNameOf, type Host, imageIdOf, lookAtHost } from "../../resources/docker/index.ts";
+import type { MemberStorage } from "../../resources/host/backup.ts";
 import type { ClusterPlace } from "../../resources/host/cluster.ts";
 import type { DockerHost } from "../../resources/host/docker.ts";
 import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "../../resources/host/keys.ts";
@@ -63,7 +67,7 @@ interface ContainerChildren {
 }
 
 /** What children are made from. */
-interface Job extends Parent<ChildName> {
+interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
   /** The plan where it is known beforehand. */
   known: SingleNodePlan | undefined;
   plan: pulumi.Output<SingleNodePlan>;
@@ -93,9 +97,27 @@ export function createChildren(job: Job): Children {
   };
   const node = plan.apply((planned) => planned.node);
   const config = { ...configArgs(job.known?.node, node), files: nodeFiles(plan, node.id, keys) };
-  if (place === undefined) return { ...keys, unit: createUnit(job, config) };
-  if (host === undefined) return { place, ...keys, process: createProcess(job, config, place) };
-  return { place, ...keys, ...createContainer(job, config, node, place, host) };
+  const paths = place === undefined ? "none" : job.contained ? { except: backupsDirectory } : "all";
+  const checked = checkBootstrap(job, { members: storageOf(job), paths, password: keys.backupPassword });
+  if (place === undefined) return { ...keys, unit: createUnit(job, config, checked) };
+  if (host === undefined) return { place, ...keys, process: createProcess(job, config, place, checked) };
+  return { place, ...keys, ...createContainer(job, config, node, place, host, checked) };
+}
+
+const backupsDirectory = defaultBackupFolder(dataDirectory);
+
+function storageOf({ plan, place, contained, address }: Job): pulumi.Output<MemberStorage> {
+  const dockerName = place === undefined ? "" : dockerNameOf(place, plan.node.id);
+  return pulumi.all([plan, address, dockerName]).apply(([{ spec, node }, url, container]): MemberStorage => {
+    const { singleNode } = spec.target;
+    if (contained)
+      return { docker: { host: singleNode.container.dockerHost, volumes: [`${container}-data`] }, addresses: [url] };
+    const local = { directories: [node.dataDirectory], addresses: [apiAddress(node.config)] };
+    if (place !== undefined) return local;
+    const { host, sshPort, sshUser, identityFile, knownHostsFile, nodeBinary, installDirectory } = singleNode.systemd;
+    const files = { ...(identityFile && { identityFile }), ...(knownHostsFile && { knownHostsFile }) };
+    return { ...local, ssh: { host, sshPort, sshUser, ...files, node: nodeBinary ?? `${installDirectory}/bin/node` } };
+  });
 }
 
 function certificatesArgs({ plan }: Job): ClusterCertificatesArgs {
@@ -117,17 +139,20 @@ function runArgs({ plan, runtime, keepData }: Job) {
   return { startTimeout, stopTimeout, keepData, ...(runtime === undefined ? {} : { runtime }) };
 }
 
-function createProcess(job: Job, config: Config, place: ClusterPlace): NodeProcess {
+function createProcess(job: Job, config: Config, place: ClusterPlace, dependsOn: pulumi.Resource[]): NodeProcess {
   const args: NodeProcessArgs = {
     configFile: pulumi.interpolate`${place.directory}/node.yaml`,
     ...config,
     ...runArgs(job),
   };
   const owned = ["configFile", "config", "secretConfig", "files"] as const;
-  return new NodeProcess(`${job.name}-process`, override(job, "process", args, owned), { parent: job.component });
+  return new NodeProcess(`${job.name}-process`, override(job, "process", args, owned), {
+    parent: job.component,
+    dependsOn,
+  });
 }
 
-function createUnit(job: Job, config: Config): NodeUnit {
+function createUnit(job: Job, config: Config, dependsOn: pulumi.Resource[]): NodeUnit {
   const systemd = job.plan.apply(({ spec }) => spec.target.singleNode.systemd);
   const args: NodeUnitArgs = {
     host: systemd.host,
@@ -144,12 +169,13 @@ function createUnit(job: Job, config: Config): NodeUnit {
     ...runArgs(job),
   };
   const owned = ["host", "config", "secretConfig", "files"] as const;
-  return new NodeUnit(`${job.name}-unit`, override(job, "unit", args, owned), { parent: job.component });
+  return new NodeUnit(`${job.name}-unit`, override(job, "unit", args, owned), { parent: job.component, dependsOn });
 }
 
 /** Files of this machine that the config names, for a container. */
 function namedFiles({ config }: PlannedNode) {
-  return { hostPaths: userFiles(config, configDirectory).map((path) => ({ host: path, path })) };
+  const files = userFiles(config, configDirectory).map((path) => ({ host: path, path }));
+  return { hostPaths: [...files, ...restoreMounts(config, backupsDirectory)] };
 }
 
 /** Looks at the Docker host, before anything is made. */
@@ -170,7 +196,7 @@ function lookAtContainerHost(job: Job, place: ClusterPlace): Host {
     hostPaths: pulumi
       .all([job.plan, loneNode])
       .apply(([{ node }, name]) =>
-        namedFiles(node).hostPaths.map(({ path }) => ({ path, container: name, copied: true })),
+        namedFiles(node).hostPaths.map((each) => ({ path: each.host, container: name, copied: isCopied(each) })),
       ),
     loneNode,
   });
@@ -183,13 +209,14 @@ function createContainer(
   node: pulumi.Output<PlannedNode>,
   place: ClusterPlace,
   host: Host,
+  checked: readonly pulumi.Resource[],
 ): ContainerChildren {
   const { name, component, plan, address, keepData } = job;
   const directory = pulumi.interpolate`${place.directory}/config`;
   const target = plan.apply(({ spec }) => spec.target.singleNode);
   const dockerHost = target.container.dockerHost;
   const dockerName = dockerNameOf(place, node.id);
-  const options = { parent: component, provider: host.provider, dependsOn: [host.check] };
+  const options = { parent: component, provider: host.provider, dependsOn: [host.check, ...checked] };
   const image = new docker.RemoteImage(
     `${name}-image`,
     override(job, "image", { name: target.container.image, keepLocally: true }, ["name"]),
@@ -234,7 +261,7 @@ function createContainer(
         { type: "bind", source, target: configDirectory, readOnly: true },
         ...hostMounts(namedFiles(planned), source),
         { type: "volume", source: data, target: dataDirectory },
-        { type: "volume", source: stored, target: defaultBackupFolder(dataDirectory) },
+        { type: "volume", source: stored, target: backupsDirectory },
         ...(backsUpToFolder(spec) && spec.backup.storage.path !== undefined
           ? [{ type: "bind", source: spec.backup.storage.path, target: spec.backup.storage.path }]
           : []),

@@ -13,6 +13,7 @@ import { planArgs, planInPlace, requireOverrides } from "../../resources/plannin
 import type { NodeProcess, NodeReady, NodeUnit } from "../../resources/host/nodes.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
 import { tryItOf } from "../../plan/credentials.ts";
+import { mayUseBackups } from "../../plan/restore.ts";
 import { apiAddress, metricsAddress, reachable } from "../../plan/endpoints.ts";
 import {
   childNames,
@@ -98,6 +99,7 @@ export class SingleNode extends ClusterComponent {
       runtime,
       keepData,
       place,
+      usesBackups: mayUseBackups(cluster),
       contained: runOn === "container",
     });
     this.backupPassword = drawnBackupPassword(plan, this.nodes.backupPassword);

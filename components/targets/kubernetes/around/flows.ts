@@ -218,8 +218,9 @@ function outward(layout: Layout): Flow[] {
 
 /** Where backups go. Policies know no names of hosts: without an address it is every one, at the port of the service. */
 function bucketFlows(layout: Layout): Flow[] {
-  const { enabled, storage } = layout.spec.backup;
-  if (!enabled || storage.type !== "s3") return [];
+  const { backup, restore } = layout.spec;
+  const { enabled, storage } = backup;
+  if (!(enabled && storage.type === "s3") && restore?.from.startsWith("s3://") !== true) return [];
   const { hostname, port, protocol } = new URL(storage.endpoint ?? "https://s3.amazonaws.com");
   const address = hostname.replace(/^\[|\]$/g, "");
   const prefixLength = { 4: 32, 6: 128 }[isIP(address)];

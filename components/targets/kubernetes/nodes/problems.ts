@@ -4,9 +4,12 @@ import { clusterProblems, mostGateways, quorumOf, userFiles } from "../../../pla
 import { modelServerProblems } from "../../../plan/model-servers.ts";
 import { planCluster } from "../../../plan/plan.ts";
 import { backsUpToFolder } from "../../../plan/backups.ts";
+import { isIn } from "../../../plan/paths.ts";
+import { restoreDirectory } from "../../../plan/restore.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
 import { directories, kubernetesPlace, splitConfigs } from "../place.ts";
 import { hotText } from "./config.ts";
+import { hasBackupsVolume } from "./pod.ts";
 
 /** All problems of a spec that the schema alone can't see. */
 export function nodeProblems(spec: ClusterSpec): Problem[] {
@@ -19,6 +22,7 @@ export function nodeProblems(spec: ClusterSpec): Problem[] {
     ...fileProblems(spec),
     ...writtenProblems(spec),
     ...backupProblems(spec),
+    ...restoreProblems(spec),
     ...scalingProblems(spec),
     ...sizeProblems(spec),
   ];
@@ -116,11 +120,6 @@ function meet(a: string, b: string): boolean {
   return isIn(a, b) || isIn(b, a);
 }
 
-function isIn(path: string, directory: string): boolean {
-  const [inner, outer] = [path, directory].map((text) => `${text.replace(/\/+$/, "")}/`) as [string, string];
-  return inner.startsWith(outer);
-}
-
 /** Files that options name have to be in a mount: a pod sees nothing of its machine. */
 function fileProblems(spec: ClusterSpec): Problem[] {
   const { mounts } = spec.target.kubernetes;
@@ -169,6 +168,14 @@ function backupProblems(spec: ClusterSpec): Problem[] {
   if (path === undefined || isIn(path, directories.backups)) return [];
   const want = `${directories.backups} or below, where the pod has a volume for backups, or no value`;
   return [problem("kubernetes-backups-go-to-their-volume", "backup.storage.path", path, want)];
+}
+
+/** A pod has no directory with backups but its own volume for them. */
+function restoreProblems(spec: ClusterSpec): Problem[] {
+  const path = restoreDirectory(spec);
+  if (path === undefined || (hasBackupsVolume(spec) && isIn(path, directories.backups))) return [];
+  const want = `s3://bucket/prefix, or a directory below ${directories.backups} for a single member with filesystem backups`;
+  return [problem("kubernetes-restores-from-a-bucket", "restore.from", path, want)];
 }
 
 /** What a ConfigMap may hold; some of its 1 MiB is left to names and times of admission. */

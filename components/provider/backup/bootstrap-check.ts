@@ -1,0 +1,118 @@
+/** `quorumkit:backup:BootstrapCheck`: tells a preview what a cluster without data will find in its backups. */
+import { randomUUID } from "node:crypto";
+import { backupConflict, canonicalJson, valueAt } from "@quorumkit/schema";
+import { z } from "zod";
+import { joinSecrets, type WireMap } from "../../plan/secrets.ts";
+import type { CheckFailure, Context, Difference, Handler, Properties } from "../core/handler.ts";
+import { checkInputs, kindOf } from "../core/inputs.ts";
+import { type MembersState, type MemberStorage, memberStorageInput } from "./member-storage.ts";
+import type { BackupsFinding, BackupsQuery } from "./read-backups.ts";
+
+const wireMap = z.record(z.string(), z.unknown());
+
+const shape = z.object({
+  config: wireMap,
+  secretConfig: wireMap.optional(),
+  password: z.string().optional(),
+  randomPassword: z.boolean(),
+  unreachable: z.string().optional(),
+  members: memberStorageInput,
+  runtime: z.string().optional(),
+});
+
+type Inputs = z.output<typeof shape>;
+
+const { standard, byState, inputsOf } = kindOf(shape, []);
+
+/** What the handler reaches. A test puts others in its place. */
+export interface BootstrapCheckDeps {
+  inspectMembers: (storage: MemberStorage, signal: AbortSignal) => Promise<MembersState>;
+  readBackups: (query: BackupsQuery, signal: AbortSignal) => Promise<BackupsFinding>;
+}
+
+/** The check itself is all that the resource does, so other inputs are no change. */
+const unchanged = (): Promise<Difference> => Promise.resolve({ changes: [], notes: [] });
+
+export function bootstrapCheck(deps: BootstrapCheckDeps): Handler {
+  return {
+    ...standard,
+    byState: { ...byState, diff: unchanged },
+    secrets: ["secretConfig", "password"],
+    async check(context, olds, news) {
+      const failures = checkInputs(shape, news);
+      const unknowns = [...(context.unknowns ?? [])];
+      if (failures.length > 0) return failures;
+      if (unknowns.every((name) => name === "password")) return check(deps, context, olds, inputsOf(news));
+      await context.log("info", "the backups are checked during the update, when the cluster's options are known");
+      return [];
+    },
+    diff: unchanged,
+    create: (_context, news) => Promise.resolve({ id: randomUUID(), state: news }),
+    update: (_context, _id, _old, news) => Promise.resolve(news),
+  };
+}
+
+async function check(
+  deps: BootstrapCheckDeps,
+  context: Context,
+  olds: Properties | undefined,
+  inputs: Inputs,
+): Promise<CheckFailure[]> {
+  const { log, signal } = context;
+  const config = configOf(inputs);
+  const restores = config["restore"] !== undefined;
+  const before = olds === undefined ? undefined : configOf(inputsOf(olds))["restore"];
+  // The target's own resources report a host or a cluster that cannot be reached.
+  const members = await deps.inspectMembers(inputs.members, signal).catch(() => undefined);
+  if (members?.reasons.includes(backupConflict) === true) {
+    if (restores && before === undefined) return [{ property: "config", reason: alreadyRunning }];
+    await log("warning", `${backupConflict}. quorumkit-node backups has the details`);
+    return [];
+  }
+  const isNew = members?.hasData === false;
+  if (!isNew && (!restores || canonicalJson(before ?? null) === canonicalJson(config["restore"]))) return [];
+
+  const finding = await find(deps, context, inputs);
+  if (!isNew) {
+    const would = finding.kind === "ok" ? `it ${finding.summary}` : `it is not known to work: ${finding.message}`;
+    await log(
+      "warning",
+      `restore has no effect if the members' existing volumes hold data. If they hold none, ${would}`,
+    );
+  } else if (finding.kind === "ok") {
+    if (restores) for (const line of [finding.summary, ...finding.warnings]) await log("info", line);
+  } else if (finding.kind === "unknown") {
+    const next = restores
+      ? "The cluster checks them when it starts, and serves nothing unless they are restored"
+      : nodeChecks;
+    await log(restores ? "warning" : "info", `the backups could not be checked from here: ${finding.message}. ${next}`);
+  } else if (restores) {
+    return [{ property: "config", reason: `restore would fail: ${finding.message}` }];
+  } else {
+    await log("warning", finding.message);
+  }
+  return [];
+}
+
+const nodeChecks =
+  "If the location holds another timeline, the cluster reports it in its health and in the next preview";
+
+const alreadyRunning =
+  "restore cannot replace a cluster that is running. If the cluster was started empty by mistake, run pulumi destroy and " +
+  "then pulumi up with restore set; first save the output backupPassword, if the backups were written with it";
+
+async function find(deps: BootstrapCheckDeps, { signal, unknowns }: Context, inputs: Inputs): Promise<BackupsFinding> {
+  const { unreachable, password, randomPassword, runtime } = inputs;
+  if (unreachable !== undefined) return { kind: "unknown", message: unreachable };
+  const config = configOf(inputs);
+  const finding = await deps.readBackups({ config, password, runtime }, signal);
+  const hasSecret = ["password", "recovery_key"].some((name) => valueAt(config, ["restore", name]) !== undefined);
+  const mayFit = unknowns?.has("password") === true && !randomPassword && !hasSecret;
+  return mayFit && finding.kind === "refused" && finding.code === "backup-wrong-key"
+    ? { kind: "unknown", message: "the backup password is only known during the update" }
+    : finding;
+}
+
+function configOf({ config, secretConfig }: Inputs): WireMap {
+  return joinSecrets({ config, secretConfig });
+}

@@ -1,0 +1,92 @@
+/** Finds out, on any target, whether the members of a cluster have data and what a running one reports. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { shellQuote } from "@quorumkit/schema";
+import { z } from "zod";
+import { runDocker } from "../container/docker.ts";
+import { connectionInput, connectKubernetes } from "../kubernetes/connection.ts";
+import { memberInput, withForwards } from "../kubernetes/members.ts";
+import { corePath } from "../kubernetes/objects.ts";
+import { askReady, type ReadyAnswer } from "../node/ready.ts";
+import { askRemoteAt } from "../unit/remote-node.ts";
+import { mustRun } from "../unit/ssh.ts";
+
+export const memberStorageInput = z.object({
+  directories: z.array(z.string()).default([]),
+  ssh: z
+    .object({
+      host: z.string(),
+      sshPort: z.int(),
+      sshUser: z.string(),
+      identityFile: z.string().optional(),
+      knownHostsFile: z.string().optional(),
+      /** Node.js on that host. */
+      node: z.string(),
+    })
+    .optional(),
+  docker: z.object({ host: z.string(), volumes: z.array(z.string()) }).optional(),
+  kubernetes: z
+    .object({ connection: connectionInput, namespace: z.string(), members: z.array(memberInput) })
+    .optional(),
+  addresses: z.array(z.string()).default([]),
+});
+
+export type MemberStorage = z.output<typeof memberStorageInput>;
+
+export interface MembersState {
+  /** For volumes this only says that one exists. */
+  hasData: boolean;
+  /** The readiness reasons of the members that are ready. */
+  reasons: string[];
+}
+
+/** What a data directory of a started member has (node-runtime/backup/restore/data-places.ts). */
+const stateFiles = ["store/store.sqlite", "formation.json", "member.json"];
+/** Left by a member that stopped without any data (node-runtime/backup/restore/empty-store.ts). */
+const emptyMarker = "empty.json";
+const askMilliseconds = 2_000;
+
+/** @throws Error if the host, Docker or Kubernetes cannot be asked */
+export async function inspectMembers(storage: MemberStorage, signal: AbortSignal): Promise<MembersState> {
+  if (!(await hasData(storage, signal))) return { hasData: false, reasons: [] };
+  const answers = await readiness(storage, signal);
+  return { hasData: true, reasons: answers.flatMap((answer) => (answer?.ready === true ? answer.reasons : [])) };
+}
+
+async function hasData({ directories, ssh, docker, kubernetes }: MemberStorage, signal: AbortSignal): Promise<boolean> {
+  if (kubernetes !== undefined) {
+    const { get } = await connectKubernetes(kubernetes.connection);
+    const paths = kubernetes.members.map(({ id }) =>
+      corePath(kubernetes.namespace, "persistentvolumeclaims", `data-${id}`),
+    );
+    return (await Promise.all(paths.map((path) => get(path, signal)))).some((claim) => claim !== undefined);
+  }
+  if (docker !== undefined) {
+    const { code, stdout, stderr } = await runDocker(docker.host, ["volume", "ls", "--quiet"]);
+    if (code !== 0) throw new Error(stderr.trim());
+    return stdout.split("\n").some((volume) => docker.volumes.includes(volume));
+  }
+  const paths = directories.flatMap((directory) => [...stateFiles, emptyMarker].map((name) => join(directory, name)));
+  const script = `for path in ${paths.map(shellQuote).join(" ")}; do if [ -e "$path" ]; then echo "$path"; fi; done`;
+  const found =
+    ssh === undefined
+      ? paths.filter((path) => existsSync(path))
+      : (await mustRun(ssh, "inspecting the data directory", script, undefined, signal)).split("\n");
+  return directories.some((directory) => {
+    const has = (name: string): boolean => found.includes(join(directory, name));
+    return stateFiles.some(has) && !has(emptyMarker);
+  });
+}
+
+async function readiness(
+  { ssh, kubernetes, addresses }: MemberStorage,
+  signal: AbortSignal,
+): Promise<(ReadyAnswer | undefined)[]> {
+  const ask = (urls: readonly string[]) => Promise.all(urls.map((url) => askReady(url, askMilliseconds, signal)));
+  if (ssh !== undefined) return Promise.all(addresses.map((url) => askRemoteAt(ssh, ssh.node, url)));
+  if (kubernetes === undefined) return ask(addresses);
+  const { connection, namespace, members } = kubernetes;
+  return withForwards(await connectKubernetes(connection), namespace, members, (nodes) =>
+    ask(nodes.map(({ address }) => address)),
+  );
+}
