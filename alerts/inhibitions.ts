@@ -128,6 +128,8 @@ export const inhibitions: readonly Inhibition[] = [
     targets: [oneOf("BackupUnverified", "DrillOverTarget")],
     equal: ["cluster"],
   },
+  // The conflict is why every attempt fails.
+  { sources: [oneOf("BackupTimelineConflict")], targets: [oneOf("BackupFailing")], equal: ["cluster"] },
   // What can't be backed up at all isn't backed up in parts either.
   {
     sources: [oneOf("BackupChangesLate")],

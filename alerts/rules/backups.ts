@@ -10,6 +10,8 @@ const shrunk = 0.5;
 const worthComparing = 1_048_576;
 /** Failures within an hour of what is tried often. */
 const repeated = 3;
+/** Seconds by which a backup may be dated ahead of Prometheus' clock. */
+const clockTolerance = 300;
 
 /** The alerts. */
 export function backupAlerts({ node, metrics, input, cluster, window }: RuleContext) {
@@ -17,6 +19,7 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
   const { changesAge } = input.backups;
   const { backupEnabled, backupLastSuccess, backupLastVerified, backupCoveredUntil, backupFailures, backupSize } =
     metrics.node;
+  const { backupTimelineConflict } = metrics.node;
   // One node makes a backup for all.
   const latest = (metric: string, condition: string) => `max by (cluster) (${node(metric)}) ${condition}`;
   const wanted = `and on (cluster) ${latest(backupEnabled, "== 1")}`;
@@ -39,7 +42,25 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
   });
   const size = `max by (cluster) (${node(backupSize, { kind: "full" })})`;
   const largest = `max by (cluster) (max_over_time(${node(backupSize, { kind: "full" }, "2d")}))`;
+  const ahead = [backupLastSuccess, backupCoveredUntil, backupLastVerified]
+    .map((metric) => latest(metric, `- time() > ${clockTolerance}`))
+    .join(" or ");
   return {
+    "BackupTimelineConflict/critical": {
+      expression: `${latest(backupTimelineConflict, "== 1")} ${wanted}`,
+      for: "1m",
+      summary: "Cluster {{ $labels.cluster }} writes no backups: its backup location holds another timeline",
+      description:
+        "Cluster {{ $labels.cluster }} was not restored from the backups at its backup location and may have lost its data. Restore them, or start a new history with an unused backup.storage.prefix.",
+    },
+    // The alerts on the age of backups cannot fire while a timestamp is in the future.
+    "BackupClockAhead/warning": {
+      expression: `(${ahead}) ${wanted}`,
+      for: "5m",
+      summary: "Backups of {{ $labels.cluster }} are dated in the future",
+      description:
+        "A backup or drill of {{ $labels.cluster }} is dated {{ $value | humanizeDuration }} ahead, so its real age is unknown.",
+    },
     "BackupMissing/critical": {
       expression: `${latest(backupLastSuccess, "== 0")} ${wanted}`,
       for: rewriteDuration(backupAge),

@@ -39,18 +39,23 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
   // A backup that one node has made is one of the cluster's.
   const latest = maximum(nodes(node.backupLastSuccess));
   const verified = maximum(nodes(node.backupLastVerified));
+  const enabled = maximum(nodes(node.backupEnabled));
+  const conflict = maximum(nodes(node.backupTimelineConflict));
   return {
     title: "Now",
     panels: [
       {
         kind: "stat",
         title: "Backups",
-        description: "Whether the config asks for backups.",
+        description: "Whether the config asks for backups, and whether another timeline at their location blocks them.",
         unit: units.number,
         width: 5,
-        queries: [{ expression: maximum(nodes(node.backupEnabled)), legend: "backups" }],
-        meanings: yesOrNo({ text: "off", color: "orange" }, { text: "on", color: "green" }),
-        alerts: ["BackupMissing"],
+        queries: [{ expression: `${enabled} * (1 + ${conflict}) or ${enabled}`, legend: "backups" }],
+        meanings: {
+          ...yesOrNo({ text: "off", color: "orange" }, { text: "on", color: "green" }),
+          2: { text: "blocked", color: "red" },
+        },
+        alerts: ["BackupMissing", "BackupTimelineConflict"],
       },
       {
         kind: "stat",
@@ -83,7 +88,7 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         queries: [{ expression: ageOf(maximum(nodes(node.backupCoveredUntil))), legend: "behind" }],
         meanings: neverMade,
         thresholds: fresh(limit),
-        alerts: ["BackupChangesLate"],
+        alerts: ["BackupChangesLate", "BackupClockAhead"],
       },
       {
         kind: "stat",

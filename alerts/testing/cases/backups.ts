@@ -12,7 +12,40 @@ export const backupCases: CasesOf<"backups"> = ({ node, metrics }) => {
     [node(backupLastSuccess, { instance: "orders-2" })]: `0x${hours * 2}`,
     [node(backupLastVerified)]: verified,
   });
+  const enabled = (value: 0 | 1) => ({ [node(backupEnabled)]: `${value}x25` });
+  const ahead = (metric: string) =>
+    ({
+      about: `${metric} is 40 days ahead`,
+      series: { ...enabled(1), [node(metric)]: `${40 * 86_400}+60x25` },
+      at: "10m",
+      alerts: [{ value: "40d 0h 0m 0s" }],
+    }) as const;
+  const conflict = (value: 0 | 1) => ({ [node(metrics.node.backupTimelineConflict)]: `${value}x25` });
   return {
+    "BackupTimelineConflict/critical": {
+      fires: [
+        {
+          about: "the location holds another timeline",
+          series: { ...enabled(1), ...conflict(1) },
+          at: "3m",
+          alerts: [{}],
+        },
+      ],
+      silent: [
+        { about: "the location is the cluster's own", series: { ...enabled(1), ...conflict(0) }, at: "3m" },
+        { about: "backups were turned off", series: { ...enabled(0), ...conflict(1) }, at: "3m" },
+      ],
+    },
+    "BackupClockAhead/warning": {
+      fires: [ahead(backupLastSuccess), ahead(backupCoveredUntil), ahead(backupLastVerified)],
+      silent: [
+        {
+          about: "a clock is a minute ahead",
+          series: { ...enabled(1), [node(backupCoveredUntil)]: "60+60x25" },
+          at: "10m",
+        },
+      ],
+    },
     "BackupMissing/critical": {
       fires: [{ about: "none for 26 hours", series: during(27, 1, "0x54"), interval, at: "26h30m", alerts: [{}] }],
       silent: [
