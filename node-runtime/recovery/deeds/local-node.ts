@@ -1,6 +1,6 @@
 /** Deeds on the node of this host. */
 import { spawn } from "node:child_process";
-import { mkdir, open, readdir, realpath, rename } from "node:fs/promises";
+import { appendFile, mkdir, open, readdir, realpath, rename } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { engineOfNode, type NodeConfig, parseDuration } from "@quorumkit/schema";
 import { holderOf } from "../../backup/restore/guard.ts";
@@ -44,15 +44,29 @@ export async function stopLocal(
 /** Starts it, unless it runs, and waits for it. @throws DeedError */
 export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = "ready"): Promise<"ready" | "waiting"> {
   const { config, files, asker, tell } = node;
-  const logFile = join(dirname(resolve(files[0] ?? "")), "node.log");
   const limit = parseDuration(config.faultTolerance.recoveryTimeout);
   let ended: Promise<string> | undefined;
   if ((await findNodeProcess(config, files)) === undefined) {
+    const logFile = await chooseLogFile(config, files);
     const started = await startProcess(files, { program: node.program, logFile });
     ended = started.ended;
     tell(`started ${config.node.id} (process ${started.pid}); its log goes on in ${logFile}`);
   }
   return untilReady(asker, limit, { enough, ...(ended === undefined ? {} : { ended }) });
+}
+
+/** The log goes next to the config. If that directory is not writable, it goes to the recovery directory. */
+export async function chooseLogFile(
+  config: Pick<NodeConfig, "recovery" | "storage">,
+  files: readonly string[],
+): Promise<string> {
+  const preferred = join(dirname(resolve(files[0] ?? "")), "node.log");
+  try {
+    await appendFile(preferred, "", { mode: 0o600 });
+    return preferred;
+  } catch {
+    return join(recoveryDirectory(config), "node.log");
+  }
 }
 
 /**

@@ -1,0 +1,16 @@
+import assert from "node:assert/strict";
+import { mkdir } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { temporaryDirectory, testConfig } from "../../node/test-support.ts";
+import { chooseLogFile } from "./local-node.ts";
+
+test("the log goes to the recovery directory if it cannot be written next to the config", async (t) => {
+  const directory = await temporaryDirectory(t);
+  const config = testConfig(join(directory, "data"));
+  assert.equal(await chooseLogFile(config, [join(directory, "node.yaml")]), join(directory, "node.log"));
+  // Permissions do not stop root, but a directory in place of the file does.
+  await mkdir(join(directory, "read-only", "node.log"), { recursive: true });
+  const fallback = await chooseLogFile(config, [join(directory, "read-only", "node.yaml")]);
+  assert.equal(fallback, join(directory, "data", "recovery", "node.log"));
+});
