@@ -1,8 +1,9 @@
 /** The emergency procedures `recover restart`, `split-brain` and `force-single`, for the part that is this host's. */
+import type { NodeConfig } from "@quorumkit/schema";
 import { majorityOf } from "../../cluster/membership/quorum.ts";
 import { forceSingle } from "../../recovery/deeds/force-single.ts";
 import { type LocalNode, setAside, startLocal, stopLocal } from "../../recovery/deeds/local-node.ts";
-import { answering, type ClusterFacts, ledNode, type Sides, sidesOf, votersOf } from "../../recovery/facts.ts";
+import { answering, type ClusterFacts, ledNode, type Sides, sidesOf } from "../../recovery/facts.ts";
 import { lookAtCluster } from "../../recovery/gather/gather.ts";
 import { byNumber, CommandError, exitCode, type Output, printResult } from "../output.ts";
 import { type CommonOptions, confirm, lookUntil, requireCluster, withLocalNode } from "./context.ts";
@@ -12,6 +13,15 @@ export interface RestartOptions extends CommonOptions {
   stop?: boolean;
   /** Only the second half. */
   start?: boolean;
+}
+
+/**
+ * The members, sorted by name, so that every host prints the same list. Any order is safe: Raft elects only a member
+ * that has all committed entries.
+ */
+export function startOrder({ node, cluster }: NodeConfig): string[] {
+  const members = [node, ...cluster.peers].filter(({ role }) => role === "member");
+  return members.map(({ id }) => id).sort(byNumber);
 }
 
 /** @throws ConfigError, CommandError */
@@ -24,18 +34,12 @@ export async function restartCommand(options: RestartOptions, output: Output): P
   }
   await withLocalNode(options, output, async (node) => {
     const { id } = node.config.node;
-    const facts = await lookAtCluster(node);
-    const voters = votersOf(facts);
-    const ahead = [...answering(facts)].sort((left, right) => (right.raftIndex ?? 0) - (left.raftIndex ?? 0));
-    const first = ahead.find(({ raftIndex }) => raftIndex !== null)?.nodeId;
-    const order = [...voters].sort(
-      (left, right) => Number(right === first) - Number(left === first) || byNumber(left, right),
-    );
+    const order = startOrder(node.config);
     const parts = options.stop === true ? "stops" : options.start === true ? "starts" : "stops and starts";
     const what = [
       `${parts} ${id} on this host; its data stays as it is.`,
-      `An emergency restart of the whole cluster: --stop on every host, then --start in this order: ${order.join(", ")}.`,
-      `Nothing is decided before ${majorityOf(voters.length)} of ${voters.length} run; each waits for the others until then.`,
+      `An emergency restart of the whole cluster: --stop on every host, then --start on every host: ${order.join(", ")}.`,
+      `Nothing is decided before ${majorityOf(order.length)} of ${order.length} run; each waits for the others until then.`,
     ].join("\n");
     await confirm(what, options, output);
     let stopped: string | null = null;
@@ -47,7 +51,7 @@ export async function restartCommand(options: RestartOptions, output: Output): P
         ? `${id} is ready. Check: quorumkit-node recover --config … says that nothing is wrong, then GET /api/v1/cluster/integrity`
         : state === "waiting"
           ? `${id} runs and waits for the other members: start the next host`
-          : `${id} is stopped. When all are: quorumkit-node recover restart --start on ${order[0] ?? id} first`;
+          : `${id} is stopped. When all nodes are stopped, run quorumkit-node recover restart --start on ${order.join(", ")}`;
     printResult(output, { ok: true, node_id: id, stopped, state, start_order: order }, text);
   });
 }
