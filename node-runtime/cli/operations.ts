@@ -252,6 +252,20 @@ export function addRecoveryCommands(program: Command, output: Output): void {
       (await import("./recovery/emergency.ts")).forceSingleCommand(options, output),
     );
 
+  addCommand(recover, "inspect", {
+    description: "Show what this member's data directory contains: cluster ID, last Raft log entry, corruption.",
+    config: ownNode,
+    lines: ["recover inspect --config node.yaml"],
+  }).action(async (options: CommonOptions) =>
+    (await import("./recovery/member-data.ts")).inspectCommand(options, output),
+  );
+
+  add(
+    "reset",
+    "Move this member's data aside at its next start. Unlike replace, it does not check the other members.",
+    ["recover reset --config node.yaml --yes"],
+  ).action(async (options: CommonOptions) => (await import("./recovery/member-data.ts")).resetCommand(options, output));
+
   add("split-brain", "Say which side of a split brain this host's node is on, and bring it to the majority.", [
     "recover split-brain --config node.yaml",
     "recover split-brain --config node.yaml --yes",

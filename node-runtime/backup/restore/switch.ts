@@ -36,9 +36,14 @@ function notePath(dataDirectory: string): string {
 
 /** Does all the moves, or none of them. Nothing may use the data. @throws EtcdError where it can't be written down */
 export async function switchData(dataDirectory: string, note: SwitchNote): Promise<void> {
+  await scheduleSwitch(dataDirectory, note);
+  await finishSwitch(dataDirectory);
+}
+
+/** Only records the moves. The node performs them at its next start, so it may still be running now. */
+export async function scheduleSwitch(dataDirectory: string, note: SwitchNote): Promise<void> {
   for (const { to } of note.moves) await mkdir(dirname(to), { recursive: true, mode: 0o700 });
   await writeDurably(notePath(dataDirectory), note);
-  await finishSwitch(dataDirectory);
 }
 
 /**

@@ -7,11 +7,18 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { parse } from "yaml";
 import { foundOn } from "../../backup/restore/build-etcd.ts";
-import { dataPlacesOf } from "../../backup/restore/data-places.ts";
+import { dataPlacesOf, findLeftovers } from "../../backup/restore/data-places.ts";
 import { noteRestore } from "../../backup/restore/build.ts";
 import { freePorts, writeSnapshot } from "../../backup/restore/private-etcd.ts";
 import { lockData } from "../../backup/restore/guard.ts";
-import { discard, planSwitch, switchData, workPlaces, type WorkPlaces } from "../../backup/restore/switch.ts";
+import {
+  discard,
+  finishSwitch,
+  planSwitch,
+  switchData,
+  workPlaces,
+  type WorkPlaces,
+} from "../../backup/restore/switch.ts";
 import { revisionGap } from "../../backup/restore/restore-data.ts";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { readOwnData } from "../../cluster/formation/records.ts";
@@ -57,6 +64,9 @@ export async function forceSingle(
   const lock = await lockData(places);
   const work = workPlaces(places, "etcd");
   try {
+    // An interrupted run leaves its working copy behind, and this run may need the space.
+    await finishSwitch(places.dataDirectory);
+    for (const path of await findLeftovers(places)) await rm(path, { recursive: true, force: true });
     const survived = await buildAlone(config, plan, work, { tell, now });
     const { note, replaced } = await planSwitch(places, work, now());
     await switchData(places.dataDirectory, note);

@@ -63,7 +63,7 @@ async function checkDatabase(engine: "embedded" | "etcd", file: string, binary?:
 }
 
 /** etcdutl reads every page and key; it lies beside etcd. */
-async function checkEtcd(file: string, binary: string | undefined): Promise<string | null> {
+export async function checkEtcd(file: string, binary: string | undefined): Promise<string | null> {
   const etcd = await locateEtcd(binary).catch(() => undefined);
   const etcdutl = etcd === undefined ? undefined : join(dirname(etcd.path), "etcdutl");
   if (etcdutl === undefined || !(await exists(etcdutl))) return null;
