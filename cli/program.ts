@@ -22,6 +22,7 @@ import {
   withStack,
 } from "./options.ts";
 import { addPreviewCommand } from "./preview/define.ts";
+import { addRecoverCommand } from "./recover/define.ts";
 import type { RenderOptions } from "./render.ts";
 import { addToolCommands } from "./tool-commands.ts";
 import type { ValidateOptions } from "./validate.ts";
@@ -175,6 +176,8 @@ function build(surroundings: Surroundings, colours: Terminal["colours"]): Comman
   addRegionsCommand(program, surroundings);
   addImportCommand(program, surroundings);
   addHashCommand(program, surroundings);
+  program.commandsGroup("Repair a cluster:");
+  addRecoverCommand(program, surroundings);
   program.commandsGroup("Write a cluster for other tools:");
   addOutputCommands(program, surroundings);
   program.commandsGroup("Run a node by itself:");

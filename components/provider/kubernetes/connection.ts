@@ -106,6 +106,13 @@ export const connectKubernetes: Connect = async ({ kubeconfig, context }) => {
   };
 };
 
+/** The kubeconfig with the connection's context selected. */
+export async function loadKubeConfig({ kubeconfig, context }: Connection): Promise<KubeConfig> {
+  const config = await loadConfig(kubeconfig);
+  chooseContext(config, context);
+  return config;
+}
+
 async function loadConfig(kubeconfig: string | undefined): Promise<KubeConfig> {
   // It takes half a second to load: the provider's other resources don't pay for it.
   const { KubeConfig: Config } = await import("@kubernetes/client-node");

@@ -1,0 +1,111 @@
+/** Runs a subcommand of `quorumkit recover`. */
+import { createInterface } from "node:readline/promises";
+import { parseDuration } from "@quorumkit/schema";
+import type { Surroundings } from "../options.ts";
+import type { QuorumRequest } from "./decisions.ts";
+import { diagnose } from "./diagnose.ts";
+import { type ClusterHandle, probeCluster } from "./members.ts";
+import { type ClusterSelector, openCluster } from "./open-cluster.ts";
+import { type Operator, recoverQuorum, replaceMembers, restartCluster, stopCluster } from "./procedures.ts";
+
+export interface RecoverOptions extends ClusterSelector {
+  timeout: string;
+  yes?: boolean;
+}
+
+export type RecoverAction =
+  | { name: "diagnose" | "restart" | "stop" }
+  | ({ name: "quorum" } & QuorumRequest)
+  | { name: "replace"; members: readonly string[] }
+  | { name: "exec"; member: string; args: readonly string[] };
+
+export async function recoverCommand(
+  action: RecoverAction,
+  options: RecoverOptions,
+  surroundings: Surroundings,
+): Promise<void> {
+  // The first signal lets the command remove its one-off containers. A second one ends it immediately.
+  const controller = new AbortController();
+  const interrupt = (): void => {
+    controller.abort();
+  };
+  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
+  const { signal } = controller;
+  try {
+    const cluster = await openCluster(surroundings.directory, options, {
+      timeout: parseDuration(options.timeout),
+      signal,
+    });
+    checkAction(action, cluster);
+    await runAction(action, cluster, terminalOperator(options, surroundings, signal), surroundings);
+  } catch (error) {
+    throw signal.aborted ? new Error("interrupted. Run the same command again to continue.", { cause: error }) : error;
+  } finally {
+    process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
+  }
+}
+
+function checkAction(action: RecoverAction, { deployed }: ClusterHandle): void {
+  const ids = deployed.nodes.map(({ id }) => id);
+  const named = "members" in action ? action.members : "member" in action ? [action.member] : [];
+  const unknown = named.find((id) => id !== undefined && !ids.includes(id));
+  if (unknown !== undefined) {
+    throw new Error(`${deployed.cluster} has no member ${unknown}. Its members are ${ids.join(", ")}.`);
+  }
+  if (action.name !== "exec" && deployed.platform === "kubernetes" && (deployed.elsewhere?.length ?? 0) > 0) {
+    throw new Error(
+      `${deployed.cluster} has members in other regions, which this stack cannot stop or inspect. Only \`recover exec\` supports it.`,
+    );
+  }
+  if ((action.name === "quorum" || action.name === "replace") && ids.length === 1) {
+    throw new Error(
+      `${deployed.cluster} has only one member. Restore a backup: docs/runbooks/procedures/complete-loss.md`,
+    );
+  }
+}
+
+async function runAction(
+  action: RecoverAction,
+  cluster: ClusterHandle,
+  operator: Operator,
+  { print, printError, exitWith }: Surroundings,
+): Promise<void> {
+  switch (action.name) {
+    case "diagnose":
+      if (!(await diagnose(cluster, operator.log))) exitWith(1);
+      return;
+    case "quorum":
+      return recoverQuorum(cluster, action, operator);
+    case "replace":
+      return replaceMembers(cluster, [...new Set(action.members)], operator);
+    case "restart":
+      return restartCluster(cluster, operator);
+    case "stop":
+      return stopCluster(cluster, operator);
+    case "exec": {
+      // Commands that call the member's API expect it on localhost, so they run in its own container if possible.
+      const { members } = await probeCluster(cluster);
+      const isRunning = members.some(({ id, state }) => id === action.member && state !== "down");
+      const run = isRunning ? cluster.platform.exec : cluster.platform.runOneOff;
+      exitWith(await run(action.member, action.args, { stdout: print, stderr: printError }));
+    }
+  }
+}
+
+function terminalOperator({ yes }: RecoverOptions, { print }: Surroundings, signal: AbortSignal): Operator {
+  return {
+    log: (line) => {
+      print(`${line}\n`);
+    },
+    confirm: async (plan) => {
+      print(`${plan.join("\n")}\n`);
+      if (yes === true) return;
+      if (!process.stdin.isTTY) throw new Error("nothing was changed. Pass --yes to run this plan without a prompt.");
+      const prompt = createInterface({ input: process.stdin, output: process.stderr });
+      const answer = await prompt.question("Type yes to continue: ", { signal }).finally(() => {
+        prompt.close();
+      });
+      if (answer.trim() !== "yes") throw new Error("nothing was changed.");
+    },
+  };
+}

@@ -1,0 +1,53 @@
+/** `quorumkit recover` without a subcommand. */
+import { z } from "zod";
+import { recommend } from "./decisions.ts";
+import { type ClusterHandle, describeData, inspectMembers, type MemberStatus, probeCluster } from "./members.ts";
+
+/** The output of `quorumkit-node recover --json`. */
+const nodeDiagnosis = z.object({
+  findings: z.array(z.object({ condition: z.string(), node: z.string().nullable(), evidence: z.array(z.string()) })),
+});
+
+/** @returns whether the cluster is healthy */
+export async function diagnose(cluster: ClusterHandle, print: (line: string) => void): Promise<boolean> {
+  const { members, problems } = await probeCluster(cluster);
+  for (const member of members) print(describeStatus(member));
+  const ready = members.find(({ state }) => state === "ready");
+  const findings = ready === undefined ? [] : await askForFindings(cluster, ready.id);
+  for (const finding of findings) print(finding);
+  if (problems.length === 0 && findings.length === 0) {
+    print(`${cluster.deployed.cluster} is healthy.`);
+    return true;
+  }
+  // The status lines already explain members that are not ready.
+  if (members.every(({ state }) => state === "ready")) for (const problem of problems) print(problem);
+  if (problems.length > 0 && members.length > 1) {
+    const data = await inspectMembers(cluster);
+    for (const each of data) print(`${each.id} has ${describeData(each)}.`);
+    print(recommend(members, data));
+  }
+  print(`${cluster.deployed.cluster} is not healthy. See docs/runbooks/procedures/README.md.`);
+  return false;
+}
+
+function describeStatus({ id, state, reasons, view }: MemberStatus): string {
+  if (view !== undefined) return `${id} is ready in cluster ${view.clusterId}, leader ${view.leader ?? "unknown"}.`;
+  return `${id} is ${state}${reasons.length === 0 ? "" : `: ${reasons.join("; ")}`}.`;
+}
+
+/** The node's own diagnosis finds what readiness does not show, such as diverged data. */
+async function askForFindings({ platform }: ClusterHandle, member: string): Promise<string[]> {
+  let [stdout, stderr] = ["", ""];
+  await platform.exec(member, ["recover", "--json"], {
+    stdout: (text) => (stdout += text),
+    stderr: (text) => (stderr += text),
+  });
+  try {
+    const { findings } = nodeDiagnosis.parse(JSON.parse(stdout));
+    return findings.map(
+      ({ condition, node, evidence }) => `${condition} (${node ?? "cluster"}): ${evidence.join("; ")}`,
+    );
+  } catch {
+    return [`The diagnosis on ${member} failed: ${stderr.trim()}`];
+  }
+}

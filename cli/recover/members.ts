@@ -1,0 +1,112 @@
+/** Reads the status and the data of the members, and waits until the cluster is healthy. */
+import { z } from "zod";
+import { isReady, isView, lookAround, missing } from "../../components/provider/cluster/formation.ts";
+import { nodeApi } from "../../components/provider/cluster/node-api.ts";
+import { poll } from "../../components/provider/core/requests.ts";
+import type { Platform, WaitOptions } from "./platform.ts";
+import type { DeployedCluster } from "./stack-state.ts";
+
+/** A cluster and the means to operate it. */
+export interface ClusterHandle extends WaitOptions {
+  deployed: DeployedCluster;
+  platform: Platform;
+}
+
+export interface MemberStatus {
+  id: string;
+  state: "ready" | "not ready" | "down";
+  /** Why the member is not ready. */
+  reasons: readonly string[];
+  /** The cluster as a ready member sees it. */
+  view?: { clusterId: string; leader: string | undefined; voters: readonly string[] };
+}
+
+export interface ClusterStatus {
+  members: readonly MemberStatus[];
+  /** Empty if all members are ready and vote in the same cluster. */
+  problems: readonly string[];
+}
+
+/** The output of `quorumkit-node recover inspect --json`. */
+const memberData = z.discriminatedUnion("state", [
+  z.object({ state: z.literal("empty") }),
+  z.object({ state: z.literal("corrupted"), detail: z.string() }),
+  z.object({ state: z.literal("recovered") }),
+  z.object({ state: z.literal("intact"), cluster_id: z.string().nullable(), term: z.number(), index: z.number() }),
+]);
+
+export type MemberData = { id: string } & z.output<typeof memberData>;
+
+/** Uses the same health check as `pulumi up`. */
+export function probeCluster({ deployed, platform, signal }: ClusterHandle): Promise<ClusterStatus> {
+  return platform.withNodes(async (nodes) => {
+    const probes = await lookAround(nodeApi(deployed.cluster, deployed.joinToken), nodes, signal);
+    const members = probes.map((probe): MemberStatus => {
+      const { node, answer, view } = probe;
+      const state = isReady(probe) ? "ready" : answer === undefined ? "down" : "not ready";
+      const status = { id: node.id, state, reasons: answer?.reasons ?? [] } as const;
+      if (!isView(view)) return status;
+      const voters = view.members.filter(({ voter }) => voter).map(({ id }) => id);
+      return { ...status, view: { clusterId: view.clusterId, leader: view.leader, voters } };
+    });
+    // After a failed update the members may run a different config than the state records. They are still healthy.
+    const anyConfig = probes.map((probe) => ({
+      ...probe,
+      node: { ...probe.node, checksum: probe.answer?.checksum ?? "" },
+    }));
+    return { members, problems: missing(anyConfig) };
+  });
+}
+
+export async function waitUntilHealthy(cluster: ClusterHandle): Promise<void> {
+  const { timeout, signal } = cluster;
+  const isHealthy = ({ problems }: ClusterStatus): boolean => problems.length === 0;
+  const { done, seen } = await poll(() => probeCluster(cluster), isHealthy, timeout, signal);
+  if (done) return;
+  throw new Error([`the cluster was not healthy after ${timeout / 1000} s:`, ...seen.problems].join("\n  "));
+}
+
+/** @throws if a volume cannot be read, because it might contain the newest data */
+export async function inspectMembers(cluster: ClusterHandle): Promise<MemberData[]> {
+  // Wait for all of them, so that every one-off container is cleaned up before an error ends the command.
+  const results = await Promise.allSettled(cluster.deployed.nodes.map(({ id }) => inspectMember(cluster, id)));
+  return results.map((result) => {
+    if (result.status === "rejected") throw result.reason;
+    return result.value;
+  });
+}
+
+async function inspectMember(cluster: ClusterHandle, id: string): Promise<MemberData> {
+  if (!(await cluster.platform.hasVolume(id))) return { id, state: "empty" };
+  return { id, ...memberData.parse(await runRecoveryStep(cluster, id, ["inspect"])) };
+}
+
+/** Runs a subcommand of `quorumkit-node recover` in a one-off container. @returns its JSON result */
+export async function runRecoveryStep(
+  { platform }: ClusterHandle,
+  member: string,
+  args: readonly string[],
+): Promise<unknown> {
+  let [stdout, stderr] = ["", ""];
+  const code = await platform.runOneOff(member, ["recover", ...args, "--json"], {
+    stdout: (text) => (stdout += text),
+    stderr: (text) => (stderr += text),
+  });
+  if (code === 0) return JSON.parse(stdout) as unknown;
+  throw new Error(
+    `\`quorumkit-node recover ${args.join(" ")}\` failed for ${member} (exit code ${code}):\n${stderr.trim()}`,
+  );
+}
+
+export function describeData(data: MemberData): string {
+  switch (data.state) {
+    case "empty":
+      return "no data";
+    case "corrupted":
+      return `corrupted data (${data.detail})`;
+    case "recovered":
+      return "recovered or restored data that has not been started yet";
+    case "intact":
+      return `data of cluster ${data.cluster_id ?? "unknown"} up to Raft term ${data.term}, index ${data.index}`;
+  }
+}

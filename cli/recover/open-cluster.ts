@@ -1,0 +1,32 @@
+/** Connects to the cluster of a stack. Pulumi only reads the state. */
+import { capture } from "../../toolchain/scripts.ts";
+import { openLookout, openProject } from "../preview/setup.ts";
+import { dockerPlatform } from "./docker.ts";
+import { kubernetesPlatform } from "./kubernetes.ts";
+import type { ClusterHandle } from "./members.ts";
+import type { WaitOptions } from "./platform.ts";
+import { findClusters, selectCluster } from "./stack-state.ts";
+
+export interface ClusterSelector {
+  stack: string;
+  cluster?: string | undefined;
+}
+
+export async function openCluster(
+  directory: string,
+  { stack, cluster }: ClusterSelector,
+  options: WaitOptions,
+): Promise<ClusterHandle> {
+  const { lookout } = await openLookout({ files: [], meant: [] }, openProject(directory), false);
+  const { cli, env, project } = lookout.pulumi;
+  // The secrets include the join token, which authenticates the health checks.
+  const args = ["stack", "export", `--stack=${stack}`, "--show-secrets", "--non-interactive"];
+  const { code, stdout, stderr } = await capture(cli, args, { cwd: project, env });
+  if (code !== 0) throw new Error(`cannot read the state of stack ${stack}: ${stderr.trim()}`);
+  const deployed = selectCluster(findClusters(JSON.parse(stdout)), cluster);
+  // A relative kubeconfig path in the state is relative to the project.
+  process.chdir(project);
+  const platform =
+    deployed.platform === "docker" ? dockerPlatform(deployed, options) : await kubernetesPlatform(deployed, options);
+  return { deployed, platform, ...options };
+}

@@ -1,0 +1,86 @@
+/**
+ * Finds the clusters of a stack in its Pulumi state. The state is used instead of the stack file because it also
+ * describes clusters that another program creates with the components.
+ */
+import { isMap } from "@quorumkit/schema";
+import { z } from "zod";
+import { connectionInput } from "../../components/provider/kubernetes/connection.ts";
+import { memberInput } from "../../components/provider/kubernetes/members.ts";
+import { secretSignature, signatureKey } from "../../components/provider/core/values.ts";
+
+const resource = z.object({
+  type: z.string(),
+  parent: z.string().optional(),
+  /** Set on the old copy of a resource that is being replaced. */
+  delete: z.boolean().default(false),
+  outputs: z.unknown().optional(),
+});
+
+const exportedStack = z.object({ deployment: z.object({ resources: z.array(resource).default([]) }) });
+
+const dockerCluster = z.object({
+  cluster: z.string(),
+  joinToken: z.string(),
+  nodes: z.array(z.object({ id: z.string(), address: z.string(), checksum: z.string() })),
+});
+
+const dockerHost = z.object({ dockerHost: z.string(), stack: z.string() });
+
+const kubernetesCluster = z.object({
+  cluster: z.string(),
+  joinToken: z.string(),
+  nodes: z.array(memberInput),
+  connection: connectionInput.default({}),
+  namespace: z.string(),
+  statefulSet: z.string(),
+  /** Members in other regions. */
+  elsewhere: z.array(z.unknown()).nullish(),
+});
+
+export type DockerCluster = { platform: "docker" } & z.output<typeof dockerCluster> & z.output<typeof dockerHost>;
+export type KubernetesCluster = { platform: "kubernetes" } & z.output<typeof kubernetesCluster>;
+export type DeployedCluster = DockerCluster | KubernetesCluster;
+
+/** @param exported the output of `pulumi stack export --show-secrets` */
+export function findClusters(exported: unknown): DeployedCluster[] {
+  const resources = exportedStack.parse(exported).deployment.resources.filter((each) => !each.delete);
+  return resources.flatMap(({ type, parent, outputs }): DeployedCluster[] => {
+    if (type === "quorumkit:kubernetes:MembersBefore") {
+      return [{ platform: "kubernetes", ...kubernetesCluster.parse(revealSecrets(outputs)) }];
+    }
+    if (type !== "quorumkit:cluster:ClusterMembers") return [];
+    // Clusters of local processes have the same resource, but no Docker host.
+    const host = resources.find((each) => each.type === "quorumkit:docker:DockerHost" && each.parent === parent);
+    if (host === undefined) return [];
+    const cluster = dockerCluster.parse(revealSecrets(outputs));
+    return [{ platform: "docker", ...cluster, ...dockerHost.parse(revealSecrets(host.outputs)) }];
+  });
+}
+
+/** @throws unless exactly one cluster matches */
+export function selectCluster(clusters: readonly DeployedCluster[], name: string | undefined): DeployedCluster {
+  if (clusters.length === 0) {
+    throw new Error(
+      "the stack has no ComposeCluster or KubernetesCluster. For processes and systemd, run `quorumkit-node recover` on the hosts.",
+    );
+  }
+  const [match, ...others] = clusters.filter((each) => name === undefined || namesOf(each).includes(name));
+  if (match !== undefined && others.length === 0) return match;
+  const choices = clusters.map((each) => namesOf(each).at(-1)).join(", ");
+  const problem = match === undefined ? `has no cluster ${name ?? ""}` : "has several clusters";
+  throw new Error(`the stack ${problem}. Choose one with --cluster: ${choices}`);
+}
+
+/** Clusters in different namespaces may have the same name. */
+function namesOf(cluster: DeployedCluster): string[] {
+  return cluster.platform === "docker"
+    ? [cluster.cluster]
+    : [cluster.cluster, `${cluster.namespace}/${cluster.cluster}`];
+}
+
+function revealSecrets(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(revealSecrets);
+  if (!isMap(value)) return value;
+  if (value[signatureKey] === secretSignature) return revealSecrets(JSON.parse(String(value["plaintext"])));
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, revealSecrets(item)]));
+}
