@@ -40,7 +40,9 @@ export async function inspectMemberData(config: NodeConfig): Promise<MemberData>
     return { state: "recovered" };
   }
   const position = (await readLogPosition(logDirectory(config.storage))) ?? { term: 0, index: 0 };
-  return { state: "intact", clusterId: own.kind === "member" ? own.member.clusterId : null, ...position };
+  // The file has the ID in decimal, but the API reports it in hexadecimal.
+  const clusterId = own.kind === "member" ? BigInt(own.member.clusterId).toString(16) : null;
+  return { state: "intact", clusterId, ...position };
 }
 
 /**
