@@ -13,10 +13,12 @@ import { attempt } from "../support/command.ts";
 
 const folder = fileURLToPath(new URL("../../docs/runbooks/procedures", import.meta.url));
 
-/** The fenced commands of a page, in their order. */
+/** The fenced commands of a page for hosts, in their order. The Docker and Kubernetes tests run the others. */
 async function commandsOf(page: string): Promise<string[]> {
   const text = await readFile(join(folder, page), "utf8");
-  return [...text.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)].map(([, block = ""]) => block.replaceAll(/^ +/gm, ""));
+  return [...text.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)]
+    .map(([, block = ""]) => block.replaceAll(/^ +/gm, ""))
+    .filter((block) => !block.startsWith("npx quorumkit recover"));
 }
 
 /** Runs the commands as they stand there, with the config files in the working directory. */
