@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { findNodes } from "../../components/provider/process/process-table.ts";
 import { makeProject } from "../support/pulumi-project.ts";
 import { freePortBlock } from "../support/ports.ts";
+import { runtimeVersion } from "../support/runtime.ts";
 import { Violation } from "../support/violation.ts";
 
 const name = "smoke";
@@ -43,6 +44,8 @@ test("up founds a cluster, writes at each node are read at all, a second up chan
     running.map((found) => found.length),
     ids.map(() => 1),
   );
+  const ready = (await (await fetch(`${addresses[0] ?? ""}/api/v1/ready`)).json()) as { version: string };
+  assert.equal(ready.version, runtimeVersion);
 
   for (const [index, address] of addresses.entries()) {
     const headers = { "content-type": "application/json" };
