@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { type Kubernetes, startKubernetes } from "../support/kubernetes/cluster.ts";
 import { RecoverScenario } from "../support/recover-scenario.ts";
-import { until } from "../support/until.ts";
 import { startBuckets } from "../support/versitygw.ts";
 import { KubernetesStack } from "./kubernetes-stack.ts";
 
@@ -23,7 +22,7 @@ before(async () => {
   const storage = { endpoint: buckets.url, access_key_id: accessKeyId, secret_access_key: secretAccessKey };
   const off = { enabled: false };
   const changes = {
-    ...{ name: "orders", gateways: 1, load_balancer: off, monitoring: { alerting_enabled: false } },
+    ...{ name: "orders", load_balancer: off, monitoring: { alerting_enabled: false } },
     backup: { enabled: true, storage: { bucket: "backups", ...storage } },
     observability: { prometheus: off, alertmanager: off, grafana: off },
     target: { kubernetes: { scheduling: { spread: "preferred" }, network_policies: { egress_networks: [] } } },
@@ -38,14 +37,8 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-/** Waits for the gateway too, and until no one-off pod is left. */
 async function assertServesAllKeys(): Promise<void> {
   await stack.allReady();
-  await until(
-    "the gateway is ready",
-    120_000,
-    async () => (await stack.pods("gateway"))[0]?.ready === true || undefined,
-  );
   await scenario.assertAllKeys(address);
 }
 
