@@ -33,6 +33,7 @@ test("say what the cluster knows of its backups: 0 while there is none, and noth
     "test_backup_last_success_timestamp_seconds 0",
     "test_backup_covered_until_timestamp_seconds 0",
     "test_backup_last_verified_timestamp_seconds 0",
+    "test_backup_timeline_conflict 0",
     "test_backup_drill_last_run_timestamp_seconds 0",
   ]);
   await write({
@@ -59,6 +60,7 @@ test("say what the cluster knows of its backups: 0 while there is none, and noth
     "test_backup_last_success_timestamp_seconds 1769911200.5",
     "test_backup_covered_until_timestamp_seconds 1769913000",
     "test_backup_last_verified_timestamp_seconds 1769914800",
+    "test_backup_timeline_conflict 0",
     'test_backup_size_bytes{kind="full"} 4096',
     'test_backup_duration_seconds{kind="full"} 1.5',
     'test_backup_duration_seconds{kind="delta"} 0.02',

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Entry, WatchBatch, WatchEvent } from "../../store/store.ts";
+import type { ChangeLines } from "../repository/lines.ts";
 import { changesIn } from "../repository/test-support.ts";
 import { addEvent, isExcluded, stateChanges } from "./changes.ts";
 
@@ -15,7 +16,10 @@ function put(key: string, value: string, more: Partial<Entry> = {}, previous: En
 /** For each of these batches: how far it reaches, when, and what a backup holds of it. */
 async function seenOf(batches: WatchBatch[], now = () => 0) {
   const all = [];
-  for await (const seen of stateChanges(ReadableStream.from(batches), addEvent, now)) {
+  const add = (events: readonly WatchEvent[], lines: ChangeLines) => {
+    for (const event of events) addEvent(event, lines);
+  };
+  for await (const seen of stateChanges(ReadableStream.from(batches), add, now)) {
     all.push({ revision: seen.revision, at: seen.at, lines: changesIn(seen) });
   }
   return all;
@@ -56,7 +60,7 @@ test("leased keys are left out, and go where they were in the state before", asy
   );
 });
 
-test("times never go back", async () => {
+test("times follow a clock that is set back", async () => {
   const batches: WatchBatch[] = [
     { revision: 9, events: [] },
     { revision: 11, events: [put("kv/a", "1", { modRevision: 11 })] },
@@ -66,8 +70,12 @@ test("times never go back", async () => {
   const clock = [5_000, 6_000, 4_000, 7_000];
   assert.deepEqual(await seenOf(batches, () => clock.shift() ?? 0), [
     { revision: 9, at: 5_000, lines: [] },
-    { revision: 11, at: 6_000, lines: [{ revision: 11, at: 6_000, changes: [{ key: "kv/a", value: "1" }] }] },
-    { revision: 12, at: 6_000, lines: [] },
+    {
+      revision: 11,
+      at: 6_000,
+      lines: [{ revision: 11, at: 6_000, earliest: null, changes: [{ key: "kv/a", value: "1" }] }],
+    },
+    { revision: 12, at: 4_000, lines: [] },
     { revision: 20, at: 7_000, lines: [] },
   ]);
 });
@@ -81,8 +89,8 @@ test("a batch of several revisions is taken apart", async () => {
   ];
   const [a, b, c] = ["1", "2", "3"].map((value, index) => ({ key: index === 1 ? "kv/b" : "kv/a", value }));
   const lines = [
-    { revision: 11, at: 5_000, changes: [a, b] },
-    { revision: 13, at: 5_000, changes: [c] },
+    { revision: 11, at: 5_000, earliest: null, changes: [a, b] },
+    { revision: 13, at: 5_000, earliest: null, changes: [c] },
   ];
   assert.deepEqual(await seenOf(batches, () => 5_000), [
     { revision: 13, at: 5_000, lines },

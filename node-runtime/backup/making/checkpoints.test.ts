@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node/test-support.ts";
+import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { BackupError } from "../errors.ts";
+import { clusterTimeline } from "../identity.ts";
 import { openRepository } from "../repository/open.ts";
 import { imageOf, testMaker } from "../repository/test-support.ts";
 import { checkpointSettings } from "../settings.ts";
@@ -11,13 +13,16 @@ import { Failures } from "./failures.ts";
 
 test("where there is no room for another checkpoint, fewer of them make some", async (t) => {
   const config = testConfig(await temporaryDirectory(t), { recovery: { enabled: true, max_checkpoints: 1 } });
+  const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
+  const { id: timeline } = await clusterTimeline(store, Date.now());
   const repository = await openRepository(checkpointSettings(config));
   const image = (hour: number) => imageOf(new Map([["kv/a", "one"]]), hour, new Date(Date.UTC(2026, 10, 21, hour)));
-  for (const hour of [1, 2, 3]) await repository.writeFull(image(hour), testMaker);
+  for (const hour of [1, 2, 3]) await repository.writeFull(image(hour), { ...testMaker, timeline });
   const failed = new EventTarget();
   const checkpoints = new Checkpoints({
     config: () => config,
     source: { image: () => Promise.reject(new BackupError("backup-storage-full", "there is no room")) },
+    store,
     open: openRepository,
     maker: testMaker,
     failures: new Failures({
@@ -25,7 +30,7 @@ test("where there is no room for another checkpoint, fewer of them make some", a
       count: () => failed.dispatchEvent(new Event("failed")),
     }),
   });
-  t.after(() => checkpoints.close());
+  t.after(() => checkpoints.close().then(() => store.close()));
   await once(failed, "failed");
   assert.deepEqual(
     (await repository.list()).backups.map(({ toRevision }) => toRevision),

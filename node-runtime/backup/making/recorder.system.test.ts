@@ -8,9 +8,11 @@ import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { TestCluster } from "../../store/etcd/testing/etcd-cluster.ts";
 import { openTestStore } from "../../store/etcd/testing/test-store.ts";
 import type { Operation, Store } from "../../store/store.ts";
+import { BackupError } from "../errors.ts";
 import { openRepository } from "../repository/open.ts";
-import { chainEnd } from "../repository/restore-point.ts";
-import type { BackupMaker, BackupRepository, SeenChanges, StateEntry, StateSource } from "../types.ts";
+import { chainEnd } from "../repository/chain.ts";
+import { testMaker } from "../repository/test-support.ts";
+import type { BackupWriter, BackupRepository, SeenChanges, StateEntry, StateSource } from "../types.ts";
 import { isExcluded } from "./changes.ts";
 import { embeddedSource } from "./embedded-source.ts";
 import { etcdSource } from "./etcd-source.ts";
@@ -71,7 +73,7 @@ class BackedUpLife {
   readonly #options: LifeOptions;
   readonly #source: WatchedSource;
   readonly #random: (below: number) => number;
-  readonly #maker: BackupMaker;
+  readonly #maker: BackupWriter;
   /** The state after each step, by its time. */
   readonly states: { at: number; state: ReadonlyMap<string, string> }[] = [];
   #now = start;
@@ -85,7 +87,7 @@ class BackedUpLife {
     this.#options = options;
     this.#random = randomOf(options.seed);
     this.#source = new WatchedSource(sourceOf(() => this.#now));
-    this.#maker = { cluster: "orders", system: "coordinator", nodeId: "n1", version: "1", now: () => this.#now };
+    this.#maker = { ...testMaker, now: () => this.#now };
   }
 
   async run(steps: number): Promise<void> {
@@ -123,8 +125,8 @@ class BackedUpLife {
       source: this.#source,
       repository,
       maker: this.#maker,
-      stored: end,
-      seenRevision: end.revision,
+      stored: { backup: end.id, revision: end.toRevision, at: end.toTime },
+      seenRevision: end.toRevision,
       intervalMilliseconds: () => Infinity,
       retries: () => ({ maxRetries: 0, backoffMilliseconds: 1 }),
       currentRevision: async () => (await store.range({ prefix: "none/", limit: 1 })).revision,
@@ -188,17 +190,16 @@ async function checkLife(
   assert.deepEqual(life.errors, []);
   assert.equal(life.compacted, 0);
   const random = randomOf(options.seed + 1);
-  // When each state was first there.
-  const texts = new Map([...life.states.map(({ at, state }) => [textOf(state), at] as const).reverse(), ["", 0]]);
   for (let look = 0; look < options.looks; look += 1) {
     // One that lost the duty may be the last to say how long nothing has changed.
     const wanted = life.states[random(life.states.length - (options.overlap ? 4 : 0))];
     assert.ok(wanted !== undefined);
-    const found = textOf(await life.restored(wanted.at));
     const what = `seed ${options.seed}, at ${new Date(wanted.at).toISOString()}`;
-    // Who takes over learns of some changes later than they were made: then it is a state of a little before.
-    if (options.overlap) assert.ok((texts.get(found) ?? Infinity) <= wanted.at, `${what}: a state that never was`);
-    else assert.equal(found, textOf(wanted.state), what);
+    // A node that takes over replays changes without their times. That may cause a refusal, but never a wrong state.
+    const found = await life.restored(wanted.at).catch((error: unknown) => {
+      if (!(options.overlap && error instanceof BackupError && error.code === "backup-uncertain-time")) throw error;
+    });
+    if (found !== undefined) assert.equal(textOf(found), textOf(wanted.state), what);
   }
   const last = life.states.at(-1);
   assert.ok(last !== undefined);

@@ -5,8 +5,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { RevisionCompactedError } from "../../store/errors.ts";
 import { decodeChange } from "../repository/lines.ts";
 import { BackupError } from "../errors.ts";
-import type { BackupMaker, BackupRecord, DeltaContent, SeenChanges, StateChange, StoredCoverage } from "../types.ts";
-import { asSeen, deltaRecord } from "../repository/test-support.ts";
+import type { BackupRecord, DeltaContent, SeenChanges, StateChange, StoredCoverage } from "../types.ts";
+import { asSeen, deltaRecord, type TestChange, testMaker } from "../repository/test-support.ts";
 import { Recorder, type Coverage } from "./recorder.ts";
 
 const start = Date.parse("2026-03-01T00:00:00Z");
@@ -15,7 +15,7 @@ const start = Date.parse("2026-03-01T00:00:00Z");
 class Bench {
   now = start;
   /** What the store has, in order. */
-  readonly #history: StateChange[] = [];
+  readonly #history: TestChange[] = [];
   #more = new EventTarget();
   readonly written: DeltaContent[] = [];
   /** What each of them held while it was written. */
@@ -35,10 +35,7 @@ class Bench {
 
   constructor(t: TestContext, { flushBytes = 1_000, maxRetries = 0, oldest = 1 } = {}) {
     this.#oldest = oldest;
-    const maker: BackupMaker = {
-      ...{ cluster: "orders", system: "coordinator", nodeId: "n1", version: "1" },
-      now: () => this.now,
-    };
+    const maker = { ...testMaker, now: () => this.now };
     this.recorder = new Recorder({
       source: {
         changes: (fromRevision, signal) => this.#changes(fromRevision, signal),
@@ -48,7 +45,7 @@ class Bench {
         markCovered: (coverage) => this.#markCovered(coverage),
       },
       maker,
-      stored: { revision: 10, at: new Date(start) },
+      stored: { backup: "full-1", revision: 10, at: new Date(start) },
       seenRevision: 10,
       intervalMilliseconds: () => Infinity,
       retries: () => ({ maxRetries, backoffMilliseconds: 1 }),

@@ -1,14 +1,16 @@
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { test, type TestContext } from "node:test";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node/test-support.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { until } from "../../../test/support/until.ts";
 import { BackupError } from "../errors.ts";
+import { branchTimeline } from "../identity.ts";
 import { type DrillResult, readLatestBackup, recordDrill, updateLatestBackup } from "../latest.ts";
 import { openRepository } from "../repository/open.ts";
+import { folderSettings, imageOf, testMaker } from "../repository/test-support.ts";
 import type { BackupRepository } from "../types.ts";
 import { embeddedSource } from "./embedded-source.ts";
 import { Failures } from "./failures.ts";
@@ -49,8 +51,8 @@ async function bench(t: TestContext, backup: Record<string, unknown> = {}) {
       create: true,
     });
     const writeFull = repository.writeFull.bind(repository);
-    repository.writeFull = (image, maker) =>
-      storage.broken === undefined ? writeFull(image, maker) : Promise.reject(storage.broken);
+    repository.writeFull = (...args) =>
+      storage.broken === undefined ? writeFull(...args) : Promise.reject(storage.broken);
     const session = await BackupSession.open({
       ...{ config: () => config, store, repository, failures, note, log, drill },
       source: embeddedSource({ store, file: join(directory, "store", "store.sqlite"), now }),
@@ -159,7 +161,7 @@ test("a row of failures is said once and counted each time; attempts come less a
 test("old backups go after each full one; the one that was verified stays", async (t) => {
   const { open, tick, clock, fulls, store, storage } = await bench(t, {
     retention: "10d",
-    keep: { daily: 2, weekly: 0, monthly: 0 },
+    keep: { minimum: 1, daily: 2, weekly: 0, monthly: 0 },
     delta: { enabled: false, retention: "1h" },
   });
   const session = await open();
@@ -176,11 +178,61 @@ test("old backups go after each full one; the one that was verified stays", asyn
   assert.ok(kept.length <= 4, kept.join(" "));
   assert.equal((await readLatestBackup(store)).stored.full, kept.length);
 
-  // Where there is no room for another one, those that are too old give it.
+  // Time without backups does not count, so a storage that stays full costs no backups.
   storage.broken = new BackupError("backup-storage-full", "the storage has no room");
   clock.now += 20 * day;
   await tick(session);
-  assert.deepEqual(await fulls(session), ["03-01T01:00", "03-07T01:00"]);
+  assert.deepEqual(await fulls(session), kept);
+});
+
+test("a clock that is 40 days ahead deletes nothing, and its timestamps do not outlast the correction", async (t) => {
+  const { open, tick, clock, fulls, store } = await bench(t, { keep: { minimum: 1 } });
+  const session = await open();
+  for (let passed = 0; passed < 5; passed += 1) {
+    await tick(session);
+    clock.now += day;
+  }
+  const before = await fulls(session);
+  clock.now += 40 * day;
+  await tick(session);
+  await session.makeFull();
+  clock.now -= 40 * day;
+  await tick(session);
+  assert.deepEqual((await fulls(session)).slice(0, 5), before);
+  const { covered_until: covered, last_success: success } = await readLatestBackup(store);
+  assert.deepEqual([covered, success], Array(2).fill(new Date(clock.now).toISOString()));
+});
+
+test("a new cluster stays out of another timeline, and one that was restored continues it", async (t) => {
+  const lost = await bench(t);
+  const original = await lost.open();
+  const parent = await original.makeFull();
+  await original.close();
+  const next = await bench(t);
+  next.clock.now += hour;
+  const location = relative(next.directory, join(lost.directory, "backups"));
+  await assert.rejects(next.open(location), {
+    code: "backup-other-timeline",
+    message: new RegExp(`another timeline, ${parent.timeline}.*restore\\.from.*backup\\.storage\\.prefix`),
+  });
+  await branchTimeline(next.store, { ancestors: [parent.timeline], backup: parent.id });
+  const child = await (await next.open(location)).makeFull();
+  assert.deepEqual([child.generation, child.ancestors, child.parent], [2, [parent.timeline], parent.id]);
+  assert.notEqual(child.timeline, parent.timeline);
+});
+
+test("a cluster whose disk was rolled back does not continue its timeline, even once its revision has caught up", async (t) => {
+  const { open, store, directory } = await bench(t);
+  const session = await open();
+  const { timeline, toRevision } = await session.makeFull();
+  await session.close();
+  const settings = folderSettings(join(directory, "backups"), { storage: { encryption: false } });
+  const ahead = imageOf(new Map(), toRevision + 20, new Date());
+  await (await openRepository(settings)).writeFull(ahead, { ...testMaker, timeline });
+  await assert.rejects(open(), /rolled back to revision/);
+  for (let count = 0; count < 30; count += 1)
+    await store.txn({ then: [{ operation: "put", key: "kv/a", value: "1" }] });
+  await assert.rejects(open(), { code: "backup-other-timeline" });
 });
 
 test("drills come on their schedule, counted from the first backup, and are written down", async (t) => {

@@ -91,12 +91,13 @@ test("lines hold entries and changes as they were", async () => {
   const change: StateChange = {
     revision: 7,
     at: 1_700_000_000_000,
+    earliest: 1_699_999_999_975,
     changes: [
       { key: "a", value: "1" },
       { key: "b", value: null },
     ],
   };
-  assert.deepEqual(asSeen(change).texts, ['[7,1700000000000,[["a","1"],["b",null]]]\n']);
+  assert.deepEqual(asSeen(change).texts, ['[7,1700000000000,[["a","1"],["b",null]],25]\n']);
   assert.deepEqual(changesIn(asSeen(change)), [change]);
   for (const line of ['["a"]', '["a",1]', '{"a":"b"}', "", '["a","b","c"]'])
     assert.throws(() => decodeEntry(line), line);
@@ -187,6 +188,7 @@ test("the password is the first line of its file", async () => {
 const changeOf = (revision: number, value: string): StateChange => ({
   revision,
   at: 1_700_000_000_000 + revision,
+  earliest: null,
   changes: [{ key: "kv/a", value }],
 });
 
@@ -219,7 +221,7 @@ test("gives back every change, whatever its characters and length", () => {
   );
 });
 
-test("changes that were seen together make the lines of format 1, wherever their texts are cut", () => {
+test("changes that were seen together make the lines of format 2, wherever their texts are cut", () => {
   const value = fc.option(fc.constantFrom("", '"],["', "\n\ud800", "\u{1f600}".repeat(3_000), "x".repeat(100_000)));
   const pairs = fc.array(fc.tuple(fc.string({ unit: "binary" }), value), { minLength: 1, maxLength: 4 });
   fc.assert(
@@ -230,7 +232,7 @@ test("changes that were seen together make the lines of format 1, wherever their
       encoded.add(lines);
       assert.deepEqual(
         linesOf(encoded),
-        revisions.map((own, index) => JSON.stringify([10 + index, 5_000, own])),
+        revisions.map((own, index) => JSON.stringify([10 + index, 5_000, own, null])),
       );
       const { length } = revisions;
       assert.deepEqual([encoded.count, encoded.firstRevision, encoded.lastRevision], [length, 10, 9 + length]);

@@ -10,7 +10,7 @@ import { BackupError } from "../errors.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { gather, only } from "./content.ts";
 import { FolderPlace } from "./folder.ts";
-import { openRepository } from "./open.ts";
+import { addPassword, openRepository } from "./open.ts";
 import { PlacedRepository } from "./repository.ts";
 import { sumOf } from "./state-digest.ts";
 import {
@@ -21,6 +21,7 @@ import {
   sortedEntries,
   testMaker,
   testPassword,
+  testTimeline,
 } from "./test-support.ts";
 
 const noon = new Date("2026-11-20T12:00:00Z");
@@ -40,6 +41,11 @@ test("what was stored comes back, encrypted in between", async () => {
     { ...full, id: "", digest: "", storedDigest: "", sizeBytes: 0, tookMilliseconds: 0 },
     {
       id: "",
+      format: 2,
+      ...testTimeline,
+      parent: null,
+      recordedAt: noon,
+      uncountedMilliseconds: 0,
       kind: "full",
       cluster: "orders",
       system: "coordinator",
@@ -175,19 +181,24 @@ test("how long nothing has changed is told by the key's owner alone", async () =
   const later = { backupId: "latest", at: new Date("2026-11-20T13:00:00Z") };
   const refused = /everything up to 2026-11-20T12:00:00.000Z can be restored/;
   await assert.rejects(repository.find(later), refused);
-  const coverage = { cluster: "orders", system: "coordinator", storedRevision: 10, revision: 12, at: later.at };
+  const { cluster, system, timeline } = testMaker;
+  const coverage = { cluster, system, timeline, storedRevision: 10, revision: 12, at: later.at };
   await repository.markCovered(coverage);
   const found = await repository.find(later);
   assert.deepEqual([found.full.id, found.revision], [full.id, 10]);
   assert.deepEqual((await repository.list()).problems, []);
 
-  const file = join(folder.path, "orders", "covered");
+  const file = join(folder.path, "orders", `covered-${timeline}`);
   const stored = readFileSync(file);
   assert.ok(isEncrypted(stored));
   using other = temporaryFolder();
   const foreign = await openRepository(folderSettings(other.path));
   await foreign.markCovered(coverage);
-  for (const bytes of [stored.subarray(0, -1), Buffer.alloc(0), readFileSync(join(other.path, "orders", "covered"))]) {
+  for (const bytes of [
+    stored.subarray(0, -1),
+    Buffer.alloc(0),
+    readFileSync(join(other.path, "orders", `covered-${timeline}`)),
+  ]) {
     writeFileSync(file, bytes);
     await assert.rejects(repository.find(later), refused);
   }
@@ -316,4 +327,30 @@ test("a replaced password opens the backups that were made before, and the old o
   await open("another password", ["neither", testPassword]);
   await open("another password");
   await assert.rejects(open(testPassword), isWrong);
+});
+
+test("an added password opens the backups too, until a password is replaced", async () => {
+  using folder = temporaryFolder();
+  const settings = (password: string, formerPasswords: string[] = []) =>
+    folderSettings(folder.path, { password, formerPasswords });
+  const repository = await openRepository(settings("old"));
+  const { id } = await repository.writeFull(imageOf(new Map([["kv/a", "1"]]), 10, noon), testMaker);
+  await addPassword({ ...settings("old"), create: false }, "new");
+  assert.equal((await (await openRepository(settings("new"))).list()).backups[0]?.id, id);
+  await openRepository(settings("rotated", ["new"]));
+  assert.deepEqual(readdirSync(join(folder.path, "orders", "passwords")), []);
+  await assert.rejects(openRepository(settings("old")), { code: "backup-wrong-key" });
+});
+
+test("encrypted backups in format 1, as release 75ab182 wrote them, still restore", async () => {
+  const defaults = { path: join(import.meta.dirname, "fixtures"), prefix: "format-1" };
+  const repository = await openRepository(folderSettings("", { defaults, create: false }));
+  const keysAt = async (at?: Date) => {
+    const point = await repository.find({ backupId: "latest", at });
+    assert.equal(point.full.timeline, "legacy");
+    const entries = await allEntries((await repository.open(point)).entries());
+    return entries.filter(({ key }) => key.startsWith("kv/")).map(({ key, value }) => `${key}=${value}`);
+  };
+  assert.deepEqual(await keysAt(), ["kv/a=3", "kv/b=2", "kv/c=4"]);
+  assert.deepEqual(await keysAt(new Date("2026-12-26T23:06:01.757Z")), ["kv/a=1", "kv/b=2"]);
 });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { BackupError } from "../errors.ts";
 import type { BackupListing, BackupRecord, RestoreRequest, StoredCoverage } from "../types.ts";
-import { chainEnd, chooseChain } from "./restore-point.ts";
-import { deltaRecord, fullRecord, listing } from "./test-support.ts";
+import { chainEnd } from "./chain.ts";
+import { findRestorePoint } from "./restore-point.ts";
+import { deltaRecord, fullRecord, listing, testTimeline } from "./test-support.ts";
 
 const now = new Date("2026-11-21T20:00:00Z");
 const time = (text: string): string => `2026-11-21T${text}:00Z`;
@@ -16,160 +16,194 @@ const second = deltaRecord(span("06:00", "12:01"), [151, 203]);
 const third = deltaRecord(span("12:01", "13:00"), [204, 220]);
 const all = listing(early, first, second, late, third);
 
-function chosen(backups: BackupListing, request: RestoreRequest, coverage?: StoredCoverage): string[] {
-  const { full, deltas } = chooseChain(backups, request, now, coverage);
-  return [full.id, ...deltas.map(({ id }) => id)];
+const latest = { backupId: "latest" };
+const at = (text: string): RestoreRequest => ({ ...latest, at: new Date(time(text)) });
+
+/** Every delta has one write at its start and one at its end, with exact times. */
+function find(backups: BackupListing, request: RestoreRequest, coverage?: StoredCoverage) {
+  const write = (revision: number, at: number) => ({
+    revision,
+    at,
+    earliest: at,
+    changes: [{ key: "kv/a", value: "1" }],
+  });
+  return findRestorePoint(backups, request, {
+    now,
+    coverageOf: () => Promise.resolve(coverage),
+    changesOf: ({ fromRevision, toRevision, fromTime, toTime }) =>
+      ReadableStream.from([write(fromRevision, +fromTime + 1), write(toRevision, +toTime)]),
+  });
 }
 
-function ids(...records: readonly BackupRecord[]): string[] {
-  return records.map(({ id }) => id);
-}
-
-function refusal(backups: BackupListing, request: RestoreRequest): { code: string; message: string } {
-  try {
-    chosen(backups, request);
-  } catch (error) {
-    const { code, message } = error as BackupError;
-    return { code, message };
-  }
-  throw new Error("it was not refused");
-}
-
-test("latest is the newest full backup with all changes since", () => {
-  assert.deepEqual(chosen(all, { backupId: "latest" }), ids(late, second, third));
-  assert.deepEqual(chosen(listing(early), { backupId: "latest" }), ids(early));
-});
-
-test("an id is that full backup alone", () => {
-  assert.deepEqual(chosen(all, { backupId: early.id }), ids(early));
-});
-
-test("a time takes the newest full backup before it, and the changes up to it", () => {
-  const at = (text: string): RestoreRequest => ({ backupId: "latest", at: new Date(time(text)) });
-  assert.deepEqual(chosen(all, at("02:00")), ids(early));
-  assert.deepEqual(chosen(all, at("05:00")), ids(early, first));
-  assert.deepEqual(chosen(all, at("11:59")), ids(early, first, second));
-  assert.deepEqual(chosen(all, at("12:30")), ids(late, second, third));
+async function assertChain(found: ReturnType<typeof find>, ...expected: readonly BackupRecord[]): Promise<void> {
+  const { full, deltas } = await found;
   assert.deepEqual(
-    chosen(all, { backupId: early.id, at: new Date(time("12:30")) }),
-    ids(early, first, second, third),
-    "from the full backup that is named",
+    [full, ...deltas].map(({ id }) => id),
+    expected.map(({ id }) => id),
   );
+}
+
+test("latest is the newest full backup with all changes since, and an id is that backup alone", async () => {
+  await assertChain(find(all, latest), late, second, third);
+  await assertChain(find(listing(early), latest), early);
+  await assertChain(find(all, { backupId: early.id }), early);
 });
 
-test("segments of two leaders overlap: those are taken that go furthest", () => {
+test("a time takes the newest full backup before it, and the changes up to it", async () => {
+  await assertChain(find(all, at("02:00")), early);
+  await assertChain(find(all, at("05:00")), early, first);
+  await assertChain(find(all, at("11:59")), early, first, second);
+  await assertChain(find(all, at("12:30")), late, second, third);
+  await assertChain(find(all, { ...at("12:30"), backupId: early.id }), early, first, second, third);
+});
+
+test("a revision is restored exactly, or refused with the range that exists", async () => {
+  const revision = (wanted: number) => find(all, { ...latest, revision: wanted });
+  await assertChain(revision(160), early, first, second);
+  assert.equal((await revision(160)).revision, 160);
+  await assert.rejects(revision(99), /the earliest revision that can be restored is 100/);
+  await assert.rejects(revision(221), /the last one is 220/);
+});
+
+test("of the overlapping deltas of two leaders, those that go furthest are taken", async () => {
   const longer = deltaRecord(span("02:00", "05:00"), [101, 180]);
   const within = deltaRecord(span("02:00", "03:00"), [105, 110]);
   const across = deltaRecord(span("03:00", "07:00"), [170, 190]);
-  assert.deepEqual(
-    chosen(listing(early, first, longer, within, across), { backupId: "latest" }),
-    ids(early, longer, across),
+  await assertChain(find(listing(early, first, longer, within, across), latest), early, longer, across);
+});
+
+test("a delta is only applied after its parent, even if another delta covers the same revisions", async () => {
+  const parent = deltaRecord(span("02:00", "03:00"), [101, 120], { parent: early.id });
+  const child = deltaRecord(span("03:00", "07:00"), [121, 190], { parent: parent.id });
+  await assertChain(find(listing(early, first, parent, child), latest), early, parent, child);
+  await assert.rejects(
+    find(listing(early, first, child), latest),
+    new RegExp(`${parent.id}, the parent of ${child.id}, is missing`),
   );
 });
 
-test("changes of a former life of the cluster and of other clusters aren't taken", () => {
-  const former = deltaRecord(span("03:00", "04:00"), [201, 250]);
-  const other = deltaRecord(span("12:00", "12:30"), [201, 210], { cluster: "payments" });
-  assert.deepEqual(chosen(listing(early, former, late, other), { backupId: "latest" }), ids(late));
+test("timelines and clusters are never mixed", async () => {
+  const child = { timeline: "00000000000000b2", generation: 2, ancestors: [testTimeline.timeline] };
+  const restored = fullRecord(time("14:00"), 203, child);
+  const other = deltaRecord(span("14:00", "14:30"), [204, 210], { ...child, cluster: "payments" });
+  const both = listing(...all.backups, restored, other);
+  const owner = { cluster: "orders", system: "coordinator" };
+  await assertChain(find(both, { ...latest, owner }), restored);
+  await assertChain(find(both, { ...at("12:30"), owner }), late, second, third);
+  await assertChain(find(both, { ...latest, timeline: testTimeline.timeline }), late, second, third);
+  await assert.rejects(find(both, latest), { code: "backup-other-timeline" });
+  await assert.rejects(find(both, { ...latest, timeline: "legacy" }), /there is no timeline legacy here, only 0+b2/);
 });
 
-test("missing changes are told, with what can be restored", () => {
-  const { code, message } = refusal(listing(early, third), { backupId: "latest" });
-  assert.equal(code, "backup-gap");
-  assert.match(
-    message,
-    /^the changes of revisions 101 to 203 are missing \(2026-11-21T02:00:00\.000Z to 2026-11-21T12:01/,
-  );
-  assert.match(message, /what can be restored is the state of 2026-11-21T02:00:00\.000Z/);
-  const at = refusal(listing(early, first, late), { backupId: "latest", at: new Date(time("08:00")) });
-  assert.equal(at.code, "backup-gap");
-  assert.match(at.message, /the changes of revisions 151 to 199 are missing/);
+test("format 1: an empty cluster that wrote after a lost one does not pass for latest", async () => {
+  const legacy = (record: BackupRecord) => ({ ...record, format: 1 as const, timeline: "legacy", generation: 0 });
+  const mixed = listing(...[early, first, fullRecord(time("08:00"), 4)].map(legacy));
+  await assert.rejects(find(mixed, latest), /unrelated timelines: legacy-1 .*legacy-2/);
+  await assertChain(find(mixed, { ...latest, timeline: "legacy-1" }), early, first);
+  await assertChain(find(mixed, at("05:00")), early, first);
 });
 
-test("a time that isn't covered is told", () => {
-  const before = refusal(all, { backupId: "latest", at: new Date(time("01:00")) });
-  assert.equal(before.code, "backup-not-found");
-  assert.match(before.message, /the earliest time that can be restored is 2026-11-21T02:00:00\.000Z/);
-  const after = refusal(all, { backupId: "latest", at: new Date(time("14:00")) });
-  assert.equal(after.code, "backup-not-found");
-  assert.match(after.message, /everything up to 2026-11-21T13:00:00\.000Z can be restored/);
+test("missing changes are reported, with what can be restored", async () => {
+  await assert.rejects(find(listing(early, third), latest), {
+    code: "backup-gap",
+    message:
+      /^the changes of revisions 101 to 203 are missing \(2026-11-21T02:00:00\.000Z to 2026-11-21T12:01.*the state of 2026-11-21T02:00:00\.000Z/,
+  });
+  await assert.rejects(find(listing(early, first, late), at("08:00")), {
+    code: "backup-gap",
+    message: /151 to 200 are missing/,
+  });
 });
 
-test("changes that a full backup has already say how long nothing came after them", () => {
+test("a time out of range is refused with the range", async () => {
+  const code = "backup-not-found";
+  await assert.rejects(find(all, at("01:00")), {
+    code,
+    message: /earliest time that can be restored is 2026-11-21T02:00:00/,
+  });
+  await assert.rejects(find(all, at("14:00")), {
+    code,
+    message: /everything up to 2026-11-21T13:00:00\.000Z can be restored/,
+  });
+});
+
+test("a delta that ends at the revision of a full backup says how long nothing came after it", async () => {
   const same = deltaRecord(span("06:00", "13:00"), [151, 200]);
   const further = deltaRecord(span("06:00", "13:00"), [151, 201]);
-  const at = (text: string): RestoreRequest => ({ backupId: "latest", at: new Date(time(text)) });
-  assert.deepEqual(chosen(listing(late, same), at("13:00")), ids(late));
-  assert.equal(refusal(listing(late, same), at("13:01")).code, "backup-not-found");
-  assert.equal(refusal(listing(late), at("12:30")).code, "backup-not-found");
-  assert.deepEqual(chosen(listing(late, further), at("13:00")), ids(late, further));
+  await assertChain(find(listing(late, same), at("13:00")), late);
+  await assert.rejects(find(listing(late, same), at("13:01")), { code: "backup-not-found" });
+  await assert.rejects(find(listing(late), at("12:30")), { code: "backup-not-found" });
+  await assertChain(find(listing(late, further), at("13:00")), late, further);
 });
 
-test("a time after the last change is covered where nothing has changed up to it", () => {
-  const request: RestoreRequest = { backupId: "latest", at: new Date(time("14:00")) };
-  const owner = { cluster: late.cluster, system: late.system };
-  const coverage: StoredCoverage = { ...owner, storedRevision: 220, revision: 240, at: new Date(time("14:30")) };
-  const covered = (changes: Partial<StoredCoverage>, backups = all, wanted = request): (() => string[]) => {
-    return () => chosen(backups, wanted, { ...coverage, ...changes });
-  };
-  assert.deepEqual(covered({})(), ids(late, second, third));
+test("a time after the last change is covered if nothing has changed up to it", async () => {
+  const { cluster, system, timeline } = late;
+  const coverage = { cluster, system, timeline, storedRevision: 220, revision: 240, at: new Date(time("14:30")) };
+  const covered = (changes: Partial<StoredCoverage>, backups = all, wanted = at("14:00")) =>
+    find(backups, wanted, { ...coverage, ...changes });
+  await assertChain(covered({}), late, second, third);
   const full = fullRecord(time("13:30"), 230);
-  assert.deepEqual(covered({}, listing(early, late, second, third, full))(), ids(full), "a full backup made meanwhile");
+  await assertChain(covered({}, listing(early, late, second, third, full)), full);
 
   const refused = (until: string) => new RegExp(`everything up to 2026-11-21T${until}:00.000Z can be restored`);
-  assert.throws(covered({}, all, { ...request, at: new Date(time("15:00")) }), refused("14:30"));
-  assert.throws(covered({ cluster: "other" }), refused("13:00"));
-  assert.throws(covered({ at: new Date(time("12:30")) }), refused("13:00"), "of a former life");
-  assert.throws(covered({ revision: 219, storedRevision: 210 }), refused("13:00"), "older than the last change");
-  assert.throws(covered({}, listing(early, first, second, late)), refused("12:01"), "the last changes are missing");
+  await assert.rejects(covered({}, all, at("15:00")), refused("14:30"));
+  await assert.rejects(covered({ cluster: "other" }), refused("13:00"));
+  await assert.rejects(covered({ at: new Date(time("12:30")) }), refused("13:00"));
+  await assert.rejects(covered({ revision: 219, storedRevision: 210 }), { code: "backup-uncertain-time" });
+  await assert.rejects(covered({}, listing(early, first, second, late)), refused("12:01"));
 });
 
-test("ids that are none are told", () => {
-  assert.match(refusal(listing(), { backupId: "latest" }).message, /^there is no full backup here/);
-  assert.match(refusal(all, { backupId: "full-x" }).message, new RegExp(`the newest ones are ${early.id}, ${late.id}`));
-  const delta = refusal(all, { backupId: first.id });
-  assert.equal(delta.code, "backup-config");
-  assert.match(delta.message, /holds changes only: name a full backup, or latest with the time 2026-11-21T06:00/);
-  assert.equal(refusal(all, { backupId: "latest", at: new Date("soon") }).code, "backup-config");
-  assert.equal(refusal(all, { backupId: late.id, at: new Date(time("03:00")) }).code, "backup-not-found");
+test("ids that name no full backup are refused", async () => {
+  await assert.rejects(find(listing(), latest), /there is no full backup here/);
+  await assert.rejects(find(all, { backupId: "full-x" }), new RegExp(`the newest ones are ${early.id}, ${late.id}`));
+  await assert.rejects(find(all, { backupId: first.id }), { code: "backup-config", message: /holds changes only/ });
+  await assert.rejects(find(all, { ...latest, at: new Date("soon") }), { code: "backup-config" });
+  await assert.rejects(find(all, { ...at("03:00"), backupId: late.id }), { code: "backup-not-found" });
 });
 
-test("a backup of a time that has not come is refused", () => {
-  const future = fullRecord("2026-11-21T20:05:01Z", 300);
-  assert.equal(refusal(listing(future), { backupId: "latest" }).code, "backup-from-future");
-  assert.match(refusal(listing(future), { backupId: future.id }).message, new RegExp(`^backup ${future.id} is of `));
-  assert.deepEqual(chosen(listing(fullRecord("2026-11-21T20:05:00Z", 300)), { backupId: "latest" }).length, 1);
+test("backups from a clock that was ahead are ordered by revision, and times during that period are refused", async () => {
+  const future = "2026-12-31T00:00:00Z";
+  const jump = deltaRecord([time("06:00"), future], [151, 160]);
+  const misdated = deltaRecord([future, "2026-12-31T01:00:00Z"], [161, 170]);
+  const corrected = fullRecord(time("12:00"), 170);
+  const backups = listing(early, first, jump, misdated, fullRecord(future, 165), corrected);
+  await assertChain(find(backups, latest), corrected);
+  await assertChain(find(backups, at("05:00")), early, first);
+  await assert.rejects(find(backups, at("08:00")), { code: "backup-uncertain-time", message: /a clock was wrong/ });
+  assert.match((await find(listing(early, first, jump), latest)).warnings.join(), /is dated in the future/);
 });
 
-test("a backup that can't be read isn't passed over where it would go further", () => {
+test("a backup from a clock that was behind is not taken for an earlier time", async () => {
+  const misdated = fullRecord("2026-10-01T00:00:00Z", 300);
+  await assertChain(find(listing(...all.backups, misdated), latest), misdated);
+  await assert.rejects(find(listing(...all.backups, misdated), at("05:00")), /a clock was wrong/);
+});
+
+test("an unreadable backup is not skipped if it would go further", async () => {
   const broken = (record: BackupRecord, ...backups: readonly BackupRecord[]): BackupListing => ({
-    backups,
+    ...listing(...backups),
     problems: [{ id: record.id, code: "backup-damaged", reason: `backup ${record.id} is damaged` }],
   });
-  const latest = { backupId: "latest" };
-  assert.match(refusal(broken(late, early), latest).message, new RegExp(`^backup ${late.id} is damaged; without it `));
+  const damaged = { code: "backup-damaged" };
+  await assert.rejects(find(broken(late, early), latest), new RegExp(`backup ${late.id} is damaged; without it `));
   const { backups, problems } = broken(third, early, first, second);
   const unfinished = problems.map((problem) => ({ ...problem, code: "backup-unfinished" as const }));
-  assert.deepEqual(chosen({ backups, problems: unfinished }, latest), ids(early, first, second), "it was never whole");
-  assert.match(refusal(broken(early), latest).message, new RegExp(`^backup ${early.id} is damaged$`));
-  assert.equal(refusal(broken(third, early, first, second), latest).code, "backup-damaged");
-  assert.equal(refusal(broken(early, late), { backupId: early.id }).code, "backup-damaged");
-  assert.deepEqual(chosen(broken(early, late), latest), ids(late), "an older one is not needed");
-  const at = { backupId: "latest", at: new Date(time("05:00")) };
-  assert.equal(refusal(broken(first, early, second, late), at).code, "backup-damaged");
-  assert.deepEqual(chosen(broken(late, early, first), at), ids(early, first), "a later one is not needed");
+  await assertChain(find({ backups, problems: unfinished }, latest), early, first, second);
+  await assert.rejects(find(broken(early), latest), damaged);
+  await assert.rejects(find({ backups, problems }, latest), damaged);
+  await assert.rejects(find(broken(early, late), { backupId: early.id }), damaged);
+  await assertChain(find(broken(early, late), latest), late);
+  await assert.rejects(find(broken(first, early, second, late), at("05:00")), damaged);
+  await assertChain(find(broken(late, early, first), at("05:00")), early, first);
 });
 
-test("changes go on from the newest full backup to the first gap; a former life of the cluster is older", () => {
-  const full = fullRecord(time("12:00"), 100);
-  const former = [fullRecord(time("02:00"), 5_000), deltaRecord(span("02:00", "03:00"), [5_001, 9_000])];
+test("a timeline continues from its newest full backup, up to the first gap", () => {
   assert.equal(chainEnd([]), undefined);
-  assert.equal(chainEnd([...former, full])?.revision, 100);
   const deltas = [
     deltaRecord(span("11:59", "12:10"), [90, 120]),
     deltaRecord(span("12:05", "12:12"), [110, 115]),
     deltaRecord(span("12:10", "12:20"), [121, 130]),
     deltaRecord(span("12:20", "12:30"), [132, 140]),
   ];
-  assert.equal(chainEnd([...former, full, ...deltas.reverse()])?.revision, 130);
+  assert.equal(chainEnd(listing(fullRecord(time("12:00"), 100), ...deltas).backups)?.toRevision, 130);
 });

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { BackupRecord } from "../types.ts";
-import { chooseChain } from "./restore-point.ts";
-import { abandoned, backupsToRemove, expiredBackups, type RetentionPolicy } from "./retention.ts";
+import { chainUpTo, longestChain } from "./chain.ts";
+import { expiredBackups, type RetentionPolicy, uncountedUntil } from "./retention.ts";
 import { deltaRecord, fullRecord, listing } from "./test-support.ts";
 
 const hour = 3_600_000;
@@ -11,7 +11,20 @@ const day = 24 * hour;
 const now = new Date("2026-11-21T20:00:00Z");
 const ago = (milliseconds: number): Date => new Date(Number(now) - milliseconds);
 
-const policy: RetentionPolicy = { retention: 30 * day, daily: 7, weekly: 4, monthly: 1, deltaRetention: 2 * day };
+// With a yearly schedule no interval here skips a slot.
+const base = { schedule: "@yearly", minimum: 1 };
+const policy: RetentionPolicy = {
+  ...base,
+  retention: 30 * day,
+  daily: 7,
+  weekly: 4,
+  monthly: 1,
+  deltaRetention: 2 * day,
+};
+
+function backupsToRemove(backups: readonly BackupRecord[], options: Parameters<typeof expiredBackups>[1]) {
+  return expiredBackups(listing(...backups), options).map((id) => ({ id }));
+}
 
 /** A full backup every night at 2, the youngest of today. */
 function nightly(days: number): BackupRecord[] {
@@ -46,7 +59,7 @@ test("nothing that is older than the retention stays, but for the newest and the
   const verified = backups[0]?.id ?? "";
   const wide = { weekly: 100, monthly: 100, retention: 5 * day };
   assert.deepEqual(daysKept(backups, wide, verified), ["09-23", "11-17", "11-18", "11-19", "11-20", "11-21"]);
-  const old = fullRecord(ago(400 * day), 5);
+  const old = fullRecord(ago(300 * day), 5);
   assert.deepEqual(backupsToRemove([old], { policy, now, verified: null }), []);
 });
 
@@ -57,41 +70,46 @@ test("all full backups of the time in which any minute can be restored stay, and
     now,
     verified: null,
   });
-  assert.deepEqual(removed, [{ id: backups[0]?.id, reason: "not one of those that backup.keep asks for" }]);
+  assert.deepEqual(removed, [{ id: backups[0]?.id }]);
 });
 
 test("changes go with their full backup, or when they are too old", () => {
   const lost = deltaRecord([ago(101 * hour), ago(100 * hour)], [1, 10]);
   const older = fullRecord(ago(90 * hour), 20);
   const tooOld = deltaRecord([ago(90 * hour), ago(80 * hour)], [21, 30]);
-  const base = fullRecord(ago(60 * hour), 40);
+  const last = fullRecord(ago(60 * hour), 40);
   const across = deltaRecord([ago(61 * hour), ago(59 * hour)], [35, 45]);
   const used = deltaRecord([ago(59 * hour), ago(1 * hour)], [46, 60]);
-  const backups = [lost, older, tooOld, base, across, used];
-  assert.deepEqual(backupsToRemove(backups, { policy, now, verified: null }), [
-    { id: lost.id, reason: "no full backup before it is left" },
-    { id: tooOld.id, reason: "older than backup.delta.retention" },
-  ]);
+  const backups = [lost, older, tooOld, last, across, used];
+  assert.deepEqual(backupsToRemove(backups, { policy, now, verified: null }), [{ id: lost.id }, { id: tooOld.id }]);
 });
 
-test("clusters in one place are judged each by itself, and the config says how", () => {
-  const mine = nightly(60);
-  const other = fullRecord(ago(20 * day), 5, { cluster: "payments" });
-  const backup = {
-    enabled: true,
-    schedule: "0 2 * * *",
-    retention: "30d",
-    keep: { daily: 7, weekly: 4, monthly: 1 },
-    delta: { enabled: true, interval: "1m", retention: "2d" },
-    drill: { enabled: true, schedule: "0 4 * * 0", timeout: "30m" },
-    storage: { type: "filesystem" as const, encryption: true },
+test("the minimum number of backups stays, however old they are", () => {
+  const changes = { retention: hour, daily: 1, weekly: 0, monthly: 0, deltaRetention: hour, minimum: 3 };
+  assert.deepEqual(daysKept(nightly(10), changes, null), ["11-19", "11-20", "11-21"]);
+});
+
+test("a jump of the clock does not count as age, also when the clock stays wrong", () => {
+  const schedule = "0 2 * * *";
+  const backups = nightly(20);
+  const wide = { ...policy, schedule, daily: 100 };
+  const expiredAt = (days: number) => {
+    const time = new Date(Date.parse("2026-11-21T02:00:00Z") + days * day);
+    const uncountedMilliseconds = uncountedUntil(time, backups.at(-1), schedule);
+    backups.push(fullRecord(time, 2_000 + backups.length, { uncountedMilliseconds }));
+    return expiredBackups(listing(...backups), { policy: wide, now: time, verified: null });
   };
-  const expired = expiredBackups([...mine, other], { backup, now, verified: null });
-  assert.ok(!expired.includes(other.id));
-  assert.deepEqual(
-    expired,
-    backupsToRemove(mine, { policy, now, verified: null }).map(({ id }) => id),
-  );
+  // The oldest backup is 19 days old, and expires after 11 more days on schedule.
+  for (let days = 40; days <= 51; days += 1) assert.deepEqual(expiredAt(days), []);
+  assert.deepEqual(expiredAt(52), [backups[0]?.id]);
+});
+
+test("the deltas of a full backup that cannot be read at the moment stay", () => {
+  const archived = fullRecord(ago(3 * hour), 10);
+  const delta = deltaRecord([ago(3 * hour), ago(2 * hour)], [11, 20]);
+  const problems = [{ id: archived.id, code: "backup-archived" as const, reason: "" }];
+  const backups = [delta, fullRecord(ago(hour), 30)];
+  assert.deepEqual(expiredBackups({ backups, problems }, { policy, now, verified: null }), []);
 });
 
 /** Full backups at any times, and changes without a gap from the first one on. */
@@ -116,6 +134,8 @@ const history = fc
   });
 
 const policies = fc.record({
+  schedule: fc.constant(base.schedule),
+  minimum: fc.constant(base.minimum),
   retention: fc.integer({ min: 1, max: 40 }).map((days) => days * day),
   daily: fc.integer({ min: 1, max: 10 }),
   weekly: fc.integer({ min: 0, max: 5 }),
@@ -143,10 +163,10 @@ test("property: what has to stay stays, and any minute of the window is restored
       if (Number(now) - Number(at) > anyPolicy.deltaRetention) continue;
       const before = reached(backups, at);
       if (before === undefined) continue;
-      const base = fulls
+      const first = fulls
         .filter(({ toTime }) => toTime <= at)
         .reduce((one, other) => (one.toTime > other.toTime ? one : other));
-      if (Number(base.toTime) < Number(now) - anyPolicy.retention) continue;
+      if (Number(first.toTime) < Number(now) - anyPolicy.retention) continue;
       assert.deepEqual(reached(left, at), before, `${at.toISOString()} can't be restored as before`);
     }
   });
@@ -155,12 +175,12 @@ test("property: what has to stay stays, and any minute of the window is restored
 
 /** The backups that a time is restored from; undefined where it can't be. */
 function reached(backups: readonly BackupRecord[], at: Date): string[] | undefined {
-  try {
-    const { full, deltas } = chooseChain(listing(...backups), { backupId: "latest", at }, now);
-    return [full.id, ...deltas.map(({ id }) => id)];
-  } catch {
-    return undefined;
-  }
+  const ordered = listing(...backups).backups;
+  const full = ordered.findLast(({ kind, toTime }) => kind === "full" && toTime <= at);
+  if (full === undefined) return undefined;
+  const longest = longestChain(full, ordered);
+  const last = longest.deltas.find(({ toTime }) => toTime >= at);
+  return last && [full, ...chainUpTo(longest, last.toRevision).deltas].map(({ id }) => id);
 }
 
 test("what a node left half-made goes when nobody can be at it any more", () => {
@@ -171,5 +191,8 @@ test("what a node left half-made goes when nobody can be at it any more", () => 
     problem(young, "backup-unfinished"),
     problem(old, "backup-damaged"),
   ];
-  assert.deepEqual(abandoned(problems, new Date("2026-11-21T13:00:00Z")), [old]);
+  assert.deepEqual(
+    expiredBackups({ backups: [], problems }, { policy, now: new Date("2026-11-21T13:00:00Z"), verified: null }),
+    [old],
+  );
 });

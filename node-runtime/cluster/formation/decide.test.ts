@@ -209,3 +209,15 @@ test("a lone node founds at once", () => {
   const second = decideStart({ own: { kind: "prepared", formation }, view: alone, answers: [] });
   assert.deepEqual(second, { kind: "found", initialCluster: initialClusterOf(members.slice(0, 1)) });
 });
+
+test("with restore, only the first member restores, and only if every member says that it has no data", () => {
+  const decide = (nodeView: typeof view, answers: PeerAnswer[]) =>
+    decideStart({ own: { kind: "fresh" }, view: nodeView, answers, restores: true }).kind;
+  const says = (id: string, state: PeerReport["state"]) => answered(reportOf(id, { state }));
+  const [first = "", second = "", third = ""] = members.map(({ id }) => id);
+  const silent: PeerAnswer = { id: third, apiUrl: apiUrlOf(third), outcome: { kind: "unreachable", detail: "down" } };
+  assert.equal(decide(viewFor(first), [says(second, "fresh"), says(third, "fresh")]), "restore");
+  assert.equal(decide(viewFor(second), [says(first, "fresh"), says(third, "fresh")]), "wait");
+  assert.equal(decide(viewFor(first), [says(second, "fresh"), silent]), "wait");
+  assert.equal(decide(viewFor(first), [says(second, "fresh"), says(third, "member")]), "join");
+});

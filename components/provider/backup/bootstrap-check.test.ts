@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { backupConflict } from "@quorumkit/schema";
+import { bootstrapCheck } from "./bootstrap-check.ts";
+import type { MembersState } from "./member-storage.ts";
+import type { BackupsFinding } from "./read-backups.ts";
+
+const plain = { config: { backup: { enabled: true } }, randomPassword: true, members: {} };
+const restoring = { ...plain, config: { ...plain.config, restore: { from: "s3://backups/orders" } } };
+const empty: MembersState = { hasData: false, reasons: [] };
+const running: MembersState = { hasData: true, reasons: [] };
+const refused: BackupsFinding = { kind: "refused", code: "backup-wrong-key", message: "wrong password" };
+
+/** The failures and log lines of a check. */
+async function check(members: MembersState, finding: BackupsFinding, news: object, olds?: object): Promise<string[]> {
+  const lines: string[] = [];
+  const handler = bootstrapCheck({
+    inspectMembers: () => Promise.resolve(members),
+    readBackups: () => Promise.resolve(finding),
+  });
+  const log = (severity: string, message: string) => Promise.resolve(void lines.push(`${severity}: ${message}`));
+  const failures = await handler.check?.({ urn: "", log, signal: new AbortController().signal }, olds && { ...olds }, {
+    ...news,
+  });
+  return [...lines, ...(failures ?? []).map(({ reason }) => `error: ${reason}`)];
+}
+
+test("a new cluster names its backup, or fails with the cause", async () => {
+  assert.deepEqual(await check(empty, { kind: "ok", summary: "restores x", warnings: [] }, restoring), [
+    "info: restores x",
+  ]);
+  assert.deepEqual(await check(empty, refused, restoring), ["error: restore would fail: wrong password"]);
+});
+
+test("backups that cannot be read from here give a warning, never a promise", async () => {
+  const [line = ""] = await check(empty, refused, { ...restoring, unreachable: "/mnt is not on this host" });
+  assert.match(line, /^warning: the backups could not be checked from here: \/mnt is not on this host/);
+});
+
+test("restore cannot fail a cluster that has data", async () => {
+  assert.deepEqual(await check(running, refused, restoring, restoring), []);
+  assert.match((await check(running, refused, restoring, plain)).join(), /^warning: restore has no effect/);
+});
+
+test("a running cluster's conflict is a warning, and adding restore to it is an error", async () => {
+  const blocked = { hasData: true, reasons: [backupConflict] };
+  assert.match((await check(blocked, refused, plain, plain)).join(), /^warning: backups are stopped/);
+  assert.match((await check(blocked, refused, restoring, plain)).join(), /^error: restore cannot replace a cluster/);
+});
