@@ -239,9 +239,9 @@ function damagesOf(of: Stored): Damage[] {
       reason: /^the record of backup .* is damaged: it is that of full-/,
     }),
     damage("format from the future", {
-      damage: (copy) => inFormat(copy, copy.newer, 2),
+      damage: (copy) => inFormat(copy, copy.newer, 3),
       code: "backup-from-future",
-      reason: /has format 2, which is newer than this release knows \(1\): use the release that made it/,
+      reason: /has format 3, which is newer than this release knows \(2\): use the release that made it/,
     }),
     damage("a bit of the changes flipped", {
       damage: (copy) => {
@@ -299,11 +299,10 @@ const damages: Damage[] = [
     reason: /revision 999 is not in its place/,
   },
   {
-    name: "a time that has not come",
+    name: "a record with a timeline that is none",
     of: encrypted,
-    damage: (copy) => rewrite(copy, copy.newer, { changes: { toTime: ago(-10) } }),
-    code: "backup-from-future",
-    reason: /which has not come yet: set this machine's clock/,
+    damage: (copy) => rewrite(copy, copy.newer, { changes: { timeline: "../other" } }),
+    reason: /is damaged: timeline/,
   },
   {
     name: "of another cluster",

@@ -14,7 +14,7 @@ import { throwawayConfig } from "../../node-runtime/backup/restore/throwaway-nod
 import { testConfig } from "../../node-runtime/node/test-support.ts";
 import { askJson } from "../support/ask.ts";
 import { makePlace, nodeCommand, spawnNode, type NodePlace, nodeEnvironment } from "../support/running-cluster.ts";
-import { backUpMap, makeBackupFolder, runProcess, smallDisk, type BackupFolder } from "./restore-support.ts";
+import { backUpMap, makeBackupFolder, makerOf, runProcess, smallDisk, type BackupFolder } from "./restore-support.ts";
 import { folderFor } from "../support/temporary.ts";
 
 const keys = 500;
@@ -58,10 +58,17 @@ for (const engine of ["embedded", "etcd"]) {
     const repository = await folder.open();
     const changes = [{ revision: 101, at: at.getTime() + 30_000, changes: [{ key: "kv/key-1", value: null }] }];
     const toTime = new Date(at.getTime() + 30_000);
-    const maker = { cluster: "test", system: "coordinator", nodeId: "node-1", version: "0", now: Date.now };
     await repository.writeDelta(
-      { fromRevision: 101, toRevision: 101, fromTime: at, toTime, changes: [encodedChanges(changes)] },
-      maker,
+      {
+        fromRevision: 101,
+        toRevision: 101,
+        fromTime: at,
+        toTime,
+        recordedAt: toTime,
+        parent: full.id,
+        changes: [encodedChanges(changes)],
+      },
+      makerOf(),
     );
     await repository.close();
     const { code, errors, document, result } = await drill("--config", file, "--dir", spare);

@@ -6,11 +6,11 @@ import assert from "node:assert/strict";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { encodedChanges, imageOf } from "../../node-runtime/backup/repository/test-support.ts";
+import { encodedChanges, imageOf, type TestChange } from "../../node-runtime/backup/repository/test-support.ts";
 import { buildState, type BuiltState } from "../../node-runtime/backup/restore/build.ts";
 import { embeddedStateAt, etcdStateAt } from "../../node-runtime/backup/restore/read-back.ts";
 import { revisionBeyond } from "../../node-runtime/backup/restore/restore-data.ts";
-import type { BackupRepository, StateChange, StateEntry } from "../../node-runtime/backup/types.ts";
+import type { BackupRepository, StateEntry } from "../../node-runtime/backup/types.ts";
 import { locateEtcd } from "../../node-runtime/etcd/binary.ts";
 import { startPrivateEtcd } from "../../node-runtime/backup/restore/private-etcd.ts";
 import { testConfig } from "../../node-runtime/node/test-support.ts";
@@ -124,7 +124,7 @@ async function makeHistory(t: TestContext, random: Generator): Promise<History> 
   for (let segment = 1 + random.below(5); segment > 0; segment -= 1) {
     const fromRevision = revision + 1;
     const fromTime = new Date(at);
-    const changes: StateChange[] = [];
+    const changes: TestChange[] = [];
     for (let count = 1 + random.below(25); count > 0; count -= 1) {
       revision += 1;
       at += 1 + random.below(60_000);
@@ -136,6 +136,8 @@ async function makeHistory(t: TestContext, random: Generator): Promise<History> 
       toRevision: revision,
       fromTime,
       toTime: new Date(at),
+      recordedAt: new Date(at),
+      parent: null,
       changes: [encodedChanges(changes)],
     };
     await repository.writeDelta(content, maker);

@@ -94,7 +94,7 @@ test("backups that may not be restored here are refused, each with its reason", 
   await rename(`${content}.whole`, content);
 
   const late = await backUpMap(folder, state(3), { at: new Date(Date.now() + 30 * minute), revision: 200 });
-  await refused([...words, "--backup-id", late.id], data, { error: "backup-from-future", says: /clock/ });
+  assert.match(String((await restored(...words, "--backup-id", late.id))["warnings"]), /dated in the future/);
 });
 
 test("backups of other clusters and systems are taken only by force", async (t) => {

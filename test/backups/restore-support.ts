@@ -5,10 +5,10 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import { imageOf } from "../../node-runtime/backup/repository/test-support.ts";
+import { imageOf, testTimeline } from "../../node-runtime/backup/repository/test-support.ts";
 import { embeddedSource } from "../../node-runtime/backup/making/embedded-source.ts";
 import { etcdSource } from "../../node-runtime/backup/making/etcd-source.ts";
-import type { BackupMaker, BackupRecord, BackupRepository, StateImage } from "../../node-runtime/backup/types.ts";
+import type { BackupWriter, BackupRecord, BackupRepository, StateImage } from "../../node-runtime/backup/types.ts";
 import { main } from "../../node-runtime/cli/main.ts";
 import { EtcdClient } from "../../node-runtime/store/etcd/client.ts";
 import { type MemberPlace, nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
@@ -70,8 +70,8 @@ export async function makeBackupFolder(t: Pick<TestContext, "after">, cluster = 
   };
 }
 
-export function makerOf(cluster = "test", system = "coordinator"): BackupMaker {
-  return { cluster, system, nodeId: "node-1", version: "0.0.0-test", now: Date.now };
+export function makerOf(cluster = "test", system = "coordinator"): BackupWriter {
+  return { ...testTimeline, cluster, system, nodeId: "node-1", version: "0.0.0-test", now: Date.now };
 }
 
 /** Backs up what a running member of several holds. */

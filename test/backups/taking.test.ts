@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { chainEnd } from "../../node-runtime/backup/repository/restore-point.ts";
+import { chainEnd } from "../../node-runtime/backup/repository/chain.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import type { BackupRepository } from "../../node-runtime/backup/types.ts";
 import { makePlace, type NodePlace, nodeCommand, RunningCluster, spawnNode } from "../support/running-cluster.ts";
@@ -34,7 +34,7 @@ async function stateIn(path: string): Promise<{ keys: Map<string, string>; at: D
       [],
     );
     const point = await repository.find({ backupId: "latest" });
-    assert.equal(chainEnd(backups)?.revision, point.revision, "the chain has no gap");
+    assert.equal(chainEnd(backups)?.toRevision, point.revision, "the chain has no gap");
     const keys = new Map<string, string>();
     for await (const page of (await repository.open(point)).entries()) {
       for (const { key, value } of page) if (key.startsWith("kv/")) keys.set(key.slice(3), value);

@@ -77,7 +77,7 @@ export const parts = {
   browser: { folders: ["node-runtime/status-page"], debian: ["chromium", "iproute2"], ownNetwork: true },
   engine: {
     folders: ["components", "schema", "stacks", "examples", "toolchain"],
-    needs: ["pulumi", "etcd", "ollama"],
+    needs: ["pulumi", "etcd", "ollama", "versitygw"],
   },
   previews: { folders: ["cli/preview", "examples/pull-request"], needs: ["pulumi", "etcd", "actionlint"] },
   watching: {
@@ -101,7 +101,7 @@ export const parts = {
       ...["components/resources/docker", "components/targets/compose", "components/provider/docker"],
       ...["components/provider/container", "examples/containers", "toolchain/image", "node-runtime/Dockerfile"],
     ],
-    needs: ["pulumi", "docker", "etcd", "compose", "ollama"],
+    needs: ["pulumi", "docker", "etcd", "compose", "ollama", "versitygw"],
     debian: ["docker.io", "debootstrap"],
     wrapper: "test/support/docker.ts",
   },
@@ -115,7 +115,7 @@ export const parts = {
   },
   systemd: {
     folders: ["components/targets/single-node", "components/resources/host", "components/provider/unit"],
-    needs: ["pulumi"],
+    needs: ["pulumi", "versitygw"],
     debian: ["debootstrap", "openssh-client", "iproute2", "util-linux", "systemd"],
   },
 };
