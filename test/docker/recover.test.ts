@@ -70,7 +70,7 @@ test("after two members lose their data, the documented commands bring back ever
   assert.match(await scenario.follow(t, "runbooks/procedures/quorum-lost.md"), /The quorum is lost/);
   await assertAllKeys();
   await inVolume(3, "ls recovery/replaced-*/etcd/member/snap/db");
-  await scenario.assertNoChanges();
+  await scenario.assertNoDrift();
 });
 
 test("an interrupted recovery continues, and keeps the member with the newest data", async () => {
@@ -107,7 +107,7 @@ test("an emergency restart keeps every key", async (t) => {
 test("exec backs up through a running member and restores into a stopped one", async (t) => {
   assert.match(await scenario.follow(t, "recovery.md"), /Keep the single-member cluster that orders-1 already has/);
   await assertAllKeys();
-  await scenario.assertNoChanges();
+  await scenario.assertNoDrift();
 });
 
 // Last, because both sides write to the same backup location.

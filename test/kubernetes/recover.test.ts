@@ -54,7 +54,7 @@ test("after two members lose their volumes, the documented commands bring back e
   await scenario.killAt("Creating a single-member cluster", "quorum", "--yes");
   assert.match(await scenario.follow(t, "runbooks/procedures/quorum-lost.md"), /from the data of orders-3/);
   await assertServesAllKeys();
-  await scenario.assertNoChanges();
+  await scenario.assertNoDrift();
 });
 
 test("Pulumi can still change the number of replicas", async () => {
@@ -73,5 +73,5 @@ test("a member is replaced while the other pods keep running", async (t) => {
 test("exec backs up through a running member and restores from S3 into a stopped one", async (t) => {
   assert.match(await scenario.follow(t, "recovery.md"), /Keep the single-member cluster that orders-1 already has/);
   await assertServesAllKeys();
-  await scenario.assertNoChanges();
+  await scenario.assertNoDrift();
 });

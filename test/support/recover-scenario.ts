@@ -88,8 +88,13 @@ export class RecoverScenario {
     for (const [key, value] of this.#written) assert.equal(await readValue(address, key), value, key);
   }
 
-  async assertNoChanges(): Promise<void> {
-    await this.#stack.up({ expectNoChanges: true, color: "never" });
+  /** After a recovery, `pulumi up` may record the new cluster ID, but it must not touch a member. */
+  async assertNoDrift(): Promise<void> {
+    const { summary, stdout } = await this.#stack.up({ color: "never" });
+    const { same, update = 0, ...others } = summary.resourceChanges ?? {};
+    assert.ok(same !== undefined, stdout);
+    assert.deepEqual(others, {}, stdout);
+    assert.equal(update, /(?:ClusterMembers|MembersReady) .*updated/.test(stdout) ? 1 : 0, stdout);
   }
 
   async assertRefusesHealthyCluster(): Promise<void> {
