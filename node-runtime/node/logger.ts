@@ -22,6 +22,8 @@ const secretPaths = [
   "*.secretAccessKey",
   "*.sessionToken",
   "*.passwordHash",
+  "*.password",
+  "*.recoveryKey",
 ];
 
 /** Makes the log of a node. `destination` takes the place of standard output in tests. */

@@ -140,6 +140,14 @@ function brokenConfigs(config: Record<string, unknown>): string[] {
     withSecurity({ api_keys: [{ key: `${secrets["security.apiKeys.[].key"]} x`, name: "Service", permissions: [] }] }),
     stringify({ ...config, cluster: { join_token: secrets["cluster.joinToken"], join_token_file: "relative" } }),
     stringify({ ...config, cluster: { join_token: `${secrets["cluster.joinToken"]} x` } }),
+    stringify({
+      ...config,
+      restore: {
+        from: "/backups",
+        password: secrets["restore.password"],
+        recovery_key: secrets["restore.recoveryKey"],
+      },
+    }),
     // A change that needs a restart is refused, and says what changed.
     stringify({ ...config, cluster: { join_token: `${secrets["cluster.joinToken"]}-changed` }, api: { port: 1 } }),
   ];

@@ -15,6 +15,8 @@ export const secrets = {
   "backup.storage.accessKeyId": "SECRETBACKUPID1A2B3C",
   "backup.storage.secretAccessKey": "SECRET-backup-key-Tz9Bq4uF",
   "backup.storage.sessionToken": "SECRET-session-token-Hw3Rn7cJ",
+  "restore.password": "SECRET-restore-password-Gm5Yd1xA",
+  "restore.recoveryKey": "SECRET-recovery-key-Bs8Kf3wZ",
   "artifacts.storage.s3.accessKeyId": "SECRETOBJECTID4D5E6F",
   "artifacts.storage.s3.secretAccessKey": "SECRET-object-key-Nv1Cg5yR",
   /** What clients show, right or wrong. */
