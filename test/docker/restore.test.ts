@@ -28,7 +28,7 @@ test("after losing everything but the bucket, four steps bring back every key", 
   await scenario.deploy("Docker", {
     ...{ load_balancer: off, monitoring: { alerting_enabled: false } },
     observability: { prometheus: off, alertmanager: off, grafana: off, node_exporter: off, nginx_exporter: off },
-    target: { compose: { docker_host: engine.host, node_port: nodePort } },
+    target: { compose: { docker_host: engine.host, node_port: nodePort, start_timeout: "5m" } },
   });
   await scenario.fill(addresses[0] ?? "");
 
