@@ -37,7 +37,8 @@ export class UnreachableError extends Error {
   override readonly name = "UnreachableError";
 }
 
-const listed = z.object({ items: z.array(z.object({ metadata: z.object({ name: z.string() }) })) });
+/** An empty PartialObjectMetadataList has `items: null`. */
+const listed = z.object({ items: z.array(z.object({ metadata: z.object({ name: z.string() }) })).nullable() });
 
 /** How long an answer may take, in milliseconds. */
 const limit = 10_000;
@@ -109,7 +110,8 @@ export function requestsOf(config: KubeConfig, { server, context }: { server: st
       const question = { method: "GET", path, accept };
       const answer = await ask(question, signal);
       if (answer.status === 404) return [];
-      return listed.parse(JSON.parse(must(answer, question).text)).items.map(({ metadata }) => metadata.name);
+      const { items } = listed.parse(JSON.parse(must(answer, question).text));
+      return items?.map(({ metadata }) => metadata.name) ?? [];
     },
     text: look,
     patch: async (path, part, signal) => {
