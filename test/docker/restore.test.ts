@@ -12,7 +12,9 @@ test("after losing everything but the bucket, four steps bring back every key", 
   // The bucket needs an address that containers reach and that outlives the cluster's network.
   const bucketHost = "10.213.91.1";
   await engine.docker("network", "create", "--subnet", "10.213.91.0/24", "--gateway", bucketHost, "restore-bucket");
-  resources.defer(async () => void (await engine.docker("network", "rm", "restore-bucket")));
+  resources.defer(async () => {
+    await engine.docker("network", "rm", "restore-bucket");
+  });
   const loseHost = async () => {
     const members = [1, 2, 3].map((member) => `prod-orders-${member}`);
     await engine.docker("rm", "--force", ...members);
