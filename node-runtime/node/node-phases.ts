@@ -40,7 +40,7 @@ function restorePhase(node: NodeParts): StartPhase {
   return {
     name: "restore",
     startLimitMilliseconds: Number.POSITIVE_INFINITY,
-    stopLimitMilliseconds: 1_000,
+    stopLimitMilliseconds: 0,
     start: async () => {
       const config = node.deps.config.current;
       await prepareDataDirectory(node);
