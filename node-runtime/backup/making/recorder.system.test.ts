@@ -75,8 +75,9 @@ class BackedUpLife {
   readonly #random: (below: number) => number;
   readonly #maker: BackupWriter;
   /** The state after each step, by its time. */
-  readonly states: { at: number; state: ReadonlyMap<string, string> }[] = [];
+  readonly states: { at: number; revision: number; state: ReadonlyMap<string, string> }[] = [];
   #now = start;
+  #revision = 0;
   #state = new Map<string, string>();
   #leases: string[] = [];
   #recorder: Recorder | undefined;
@@ -96,7 +97,7 @@ class BackedUpLife {
     for (let step = 0; step < steps; step += 1) {
       this.#now += 1_000;
       await this.#change();
-      this.states.push({ at: this.#now, state: new Map(this.#state) });
+      this.states.push({ at: this.#now, revision: this.#revision, state: new Map(this.#state) });
       const dice = this.#random(20);
       if (dice < 3) await this.#recorder?.flush();
       if (dice === 3) await this.full();
@@ -104,7 +105,7 @@ class BackedUpLife {
     }
     // Then the cluster rests for an hour.
     this.#now += 3_600_000;
-    this.states.push({ at: this.#now, state: new Map(this.#state) });
+    this.states.push({ at: this.#now, revision: this.#revision, state: new Map(this.#state) });
     await this.#recorder?.close();
   }
 
@@ -152,6 +153,7 @@ class BackedUpLife {
     } else {
       ({ revision } = await store.txn({ then: this.#operations(lease) }));
     }
+    this.#revision = revision;
     if (revision > 1) await this.#source.seen(revision);
   }
 
@@ -171,10 +173,14 @@ class BackedUpLife {
     return [...operations.values()];
   }
 
-  /** What the storage gives back for a time. */
-  async restored(at?: number): Promise<Map<string, string>> {
+  /** What the storage gives back for a time or a revision. */
+  async restored(at?: number, revision?: number): Promise<Map<string, string>> {
     const { repository } = this.#options;
-    const point = await repository.find({ backupId: "latest", ...(at !== undefined && { at: new Date(at) }) });
+    const point = await repository.find({
+      backupId: "latest",
+      revision,
+      ...(at !== undefined && { at: new Date(at) }),
+    });
     const found: StateEntry[] = [];
     for await (const page of (await repository.open(point)).entries()) found.push(...page);
     return new Map(found.map(({ key, value }) => [key, value]));
@@ -183,7 +189,12 @@ class BackedUpLife {
 
 /** Lives a life and compares what comes back at each of these many random times, key by key. */
 async function checkLife(
-  options: LifeOptions & { sourceOf: (now: () => number) => StateSource; steps: number; looks: number },
+  options: LifeOptions & {
+    sourceOf: (now: () => number) => StateSource;
+    steps: number;
+    looks: number;
+    isEtcd?: boolean;
+  },
 ): Promise<void> {
   const life = new BackedUpLife(options, options.sourceOf);
   await life.run(options.steps);
@@ -195,11 +206,14 @@ async function checkLife(
     const wanted = life.states[random(life.states.length - (options.overlap ? 4 : 0))];
     assert.ok(wanted !== undefined);
     const what = `seed ${options.seed}, at ${new Date(wanted.at).toISOString()}`;
-    // A node that takes over replays changes without their times. That may cause a refusal, but never a wrong state.
+    // A node that takes over replays changes without their times, and the test's clock outruns etcd's read barriers.
+    // That may cause a refusal, but never a wrong state.
+    const mayRefuse = options.overlap || options.isEtcd === true;
     const found = await life.restored(wanted.at).catch((error: unknown) => {
-      if (!(options.overlap && error instanceof BackupError && error.code === "backup-uncertain-time")) throw error;
+      if (!(mayRefuse && error instanceof BackupError && error.code === "backup-uncertain-time")) throw error;
+      return life.restored(undefined, wanted.revision);
     });
-    if (found !== undefined) assert.equal(textOf(found), textOf(wanted.state), what);
+    assert.equal(textOf(found), textOf(wanted.state), what);
   }
   const last = life.states.at(-1);
   assert.ok(last !== undefined);
@@ -250,7 +264,16 @@ for (const [name, cacheBytes] of [
     const defaults = { path: join(directory, "backups"), prefix: "orders" };
     const repository = await openRepository({ ...places, defaults });
     const sourceOf = (now: () => number) => etcdSource({ store, client, now });
-    await checkLife({ store, repository, sourceOf, seed: testSeed, overlap: false, steps: 150, looks: 15 });
+    await checkLife({
+      store,
+      repository,
+      sourceOf,
+      seed: testSeed,
+      overlap: false,
+      isEtcd: true,
+      steps: 150,
+      looks: 15,
+    });
     await repository.close();
   });
 }
