@@ -71,10 +71,10 @@ test("a watch of revisions that begins within a commit gets the rest of it", asy
   t.after(() => {
     hub.close();
   });
-  const all = hub.revisions(5, t.signal)[Symbol.asyncIterator]();
+  const all = hub.revisions(5, t.signal, () => 1_000)[Symbol.asyncIterator]();
   await all.next();
   hub.advance(3, { roots: ["kv/"], events: `${put("kv/a")}\n${put("kv/b")}` });
   hub.advance(6, { roots: ["kv/"], events: ["kv/c", "kv/d", "kv/e"].map(put).join("\n") });
-  const events = [new StoredRevisions(6, [put("kv/d"), put("kv/e")])];
+  const events = [Object.assign(new StoredRevisions(6, [put("kv/d"), put("kv/e")]), { publishedAt: 1_000 })];
   assert.deepEqual((await all.next()).value, { revision: 6, events });
 });
