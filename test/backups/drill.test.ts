@@ -16,6 +16,7 @@ import { askJson } from "../support/ask.ts";
 import { makePlace, nodeCommand, spawnNode, type NodePlace, nodeEnvironment } from "../support/running-cluster.ts";
 import { backUpMap, makeBackupFolder, makerOf, runProcess, smallDisk, type BackupFolder } from "./restore-support.ts";
 import { folderFor } from "../support/temporary.ts";
+import { until } from "../support/until.ts";
 
 const keys = 500;
 
@@ -86,11 +87,15 @@ for (const engine of ["embedded", "etcd"]) {
 test("the running cluster is told, and a scheduled drill leaves that to its caller", async (t) => {
   const folder = await makeBackupFolder(t);
   const running = await place(t, folder, { enabled: true });
-  await backUpMap(folder, state());
   const node = await spawnNode(running);
   t.after(async () => {
     node.process.kill("SIGKILL");
     await node.ended;
+  });
+  // A reported drill only accepts the cluster's own timeline.
+  await until("the node has made a backup", 30_000, async () => {
+    const { body: listed } = await askJson(`${running.url}/api/v1/backups`);
+    return (listed as { latest: { last_full: string | null } | null }).latest?.last_full ?? undefined;
   });
   const { document, result, errors } = await drill("--config", running.file);
   assert.equal(document.reported, true, errors);
