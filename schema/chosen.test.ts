@@ -43,6 +43,7 @@ const values: Record<string, [unknown, unknown]> = {
   "security.localAdmin": [true, false],
   "security.addressRateLimit.burstSize": [20, 10],
   "monitoring.metricsHost": ["127.0.0.1", "0.0.0.0"],
+  "backup.keep.minimum": [3, 9],
   "backup.storage.path": ["/data-backups", "/backups"],
   "backup.storage.prefix": ["orders", "other"],
   "recovery.dir": ["/data/recovery", "/recovery"],

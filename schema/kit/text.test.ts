@@ -29,7 +29,7 @@ test("a time is a date, or has its zone", () => {
   const times = listOptions(clusterSpecSchema).filter(({ schema }) => isTime(schema));
   assert.deepEqual(
     times.map(({ path }) => path.join(".")),
-    ["security.apiKeys.[].expiresAt"],
+    ["security.apiKeys.[].expiresAt", "restore.at", "restore.versionsAt"],
   );
 });
 

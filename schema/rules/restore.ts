@@ -64,7 +64,7 @@ export const restoreRules: readonly Rule<Scope>[] = [
         : [],
     counterexample: {
       restore: { from },
-      consensus: { mode: "external", endpoints: ["https://etcd.example.com:2379"] },
+      consensus: { mode: "external", endpoints: ["http://127.0.0.1:2379"] },
     },
   },
 ];
