@@ -88,7 +88,9 @@ test("the running cluster is told, and a scheduled drill leaves that to its call
   const folder = await makeBackupFolder(t);
   const running = await place(t, folder, { enabled: true });
   const node = await spawnNode(running);
-  t.after(async () => {
+  // The node has to stop before its directories are removed.
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(async () => {
     node.process.kill("SIGKILL");
     await node.ended;
   });
