@@ -31,7 +31,10 @@ const always = 0.9;
 
 /** Keys of the alerts of one objective. */
 export type BurnKey<Name extends string> =
-  `${Name}/critical/1h` | `${Name}/critical/6h` | `${Name}/warning/1d` | `${Name}/warning/3d`;
+  | `${Name}/critical/1h`
+  | `${Name}/critical/6h`
+  | `${Name}/warning/1d`
+  | `${Name}/warning/3d`;
 
 /** An objective and the series that say how far it is missed. */
 export interface Objective<Name extends string> {

@@ -16,7 +16,14 @@ export interface Endpoint {
   /** The option that sets it, as in files. */
   option: string;
   purpose:
-    "api" | "api-tls" | "metrics" | "p2p" | "p2p-discovery" | "consensus-client" | "consensus-peer" | "model-server";
+    | "api"
+    | "api-tls"
+    | "metrics"
+    | "p2p"
+    | "p2p-discovery"
+    | "consensus-client"
+    | "consensus-peer"
+    | "model-server";
   /** The address that is bound. */
   host: string;
   port: number;

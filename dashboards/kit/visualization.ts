@@ -48,7 +48,12 @@ import { mappingOf, thresholdsOf } from "./thresholds.ts";
 
 /** Any of the builders. */
 type VisualizationBuilder =
-  TimeSeriesBuilder | StatBuilder | GaugeBuilder | BarGaugeBuilder | StateTimelineBuilder | TableBuilder;
+  | TimeSeriesBuilder
+  | StatBuilder
+  | GaugeBuilder
+  | BarGaugeBuilder
+  | StateTimelineBuilder
+  | TableBuilder;
 
 /** A builder with everything that the kind of a panel sets. */
 export function visualization(definition: PanelDefinition): VisualizationBuilder {

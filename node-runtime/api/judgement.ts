@@ -30,7 +30,9 @@ interface HealthSources {
 const checkLimitMilliseconds = 2_000;
 
 type StoreJudgement =
-  { state: "not-open" } | { state: "open"; status: StoreStatus } | { state: "failed"; reason: string; closed: boolean };
+  | { state: "not-open" }
+  | { state: "open"; status: StoreStatus }
+  | { state: "failed"; reason: string; closed: boolean };
 
 async function lookAtStore({ store, state }: Pick<HealthSources, "store" | "state">): Promise<StoreJudgement> {
   if (store.opened === undefined) return { state: "not-open" };

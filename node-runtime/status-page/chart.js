@@ -1,4 +1,3 @@
-/* global ResizeObserver */
 /** A line chart in SVG, with axes, a reading under the pointer, the same by arrow keys, and a summary in words. */
 import { drawing, element, setText } from "./dom.js";
 import { formatClock, formatNumber } from "./format.js";

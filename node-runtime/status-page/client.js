@@ -1,4 +1,3 @@
-/* global fetch, AbortSignal */
 /** Asks the node. A credential stays in this object: never in an address, a cookie or a store. */
 
 /**

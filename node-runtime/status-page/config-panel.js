@@ -1,4 +1,3 @@
-/* global HTMLInputElement */
 /** The effective config: grouped, searchable, as the node gives it out, which is without secrets. */
 import { byId, element, fill, setText } from "./dom.js";
 import { flatten, matches } from "./flatten.js";

@@ -1,4 +1,3 @@
-/* global document, Element */
 /** Builds and changes the page. Text goes in as text only, so nothing that the node says can become markup. */
 import { formatAgo, formatDateTime } from "./format.js";
 

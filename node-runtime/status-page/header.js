@@ -1,4 +1,3 @@
-/* global document */
 /** The top of the page: which node, how it is, and whether it answers at all. */
 import { byId, setText } from "./dom.js";
 import { formatClock, formatName, formatSpan } from "./format.js";

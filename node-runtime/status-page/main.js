@@ -1,4 +1,3 @@
-/* global HTMLInputElement, setInterval */
 /** The status page: asks the node every few seconds and shows what it answers. */
 import { Client, NoAnswerError } from "./client.js";
 import { ClusterPanel } from "./cluster-panel.js";

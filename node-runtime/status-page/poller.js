@@ -1,4 +1,3 @@
-/* global document, window, setTimeout, clearTimeout */
 /** Calls again and again while somebody looks: at a steady pace, and ever more rarely while it fails. */
 
 /** Between two calls. */

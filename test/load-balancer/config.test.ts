@@ -120,7 +120,7 @@ test("nginx takes every valid load balancer", async (t) => {
       valid += 1;
       await check(value, files, one);
     }),
-    { numRuns: 40, interruptAfterTimeLimit: 60_000, markInterruptAsFailure: false },
+    { numRuns: 40, plugins: [fc.interruptAfterTimeLimit(60_000)] },
   );
   t.diagnostic(`${valid} configurations`);
 });

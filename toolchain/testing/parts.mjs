@@ -165,9 +165,9 @@ export function listSteps(root) {
   return {
     beside: [
       [
-        { name: "types", command: ["typescript/bin/tsc", "--noEmit"] },
-        { name: "format", command: ["prettier/bin/prettier.cjs", "--check", "."] },
-        { name: "lint", command: ["eslint/bin/eslint.js", "--max-warnings", "0", "."] },
+        { name: "types", command: ["typescript-native/bin/tsc", "--noEmit"] },
+        { name: "format", command: ["oxfmt/bin/oxfmt", "--check"] },
+        { name: "lint", command: ["oxlint/bin/oxlint"] },
       ],
       [{ name: "unit", files: listTestFiles(root).unit, concurrency: 2, timeoutSeconds: 300 }],
     ],

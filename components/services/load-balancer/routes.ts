@@ -5,7 +5,17 @@ import { block } from "./text.ts";
 
 /** The ways: each is a location of its own. */
 export type Route =
-  "read" | "stream" | "search" | "inference" | "blobs" | "write" | "once" | "admin" | "check" | "regions" | "other";
+  | "read"
+  | "stream"
+  | "search"
+  | "inference"
+  | "blobs"
+  | "write"
+  | "once"
+  | "admin"
+  | "check"
+  | "regions"
+  | "other";
 
 /** Paths that only administrators use, whatever the method. */
 const adminPaths = ["/admin", "/api/debug", "/api/maintenance", "/api/v1/maintenance"];

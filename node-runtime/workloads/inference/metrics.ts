@@ -101,7 +101,14 @@ export type Operation = "generate" | "chat" | "embed";
 
 /** Why a request wasn't taken. */
 export type RefusalReason =
-  "queue-full" | "queue-timeout" | "no-backend" | "unknown-model" | "quota" | "not-allowed" | "too-large" | "invalid";
+  | "queue-full"
+  | "queue-timeout"
+  | "no-backend"
+  | "unknown-model"
+  | "quota"
+  | "not-allowed"
+  | "too-large"
+  | "invalid";
 
 export type RetryReason = "unreachable" | "error-answer" | "busy";
 

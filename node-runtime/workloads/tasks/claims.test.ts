@@ -110,8 +110,9 @@ describe("claims", () => {
     const app = fastify();
     app.setValidatorCompiler(validatorCompiler);
     app.setSerializerCompiler(serializerCompiler);
-    app.addHook("onRequest", async (request, reply) => {
+    app.addHook("onRequest", (request, reply, done) => {
       provideClientSignal(request, reply);
+      done();
     });
     tasks.routes(app);
     const address = await app.listen({ port: 0, host: "127.0.0.1" });

@@ -6,7 +6,8 @@ import type { TaskMetrics } from "./metrics.ts";
 import type { Transition } from "./transitions.ts";
 
 type WriteOutcome =
-  { readonly committed: true; readonly located: LocatedTask } | Extract<CommitOutcome, { committed: false }>;
+  | { readonly committed: true; readonly located: LocatedTask }
+  | Extract<CommitOutcome, { committed: false }>;
 
 interface WriteOptions {
   /** Who does it, for the log. */
