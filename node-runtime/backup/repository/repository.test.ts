@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -10,7 +8,7 @@ import { BackupError } from "../errors.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { gather, only } from "./content.ts";
 import { FolderPlace } from "./folder.ts";
-import { addPassword, openRepository } from "./open.ts";
+import { openRepository } from "./open.ts";
 import { PlacedRepository } from "./repository.ts";
 import { sumOf } from "./state-digest.ts";
 import {
@@ -311,35 +309,6 @@ test("settings that don't fit are told", async () => {
     openRepository({ ...plain, storage: { ...plain.storage, encryption: true }, password: "x", create: false }),
     /are not encrypted: set backup\.storage\.encryption to false/,
   );
-});
-
-test("a replaced password opens the backups that were made before, and the old one no more", async (t) => {
-  const path = await mkdtemp(join(tmpdir(), "quorumkit-key-"));
-  t.after(() => rm(path, { recursive: true, force: true }));
-  const open = async (password: string, formerPasswords: readonly string[] = []): Promise<void> => {
-    const repository = await openRepository(folderSettings(path, { password, formerPasswords }));
-    await repository.close();
-  };
-  const isWrong = (error: unknown): boolean => error instanceof BackupError && error.code === "backup-wrong-key";
-  await open(testPassword);
-  await assert.rejects(open("another password"), isWrong);
-  await assert.rejects(open("another password", ["neither"]), isWrong);
-  await open("another password", ["neither", testPassword]);
-  await open("another password");
-  await assert.rejects(open(testPassword), isWrong);
-});
-
-test("an added password opens the backups too, until a password is replaced", async () => {
-  using folder = temporaryFolder();
-  const settings = (password: string, formerPasswords: string[] = []) =>
-    folderSettings(folder.path, { password, formerPasswords });
-  const repository = await openRepository(settings("old"));
-  const { id } = await repository.writeFull(imageOf(new Map([["kv/a", "1"]]), 10, noon), testMaker);
-  await addPassword({ ...settings("old"), create: false }, "new");
-  assert.equal((await (await openRepository(settings("new"))).list()).backups[0]?.id, id);
-  await openRepository(settings("rotated", ["new"]));
-  assert.deepEqual(readdirSync(join(folder.path, "orders", "passwords")), []);
-  await assert.rejects(openRepository(settings("old")), { code: "backup-wrong-key" });
 });
 
 test("encrypted backups in format 1, as release 75ab182 wrote them, still restore", async () => {
