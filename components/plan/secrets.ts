@@ -45,9 +45,15 @@ function split(map: Readonly<WireMap>, path: readonly string[]): { open?: WireMa
   };
 }
 
+/** Cached, because a plan asks for every option of every node. */
+const secretSchemas = new WeakMap<object, boolean>();
+
 function holdsSecret(path: readonly string[]): boolean {
   const schema = schemaAt(nodeConfigSchema, path);
-  return schema !== undefined && listOptions(schema).some((option) => option.details.secret === true);
+  if (schema === undefined) return false;
+  const holds = secretSchemas.get(schema) ?? listOptions(schema).some((option) => option.details.secret === true);
+  secretSchemas.set(schema, holds);
+  return holds;
 }
 
 function isEmpty(value: unknown): boolean {
