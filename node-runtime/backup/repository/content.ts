@@ -72,11 +72,15 @@ export async function* readContent(
   const stored = await place.get(objectNames(record.id).content);
   if (stored === undefined) throw damaged(record.id, "its content is missing");
   const meter = new Meter();
+  const blocks = meter.pass(stored);
   try {
-    yield* toLines(gunzip(cipher.decrypt(meter.pass(stored))), digest);
+    yield* toLines(gunzip(cipher.decrypt(blocks)), digest);
   } catch (error) {
     if (error instanceof BackupError) throw error;
     throw damaged(record.id, `its content was changed or cut off (${briefly(error)})`, error);
+  } finally {
+    // age leaves its source open when it rejects the content. Not awaited, because a read may still be pending.
+    blocks.return(undefined).catch(() => undefined);
   }
   if (!meter.ended || meter.bytes !== record.sizeBytes) {
     throw damaged(record.id, `its content has not the ${record.sizeBytes} bytes that were stored`);
