@@ -72,3 +72,22 @@ test("nodes see clients as themselves", async () => {
   const { from } = JSON.parse(refusal) as { from: string };
   assert.ok(!balancers.split(" ").includes(from), `${from} is a load balancer`);
 });
+
+test("without a load balancer, three members form a cluster and serve TLS", async (t) => {
+  const off = { enabled: false };
+  const changes = {
+    ...{ name: "orders", load_balancer: off, monitoring: { alerting_enabled: false } },
+    observability: { prometheus: off, alertmanager: off, grafana: off },
+    target: { kubernetes: { scheduling: { spread: "preferred" } } },
+  };
+  const direct = await KubernetesStack.open(kubernetes, changes, { stack: "prod-us-west", cluster: "orders" }, {});
+  t.after(() => direct.remove());
+  await direct.up();
+  await direct.allReady();
+  const { tryIt, caCertificate } = await direct.stack.outputs();
+  const line = String(tryIt?.value).replace("pulumi stack output caCertificate", 'printf %s "$CA"');
+  assert.match(line, /https:/);
+  const env = { ...process.env, CA: String(caCertificate?.value) };
+  const { stdout } = await promisify(execFile)("bash", ["-c", line], { env });
+  assert.match(stdout, /"status":"healthy"/);
+});

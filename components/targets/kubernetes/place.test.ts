@@ -51,6 +51,17 @@ test("what a restart applies is the same for every node, however many there are"
   for (const other of others) assert.deepEqual(other, first);
 });
 
+test("without a load balancer, each member serves its own certificate", () => {
+  const spec = specOf({ load_balancer: { enabled: false }, api: { tls: { enabled: true } } });
+  const { nodes } = planCluster(spec, kubernetesPlace(spec, "kit"));
+  const files = splitConfigs(nodes);
+  for (const { id } of nodes) {
+    const { value } = readNodeConfig(joinSecrets({ config: files.cold, secretConfig: files.hot[id] }));
+    assert.equal(value?.api.tls.certFile, `/etc/quorumkit/tls/${id}.crt`);
+    assert.equal(value.api.tls.keyFile, `/etc/quorumkit/tls/${id}.key`);
+  }
+});
+
 test("a hot option changes no cold file", () => {
   const filesOf = (more: Record<string, unknown>) => {
     const spec = specOf(more);

@@ -130,13 +130,14 @@ export function splitConfigs(nodes: readonly PlannedNode[]): ConfigFiles {
   return { cold, secret, credentials, hot: Object.fromEntries(nodes.map((node) => [node.id, splitConfig(node).hot])) };
 }
 
-function splitConfig({ config }: PlannedNode): Omit<ConfigFiles, "hot"> & { hot: WireMap } {
+function splitConfig({ id, config }: PlannedNode): Omit<ConfigFiles, "hot"> & { hot: WireMap } {
   // The hot options of all nodes share one ConfigMap, which has little room.
   const content = splitSecrets(toWire(nodeConfigSchema, withoutPlannedDefaults(nodeConfigSchema, config)) as WireMap);
   const restarting = splitSecrets(toWire(nodeConfigSchema, withoutHotOptions(nodeConfigSchema, config)) as WireMap);
   const cold = structuredClone(restarting.config);
   const own: WireMap = {};
-  for (const path of ownPaths) move(cold, own, path);
+  const servesOwnCertificate = config.api.tls.certFile?.startsWith(`${directories.tls}/${id}.`) === true;
+  for (const path of servesOwnCertificate ? [...ownPaths, ...apiCertificatePaths] : ownPaths) move(cold, own, path);
   const secret = restarting.secretConfig ?? {};
   return {
     cold,
@@ -151,6 +152,12 @@ function splitConfig({ config }: PlannedNode): Omit<ConfigFiles, "hot"> & { hot:
  * the number of peers. Everything else of that kind is shared.
  */
 const ownPaths = [["node"], ["consensus", "engine"], ["p2p", "tls", "cert_file"], ["p2p", "tls", "key_file"]] as const;
+
+/** These differ from node to node only if the API uses the certificate that the kit issues to each node. */
+const apiCertificatePaths = [
+  ["api", "tls", "cert_file"],
+  ["api", "tls", "key_file"],
+] as const;
 
 function move(from: WireMap, to: WireMap, [key = "", ...rest]: readonly string[]): void {
   const value = from[key];
