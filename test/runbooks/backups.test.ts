@@ -1,8 +1,12 @@
 /** Runbooks of the alerts about backups. */
 import { randomBytes } from "node:crypto";
-import { readdir, rm, truncate, writeFile } from "node:fs/promises";
+import { readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { parse, stringify } from "yaml";
+import { openRepository } from "../../node-runtime/backup/repository/open.ts";
+import { folderSettings, imageOf, testMaker } from "../../node-runtime/backup/repository/test-support.ts";
+import { stepClock, type Undo } from "../faults/clock-step.ts";
 import { attempt } from "../support/command.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";
@@ -57,5 +61,50 @@ test("backups", async (t) => {
       }
       await command("drill");
     },
+  });
+});
+
+test("timelines and clocks", async (t) => {
+  const path = folderFor(t);
+  const backupIn = (prefix: string) => ({
+    enabled: true,
+    storage: { path, prefix, encryption: false },
+    drill: { enabled: false },
+  });
+  const backup = backupIn("first");
+  const place = await Place.start(t, { nodes: { backup }, spec: { backup } });
+  const { cluster, clusterName } = place.observed;
+  const setPrefix = async (prefix: string) => {
+    for (const id of cluster.others()) {
+      const { file } = cluster.place(id);
+      await writeFile(
+        file,
+        stringify({ ...(parse(await readFile(file, "utf8")) as object), backup: backupIn(prefix) }),
+      );
+    }
+  };
+
+  await place.follow({
+    alert: "BackupTimelineConflict",
+    cause: async () => {
+      const settings = { storage: { encryption: false, prefix: "lost" }, password: undefined };
+      const repository = await openRepository(folderSettings(path, settings));
+      const writer = { ...testMaker, cluster: clusterName };
+      await repository.writeFull(imageOf(new Map([["kv/a", "1"]]), 10, new Date()), writer);
+      await repository.close();
+      await setPrefix("lost");
+    },
+    deeds: { "set `backup.storage.prefix` to an unused prefix": () => setPrefix("unused") },
+  });
+
+  let undo: Undo = () => Promise.resolve();
+  await place.follow({
+    alert: "BackupClockAhead",
+    cause: async () => {
+      const leader = await cluster.leader();
+      undo = await stepClock(cluster.process(leader).pid ?? 0, 3_600);
+      await cluster.yes(leader, "/api/v1/backups", { method: "POST", headers: place.admin });
+    },
+    deeds: { "Correct the clock": () => undo() },
   });
 });

@@ -32,7 +32,6 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
     ...["RegionNoPrimary", "RegionWitnessesUnreachable", "RegionWitnessDown", "RegionMultiplePrimaries"],
     ...["RegionLagging", "RegionLagUnknown", "RegionWritesSetAside", "RegionDrillFailed", "RegionDrillOverTarget"],
   ],
-  "needs a second cluster or a wrong clock": ["BackupTimelineConflict", "BackupClockAhead"],
   "no situation is made for it yet": [
     ...["FaultToleranceFailure", "HealingRefused", "NginxDown", "PrometheusRuleFailures", "RedundancyReduced"],
     ...["VersionsDiffer", "Watchdog"],
