@@ -48,11 +48,20 @@ export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = 
   let ended: Promise<string> | undefined;
   if ((await findNodeProcess(config, files)) === undefined) {
     const logFile = await chooseLogFile(config, files);
-    const started = await startProcess(files, { program: node.program, logFile });
+    const started = await startProcess(files, { program: node.program, logFile, env: inheritedEnvironment(config) });
     ended = started.ended;
     tell(`started ${config.node.id} (process ${started.pid}); its log goes on in ${logFile}`);
   }
   return untilReady(asker, limit, { enough, ...(ended === undefined ? {} : { ended }) });
+}
+
+/** A node with token files must not inherit the operator's copies: they would override the files after a rotation. */
+export function inheritedEnvironment({ security, cluster }: NodeConfig, env = process.env): NodeJS.ProcessEnv {
+  return {
+    ...env,
+    ...(security.adminTokenFile === undefined ? {} : { QUORUMKIT_ADMIN_TOKEN: undefined }),
+    ...(cluster.joinTokenFile === undefined ? {} : { QUORUMKIT_JOIN_TOKEN: undefined }),
+  };
 }
 
 /** The log goes next to the config. If that directory is not writable, it goes to the recovery directory. */
@@ -159,13 +168,14 @@ export async function isSupervised(): Promise<boolean> {
 /** Starts the node apart from this process, as the target `process` does. Its log goes on in `logFile`. */
 async function startProcess(
   files: readonly string[],
-  { program, logFile }: { program: readonly string[]; logFile: string },
+  { program, logFile, env }: { program: readonly string[]; logFile: string; env: NodeJS.ProcessEnv },
 ): Promise<{ pid: number; ended: Promise<string> }> {
   await mkdir(dirname(logFile), { recursive: true, mode: 0o700 });
   const log = await open(logFile, "a", 0o600);
   try {
     const [command = process.execPath, ...words] = program;
     const child = spawn(command, [...words, "start", ...files.flatMap((file) => ["--config", resolve(file)])], {
+      env,
       detached: true,
       stdio: ["ignore", log.fd, log.fd],
     });
