@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { run } from "../support/command.ts";
 import { nodeCommand, nodeEnvironment, RunningCluster } from "../support/running-cluster.ts";
+import { until } from "../support/until.ts";
 
 test("a member with its log elsewhere becomes the whole cluster, with all that was acknowledged", async (t) => {
   const running = await RunningCluster.make(t, 3);
@@ -13,6 +14,7 @@ test("a member with its log elsewhere becomes the whole cluster, with all that w
   await running.ready();
   // With two members each has a part in every majority.
   await running.kill("node-3");
+  await until("the two accept writes", 30_000, () => running.put("node-2", "probe", true));
   for (let count = 0; count < 30; count += 1) await running.put("node-2", `key-${count}`, count);
   await Promise.all(["node-1", "node-2"].map((id) => running.kill(id)));
 
