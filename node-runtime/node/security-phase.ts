@@ -5,6 +5,7 @@ import { PeerCertificates } from "../cluster/hand-over/peer-certificates.ts";
 import { otherMembers } from "../etcd/plan.ts";
 import type { CertificatePaths } from "../tls/material.ts";
 import type { NodeParts } from "./assemble.ts";
+import { willReplaceData } from "./engine/restore-at-start.ts";
 import type { StartPhase } from "../common/phases.ts";
 
 /** Opens them, and follows reloads: files may have been put aside or renewed. */
@@ -23,10 +24,12 @@ export function securityPhase({ deps }: NodeParts): StartPhase {
     const { consensus, storage, node } = config.current;
     if (use !== "p2p" || consensus.mode !== "managed" || paths.caFile === undefined) return paths;
     // A gateway has no data that say so; data that can't be read are refused when the cluster is looked for.
-    const isKnown = await readOwnData(storage).then(
+    const isMember = await readOwnData(storage).then(
       ({ kind }) => kind === "member" || node.role === "gateway",
       () => true,
     );
+    // A node that rejoins empty must not present its old certificate: the cluster may no longer trust that CA.
+    const isKnown = isMember && !(await willReplaceData(config.current));
     const members = otherMembers(config.current).map(({ url }) => url);
     const options = { paths, dataDirectory: storage.dataDir, isKnown, members, log, now };
     keys.certificates = await PeerCertificates.open(options);

@@ -27,7 +27,7 @@ test("disaster recovery on processes", async (t) => {
   const base = await freePortBlock(5, 10, 4);
   const addresses = [0, 10, 20].map((step) => `http://127.0.0.1:${base + step}`);
   const [address = ""] = addresses;
-  const changes = { ...portsFrom(base), target: { local_cluster: { port_step: 10, start_timeout: "5m" } } };
+  const changes = { ...portsFrom(base), target: { local_cluster: { port_step: 10, start_timeout: "2m" } } };
   const home = (member: number) => join(project.nodeDirectory("prod"), `orders-${member}`);
   const objects = async () => (await readdir(buckets.bucketFolder("acme-backups"), { recursive: true })).sort();
   /** Kills every node and its etcd, and deletes their data and the Pulumi state. */

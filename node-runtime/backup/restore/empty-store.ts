@@ -28,6 +28,10 @@ export async function markIfEmpty(config: NodeConfig, store: Pick<Store, "get" |
   await writeDurably(markerPath(config), { at: new Date().toISOString() });
 }
 
+export async function willDiscard(config: NodeConfig): Promise<boolean> {
+  return config.restore !== undefined && exists(markerPath(config));
+}
+
 /**
  * Call it before the store is opened. With `restore` set, a store that is marked as empty is moved aside.
  * @returns where it is now; null if nothing was moved

@@ -34,6 +34,10 @@ function notePath(dataDirectory: string): string {
   return join(dataDirectory, "restore.json");
 }
 
+export function isSwitchPending(dataDirectory: string): Promise<boolean> {
+  return exists(notePath(dataDirectory));
+}
+
 /** Does all the moves, or none of them. Nothing may use the data. @throws EtcdError where it can't be written down */
 export async function switchData(dataDirectory: string, note: SwitchNote): Promise<void> {
   await scheduleSwitch(dataDirectory, note);

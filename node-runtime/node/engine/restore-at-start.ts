@@ -1,8 +1,13 @@
 /** Applies the `restore` option while a node starts. The node is not ready, and serves nothing, until it is done. */
 import type { NodeConfig } from "@quorumkit/schema";
-import { discardIfEmpty } from "../../backup/restore/empty-store.ts";
-import { settleRestore } from "../../backup/restore/switch.ts";
+import { discardIfEmpty, willDiscard } from "../../backup/restore/empty-store.ts";
+import { isSwitchPending, settleRestore } from "../../backup/restore/switch.ts";
 import type { NodeParts } from "../assemble.ts";
+
+/** Whether {@link prepareDataDirectory} is going to move the node's present data aside. */
+export async function willReplaceData(config: NodeConfig): Promise<boolean> {
+  return (await willDiscard(config)) || isSwitchPending(config.storage.dataDir);
+}
 
 /** Finishes an interrupted restore, and makes way for a new one if the store is empty. @throws ForeignDataError */
 export async function prepareDataDirectory({ deps: { config, log, now } }: NodeParts): Promise<void> {
