@@ -18,7 +18,6 @@ import {
   imageOf,
   sortedEntries,
   testMaker,
-  testPassword,
   testTimeline,
 } from "./test-support.ts";
 
