@@ -1,6 +1,7 @@
 /** Where nodes find things in their pods, and how their config is split into files. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import {
+  clientTlsOf,
   type ClusterSpec,
   commonHostOf,
   isMap,
@@ -63,7 +64,15 @@ function balancerHost(spec: ClusterSpec): string {
 export function namesOfNode(spec: ClusterSpec, id: string): string[] {
   const host = hostOfNode(spec, id);
   const short = `${id}.${headlessName(spec)}`;
-  return [short, `${short}.${namespaceOf(spec)}.svc`, host, commonHostOf(host)];
+  return [short, `${short}.${namespaceOf(spec)}.svc`, host, commonHostOf(host), ...serviceNames(spec)];
+}
+
+/** Without a load balancer, clients reach the nodes through these Services and verify the nodes' certificates. */
+function serviceNames(spec: ClusterSpec): string[] {
+  if (clientTlsOf(spec) !== "api" || !spec.api.tls.enabled) return [];
+  return [objectName(spec), objectName(spec, "public")]
+    .map((service) => `${service}.${namespaceOf(spec)}.svc`)
+    .flatMap((name) => [name, `${name}.${spec.target.kubernetes.clusterDomain}`]);
 }
 
 /**

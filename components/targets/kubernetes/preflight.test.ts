@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planKubernetes, type KubernetesPlan } from "./plan.ts";
-import { preflightOf } from "./preflight.ts";
+import { certificateSubjects, preflightOf } from "./preflight.ts";
 
 function planOf(more: Record<string, unknown> = {}, kubernetes: Record<string, unknown> = {}): KubernetesPlan {
   const { value, errors } = planKubernetes({
@@ -12,6 +12,16 @@ function planOf(more: Record<string, unknown> = {}, kubernetes: Record<string, u
   assert.ok(value);
   return value;
 }
+
+test("without a load balancer, the members' certificates cover the Services that clients use", () => {
+  const plan = planOf({ loadBalancer: { enabled: false }, api: { tls: { enabled: true } } });
+  const subjects = certificateSubjects(plan);
+  assert.equal(subjects.length, 3);
+  for (const { hosts } of subjects) {
+    assert.ok(hosts.includes("orders.orders.svc.cluster.local"));
+    assert.ok(hosts.includes("orders-public.orders.svc"));
+  }
+});
 
 test("every pod has the volumes that its containers mount", () => {
   const { pods } = preflightOf(planOf());
