@@ -75,6 +75,9 @@ const checks = (name: Name) =>
   Promise.all(
     [regionChecks.readable, regionChecks.primary].map(async (path) => (await askJson(regions.url(name) + path)).status),
   );
+/** A standby's checks use the state of its last poll, so they can lag behind its status. */
+const untilReadable = (name: Name) =>
+  until(`${name} is readable`, 20_000, async () => (await checks(name))[0] === 200 || undefined);
 const others = (name: Name) => names.filter((each) => each !== name);
 const seconds = (milliseconds: number) => `${(milliseconds / 1000).toFixed(1)} s`;
 
@@ -157,6 +160,7 @@ async function losePrimary(
   assert.equal(await regions.settled(others(old)), first.region);
   await bringBack(old);
   assert.equal(await regions.settled(), first.region, "the old primary stays a standby");
+  await untilReadable(old);
   assert.deepEqual(await checks(old), [200, 503]);
   const last = writes.findLast(({ region }) => region === old);
   assert.ok(last !== undefined && last.sent < first.sent);
@@ -171,6 +175,7 @@ async function losePrimary(
 
 scene("the first primary takes writes, and standbys say where to go", async (t) => {
   assert.equal(await regions.settled(), "east");
+  await Promise.all(names.map(untilReadable));
   assert.deepEqual(await Promise.all(names.map(checks)), [
     [200, 200],
     [200, 503],
