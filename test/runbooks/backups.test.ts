@@ -10,6 +10,7 @@ import { stepClock, type Undo } from "../faults/clock-step.ts";
 import { attempt } from "../support/command.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";
+import { until } from "../support/until.ts";
 import { Place } from "./place.ts";
 
 test("backups", async (t) => {
@@ -81,6 +82,7 @@ test("timelines and clocks", async (t) => {
         file,
         stringify({ ...(parse(await readFile(file, "utf8")) as object), backup: backupIn(prefix) }),
       );
+      cluster.process(id).kill("SIGHUP");
     }
   };
 
@@ -97,14 +99,17 @@ test("timelines and clocks", async (t) => {
     deeds: { "set `backup.storage.prefix` to an unused prefix": () => setPrefix("unused") },
   });
 
-  let undo: Undo = () => Promise.resolve();
+  let undos: Undo[] = [];
   await place.follow({
     alert: "BackupClockAhead",
     cause: async () => {
-      const leader = await cluster.leader();
-      undo = await stepClock(cluster.process(leader).pid ?? 0, 3_600);
-      await cluster.yes(leader, "/api/v1/backups", { method: "POST", headers: place.admin });
+      // Backups use the cluster's clock, so one member with a wrong clock is not enough.
+      undos = await Promise.all(cluster.others().map((id) => stepClock(Number(cluster.process(id).pid), 3_600)));
+      await until("a backup is dated in the future", 20_000, async () => {
+        const backup = await cluster.yes("node-1", "/api/v1/backups", { method: "POST", headers: place.admin });
+        return Date.parse(String(backup["to_time"])) > Date.now() + 3_000_000 || undefined;
+      });
     },
-    deeds: { "Correct the clock": () => undo() },
+    deeds: { "Correct the clock": () => Promise.all(undos.map((undo) => undo())) },
   });
 });
