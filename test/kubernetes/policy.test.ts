@@ -159,7 +159,9 @@ new NodeProcess("grape-1", ${JSON.stringify({ configFile, config })});
 async function productionObjects(): Promise<PlannedObject[]> {
   const path = join("stacks", "Pulumi.prod-us-west.yaml");
   const { cluster, overrides } = readPlainStack(path, await readFile(join(root, path), "utf8"), root);
-  const { value: plan, errors } = planKubernetes({ ...cluster, regions: {} }, undefined, overrides);
+  // The stack names its buckets by region.
+  const backup = { storage: { type: "s3", bucket: "coordinator-backups", region: "us-west-2" } } as const;
+  const { value: plan, errors } = planKubernetes({ ...cluster, regions: {}, backup }, undefined, overrides);
   assert.deepEqual(errors, []);
   assert.ok(plan);
   const { drawn } = materialsOf(plan);
