@@ -120,7 +120,9 @@ test("while an update runs nobody can look; of one that was killed previews name
   await cluster.write({ consensus: { snapshot_threshold: 2_000 } });
   const { directory, environment } = cluster.project;
   const args = ["up", "--yes", "--skip-preview", "--stack", stack, "--non-interactive"];
-  const update = spawn("pulumi", args, { cwd: directory, env: { ...process.env, ...environment }, stdio: "ignore" });
+  // `pulumi` on PATH is a wrapper, and the signals below have to reach the CLI itself.
+  const cli = environment["QUORUMKIT_PULUMI"] ?? "pulumi";
+  const update = spawn(cli, args, { cwd: directory, env: { ...process.env, ...environment }, stdio: "ignore" });
   const state = join(directory, "backend", ".pulumi", "stacks", "quorumkit", `${stack}.json`);
   await until("a node is at it", 30_000, async () => {
     return /"pending_operations": ?\[\s*\{/.test(await readFile(state, "utf8")) || undefined;
