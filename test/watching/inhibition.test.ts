@@ -112,8 +112,11 @@ test("what follows from an alert that is told is kept back, causes and other clu
         [labels.cluster, labels.alertname, labels.severity, labels.instance].filter(Boolean).join(" "),
       ),
     );
-    const clusters = new Set(names.map((name) => name.split(" ")[0]));
-    return Promise.resolve(clusters.size === 3 ? names : undefined);
+    // Each cluster and severity has its own notification, and they arrive in any order.
+    const groups = messages.flatMap(({ alerts: sent }) =>
+      sent.map(({ labels }) => `${labels.cluster} ${labels.severity}`),
+    );
+    return Promise.resolve(new Set(groups).size >= 5 ? names : undefined);
   });
   assert.deepEqual(told.sort(), [
     "models InferenceAllBackendsDown critical",
