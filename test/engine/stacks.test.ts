@@ -42,8 +42,9 @@ describe("every stack previews without errors and warnings", { concurrency: 2 },
       const preview = await project.pulumi("preview", "--stack", name);
       assert.equal(preview.code, 0, preview.text);
       // A stack, a component, its place, three kinds of keys and a node; of a cluster also its join token, members and
-      // further nodes.
-      const count = clusters.includes(name) ? 12 : 7;
+      // further nodes. The presets with backups add the bootstrap check.
+      const hasBackups = /-(?:production|high-availability)$/.test(name);
+      const count = (clusters.includes(name) ? 12 : 7) + (hasBackups ? 1 : 0);
       assert.match(preview.text, new RegExp(`Resources:\\n {4}\\+ ${count} to create`));
       assert.doesNotMatch(preview.text, /warning|error/i);
     });
