@@ -27,7 +27,7 @@ before(async () => {
   await buckets.makeBucket(bucket);
   const { accessKeyId, secretAccessKey } = buckets.owner;
   const keys = { access_key_id: accessKeyId, secret_access_key: secretAccessKey };
-  const storage = { endpoint: buckets.url, region: "us-east-1", ...keys };
+  const storage = { bucket, endpoint: buckets.url, region: "us-east-1", ...keys };
   stack = await KubernetesStack.open(kubernetes, { backup: { enabled: true, storage } });
   resources.defer(() => stack.remove());
 });
