@@ -22,6 +22,16 @@ export function objectName({ name }: Pick<ClusterSpec, "name">, purpose?: string
   return purpose === undefined ? name : `${name}-${purpose}`;
 }
 
+/** The DNS name of a Service without the cluster domain: `orders-public.orders.svc`. */
+export function serviceHost(spec: Named, purpose?: string): string {
+  return `${objectName(spec, purpose)}.${namespaceOf(spec)}.svc`;
+}
+
+/** The fully qualified DNS name of a Service. */
+export function serviceFqdn(spec: Named, purpose?: string): string {
+  return `${serviceHost(spec, purpose)}.${spec.target.kubernetes.clusterDomain}`;
+}
+
 /** The Service by which members have names: `orders-1.orders-nodes`. */
 export function headlessName(spec: Pick<ClusterSpec, "name">): string {
   return objectName(spec, "nodes");

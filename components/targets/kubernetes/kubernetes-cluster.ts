@@ -22,7 +22,7 @@ import type { Override } from "../../plan/args/overrides.ts";
 import { createChildren, type Children } from "./children.ts";
 import { connectionOf, publicName } from "./preflight.ts";
 import { outputPaths, planShape, sameShape, takeLateValues } from "./late-values.ts";
-import { namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
+import { namespaceOf, serviceFqdn } from "../../plan/kubernetes-names.ts";
 import { type Discovered, planKubernetes, type KubernetesPlan } from "./plan.ts";
 
 /** A cluster on Kubernetes, and how its resources are to differ from what the kit makes. */
@@ -199,7 +199,7 @@ function addressInside({ spec, plan: { nodes } }: KubernetesPlan): string {
   const [first] = nodes;
   if (first === undefined) return "";
   const { port, purpose } = apiEndpoint(first);
-  const host = `${objectName(spec)}.${namespaceOf(spec)}.svc.${spec.target.kubernetes.clusterDomain}`;
+  const host = serviceFqdn(spec);
   return `${purpose === "api-tls" ? "https" : "http"}://${host}:${port}`;
 }
 

@@ -19,7 +19,7 @@ import type { PlannedNode } from "../../plan/plan.ts";
 import { type Part, votersElsewhere } from "../../plan/regions/parts.ts";
 import { joinSecrets, splitSecrets, type WireMap } from "../../plan/secrets.ts";
 import { balancerName } from "../../plan/service.ts";
-import { headlessName, namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
+import { headlessName, namespaceOf, serviceFqdn, serviceHost } from "../../plan/kubernetes-names.ts";
 
 import { dataDirectory } from "../../resources/containers.ts";
 
@@ -57,7 +57,7 @@ export function hostOfNode(spec: ClusterSpec, id: string): string {
 
 /** Every pod of the load balancer: a name without an address of its own. */
 function balancerHost(spec: ClusterSpec): string {
-  return `${objectName(spec, balancerName)}.${namespaceOf(spec)}.svc.${spec.target.kubernetes.clusterDomain}`;
+  return serviceFqdn(spec, balancerName);
 }
 
 /** What its certificate is good for: its name, shorter forms of it that pods may use, and what all nodes have. */
@@ -70,9 +70,7 @@ export function namesOfNode(spec: ClusterSpec, id: string): string[] {
 /** Without a load balancer, clients reach the nodes through these Services and verify the nodes' certificates. */
 function serviceNames(spec: ClusterSpec): string[] {
   if (clientTlsOf(spec) !== "api" || !spec.api.tls.enabled) return [];
-  return [objectName(spec), objectName(spec, "public")]
-    .map((service) => `${service}.${namespaceOf(spec)}.svc`)
-    .flatMap((name) => [name, `${name}.${spec.target.kubernetes.clusterDomain}`]);
+  return [serviceHost(spec), serviceFqdn(spec), serviceHost(spec, "public"), serviceFqdn(spec, "public")];
 }
 
 /**

@@ -4,7 +4,7 @@ import { type ClusterSpec, clientTlsOf, hasModelServers } from "@quorumkit/schem
 import { isIssued } from "../../plan/clustered.ts";
 import { balancerSubject, type CertificateSubject, clientNames, issuesForClients } from "../../plan/credentials.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
-import { namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
+import { namespaceOf, objectName, serviceFqdn, serviceHost } from "../../plan/kubernetes-names.ts";
 import { votersElsewhere } from "../../plan/regions/parts.ts";
 import type {
   KubernetesConnection,
@@ -18,7 +18,7 @@ import type { KubernetesPlan } from "./plan.ts";
 
 /** The name of the clients' Service inside of Kubernetes. */
 export function publicName(spec: ClusterSpec): string {
-  return `${objectName(spec, "public")}.${namespaceOf(spec)}.svc`;
+  return serviceHost(spec, "public");
 }
 
 /** Who gets a certificate of the kit's authority: members and gateways, and what clients reach them through. */
@@ -37,15 +37,7 @@ export function certificateSubjects({ spec, plan, certificates, part }: Kubernet
         "::1",
       ],
     })),
-    ...(balanced
-      ? [
-          balancerSubject([
-            ...clientNames(spec),
-            publicName(spec),
-            `${publicName(spec)}.${spec.target.kubernetes.clusterDomain}`,
-          ]),
-        ]
-      : []),
+    ...(balanced ? [balancerSubject([...clientNames(spec), publicName(spec), serviceFqdn(spec, "public")])] : []),
   ];
 }
 

@@ -4,7 +4,7 @@ import type { ClusterSpec } from "@quorumkit/schema";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { labelsOf, namespaceOf, objectName } from "../../../plan/kubernetes-names.ts";
+import { labelsOf, serviceHost } from "../../../plan/kubernetes-names.ts";
 import { confinedPod, containerSecurity, makeObject, nodesOf, podLabels, pullSecrets } from "../common.ts";
 import { accountName } from "./objects.ts";
 import { configArguments } from "./container.ts";
@@ -72,5 +72,5 @@ export function planBackup(layout: Layout): PlannedObject[] {
 /** Any node that is ready takes the call, and has the leader make the backup. */
 function addressOf(spec: ClusterSpec, first: PlannedNode): string {
   const { purpose, port } = apiEndpoint(first);
-  return `${purpose === "api-tls" ? "https" : "http"}://${objectName(spec)}.${namespaceOf(spec)}.svc:${port}`;
+  return `${purpose === "api-tls" ? "https" : "http"}://${serviceHost(spec)}:${port}`;
 }
