@@ -42,7 +42,7 @@ test("what stands around the nodes", async (t) => {
     // The watchdog fires all the time.
     cause: () =>
       cluster.yes("node-1", "/api/v1/config/fault-tolerance/disable", { method: "POST", headers: place.admin }),
-    deeds: {
+    actions: {
       "A new address or key": () => {
         answer = 200;
       },
@@ -61,7 +61,7 @@ test("what stands around the nodes", async (t) => {
   await place.follow({
     alert: "PrometheusNotificationsDropped",
     cause: () => undefined,
-    deeds: {
+    actions: {
       "Bring Alertmanager back": () => {
         alertmanager.signal("SIGCONT");
       },
@@ -75,7 +75,7 @@ test("what stands around the nodes", async (t) => {
     cause: async () => {
       undo = await edit(prometheus, prometheusFile, (text) => `${text}\nscrape_configs: 1\n`);
     },
-    deeds: { "Correct what the log names in the spec, and apply": () => undo() },
+    actions: { "Correct what the log names in the spec, and apply": () => undo() },
   });
   const alertmanagerFile = `${alertmanager.directory}/alertmanager.yml`;
   await place.follow({
@@ -86,7 +86,7 @@ test("what stands around the nodes", async (t) => {
     },
     // Its last command is for the corrected file.
     notHere: ["amtool config routes test"],
-    deeds: { "Correct `observability.alertmanager` in the spec and apply": () => undo() },
+    actions: { "Correct `observability.alertmanager` in the spec and apply": () => undo() },
   });
 
   await place.follow({
@@ -94,7 +94,7 @@ test("what stands around the nodes", async (t) => {
     cause: async () => {
       undo = await edit(balancer.program, balancer.files.nginx, (text) => text.replace("http {", "http { nonsense;"));
     },
-    deeds: { "Correct the spec or the file, and apply": () => undo() },
+    actions: { "Correct the spec or the file, and apply": () => undo() },
   });
   const { port } = new URL(cluster.place("node-3").url);
   await place.follow({
@@ -104,7 +104,7 @@ test("what stands around the nodes", async (t) => {
     cause: async () => {
       undo = await edit(balancer.program, balancer.files.balancer, (text) => text.replace(port, "1"));
     },
-    deeds: { "under the names of the plan": () => undo() },
+    actions: { "under the names of the plan": () => undo() },
   });
 
   const { certFile = "", keyFile = "" } = spec.loadBalancer.tls;
@@ -120,7 +120,7 @@ test("what stands around the nodes", async (t) => {
     alert: "LoadBalancerCertificateExpiry",
     names: { "LOAD_BALANCER:443": `127.0.0.1:${spec.loadBalancer.httpsPort}` },
     cause: () => certify(600_000),
-    deeds: { "Put the new certificate, with its chain, and its key into the files": () => certify(86_400_000) },
+    actions: { "Put the new certificate, with its chain, and its key into the files": () => certify(86_400_000) },
   });
 
   await place.follow({
@@ -129,7 +129,7 @@ test("what stands around the nodes", async (t) => {
     cause: () => {
       balancer.program.signal("SIGSTOP");
     },
-    deeds: {
+    actions: {
       "Start it again": () => {
         balancer.program.signal("SIGCONT");
       },
@@ -157,7 +157,7 @@ test("what stands around the nodes", async (t) => {
         if (alert === "LoadBalancerNoBackend") signalNodes("SIGSTOP");
       },
       stays: !isLast,
-      deeds: isLast
+      actions: isLast
         ? {
             "Move the leadership to a node that it reaches": () => {
               signalNodes("SIGCONT");

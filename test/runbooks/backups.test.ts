@@ -39,7 +39,7 @@ test("backups", async (t) => {
     alert: "BackupMissing",
     labels: { severity: "critical" },
     cause: () => undefined,
-    deeds: { "Correct `backup.storage`": () => rm(storage) },
+    actions: { "Correct `backup.storage`": () => rm(storage) },
   });
   await place.follow({ alert: "BackupUnverified", labels: { reason: "never" }, cause: () => undefined });
   await place.follow({
@@ -96,7 +96,7 @@ test("timelines and clocks", async (t) => {
       await repository.close();
       await setPrefix("lost");
     },
-    deeds: { "set `backup.storage.prefix` to an unused prefix": () => setPrefix("unused") },
+    actions: { "set `backup.storage.prefix` to an unused prefix": () => setPrefix("unused") },
   });
 
   let undos: Undo[] = [];
@@ -110,6 +110,6 @@ test("timelines and clocks", async (t) => {
         return Date.parse(String(backup["to_time"])) > Date.now() + 3_000_000 || undefined;
       });
     },
-    deeds: { "Correct the clock": () => Promise.all(undos.map((undo) => undo())) },
+    actions: { "Correct the clock": () => Promise.all(undos.map((undo) => undo())) },
   });
 });

@@ -60,7 +60,7 @@ test("inference", async (t) => {
   await place.follow({
     alert: "InferenceBackendDown",
     cause: same,
-    deeds: {
+    actions: {
       "Start it again": async () => {
         await first.accept();
         second.set({ models: [tiny, rare] });
@@ -73,18 +73,18 @@ test("inference", async (t) => {
   await place.follow({
     alert: "InferenceAllBackendsDown",
     cause: same,
-    deeds: { "quorumkit-node undrain NAME": type("undrain", ...nodes) },
+    actions: { "quorumkit-node undrain NAME": type("undrain", ...nodes) },
   });
 
   await place.follow({ alert: "InferenceFirstTokenSlow", cause: all({ firstTokenMilliseconds: 2_000 }), stays: true });
-  await place.follow({ alert: "InferenceQueueFilling", cause: same, deeds: { "a smaller model": all({}) } });
+  await place.follow({ alert: "InferenceQueueFilling", cause: same, actions: { "a smaller model": all({}) } });
 
   const dropping = (afterTokens: number) => all({ faults: [{ kind: "drop", afterTokens, share: 0.5 }] });
   await place.follow({ alert: "InferenceStreamsCut", cause: dropping(2), stays: true });
   await place.follow({ alert: "InferenceRetryBudgetSpent", cause: dropping(0), stays: true });
   await place.follow({ alert: "InferenceBreakerFlapping", cause: same, stays: true });
   await place.follow({ alert: "InferenceBreakerOpen", cause: all({ faults: [{ kind: "error" }] }), stays: true });
-  await place.follow({ alert: "InferenceErrors", cause: same, deeds: { "go back to the version before": all({}) } });
+  await place.follow({ alert: "InferenceErrors", cause: same, actions: { "go back to the version before": all({}) } });
 
   await t.test("the queries of the pages whose situation isn't made", async () => {
     for (const alert of ["InferenceModelThrashing", "InferenceOverheadHigh"]) {

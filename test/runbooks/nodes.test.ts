@@ -50,7 +50,7 @@ test("nodes, their settings and their tasks", async (t) => {
     alert: "ConfigReloadRefused",
     at: "node-2",
     cause: () => reload(before.replace("heartbeat_timeout: 1s", "heartbeat_timeout: soon")),
-    deeds: { "correct it where the file comes from": () => reload(before) },
+    actions: { "correct it where the file comes from": () => reload(before) },
   });
 
   let id = "";
@@ -59,7 +59,7 @@ test("nodes, their settings and their tasks", async (t) => {
     cause: async () => {
       id = await submit();
     },
-    deeds: { "Start the workers": () => work("complete", { result: 1 }) },
+    actions: { "Start the workers": () => work("complete", { result: 1 }) },
   });
   await place.follow({
     alert: "TasksFailing",
@@ -75,7 +75,7 @@ test("nodes, their settings and their tasks", async (t) => {
         return `/${id}/`;
       },
     },
-    deeds: { "Repair the cause": () => work("complete", { result: 1 }) },
+    actions: { "Repair the cause": () => work("complete", { result: 1 }) },
   });
   await place.follow({
     alert: "QueueTimeHigh",
@@ -91,7 +91,7 @@ test("nodes, their settings and their tasks", async (t) => {
     cause: async () => {
       for (let count = 0; count < 10; count += 1) await submit();
     },
-    deeds: { "More workers for the type that waits": () => work("complete", { result: 1 }) },
+    actions: { "More workers for the type that waits": () => work("complete", { result: 1 }) },
   });
 
   // A response that nobody has any more is closed.
@@ -106,7 +106,7 @@ test("nodes, their settings and their tasks", async (t) => {
         watches.push({ abort, response: await fetch(url, { signal: abort.signal, headers }) });
       }
     },
-    deeds: {
+    actions: {
       "close the connection of a watch that they no longer read": () => {
         for (const { abort } of watches) abort.abort();
       },
@@ -130,7 +130,7 @@ test("nodes, their settings and their tasks", async (t) => {
     cause: async () => {
       undo = await stepClock(cluster.process("node-3").pid ?? 0, 45);
     },
-    deeds: { "Let it slew, or step it": () => undo() },
+    actions: { "Let it slew, or step it": () => undo() },
   });
 
   const folder = join(dirname(file), "node-2-tls");
@@ -151,7 +151,7 @@ test("nodes, their settings and their tasks", async (t) => {
     at: "node-2",
     names: { "NODE:8443": `127.0.0.1:${cluster.place("node-2").ports.peer}` },
     cause: () => certify(600_000),
-    deeds: { "Put the new certificate and key into the same files": () => certify(86_400_000) },
+    actions: { "Put the new certificate and key into the same files": () => certify(86_400_000) },
   });
 
   await place.follow({
@@ -159,7 +159,7 @@ test("nodes, their settings and their tasks", async (t) => {
     labels: { instance: "node-3" },
     cause: () => cluster.stop("node-3"),
     notHere: ["replace-node", "kubectl"],
-    deeds: { "Start it again": () => cluster.launch("node-3") },
+    actions: { "Start it again": () => cluster.launch("node-3") },
   });
   await cluster.ready();
 
@@ -199,7 +199,7 @@ test("nodes, their settings and their tasks", async (t) => {
       const { bavail, bsize } = await statfs(dataDirectory);
       await writeFile(stranger, Buffer.alloc(bavail * bsize - 20_000_000));
     },
-    deeds: { "Remove what is not the node's": () => rm(stranger) },
+    actions: { "Remove what is not the node's": () => rm(stranger) },
   });
 
   await place.follow({

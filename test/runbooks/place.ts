@@ -36,7 +36,7 @@ export interface Situation {
   /** The cause goes on: what the next page says ends this alert too. */
   stays?: boolean;
   /** What the page says in words, and how it is done here; in the order of the page, between its commands. */
-  deeds?: Readonly<Record<string, () => unknown>>;
+  actions?: Readonly<Record<string, () => unknown>>;
 }
 
 /** A command that finds what it looks for may end with these. */
@@ -67,7 +67,7 @@ export class Place {
 
   /** Has the alert fire, follows its page, and waits until it has ended. */
   async follow(situation: Situation): Promise<void> {
-    const { alert, cause, notHere = [], stays = false, deeds = {} } = situation;
+    const { alert, cause, notHere = [], stays = false, actions = {} } = situation;
     await this.#test.test(alert, async (t) => {
       const page = await readPage(alert);
       await cause();
@@ -77,11 +77,11 @@ export class Place {
         ...page.blocks
           .filter(({ text }) => !notHere.some((words) => text.includes(words)))
           .map((block) => ({ at: block.at, take: () => this.take(block, situation) })),
-        ...Object.entries(deeds).map(([words, take]) => ({ at: placeOf(words, page.text), take })),
+        ...Object.entries(actions).map(([words, take]) => ({ at: placeOf(words, page.text), take })),
       ];
       assert.ok(
         steps.every(({ at }) => at >= 0),
-        `${alert}.md doesn't say one of ${Object.keys(deeds).join("; ")}`,
+        `${alert}.md doesn't say one of ${Object.keys(actions).join("; ")}`,
       );
       for (const { take } of steps.sort((left, right) => left.at - right.at)) await take();
       this.#open.push({ situation, begin });

@@ -36,7 +36,7 @@ test("the consensus", async (t) => {
     cause: async () => {
       for (let count = 0; count < 120; count += 1) await cluster.put("node-1", `large-${count}`, large);
     },
-    deeds: {
+    actions: {
       "Delete what is not needed": async () => {
         for (let count = 0; count < 120; count += 1) {
           await cluster.yes("node-1", `/api/v1/kv/large-${count}`, { method: "DELETE" });
@@ -63,7 +63,7 @@ test("the consensus", async (t) => {
         return status === "divergent" || undefined;
       });
     },
-    deeds: {
+    actions: {
       "remove the member that differs, move its data aside and keep it, let it join empty": async () => {
         const recover = ["recover", "corrupted", "--config", cluster.place("node-3").file, "--node", "node-3", "--yes"];
         await run(nodeCommand, [...recover, "--no-start"], { env: nodeEnvironment() });
@@ -91,7 +91,7 @@ test("the consensus", async (t) => {
           return Promise.race([once(taken, "listening").then(() => true), once(taken, "error").then(() => undefined)]);
         });
       },
-      deeds: alert === "NodeNotReady" ? { "[EngineDown](EngineDown.md)": () => taken.close() } : {},
+      actions: alert === "NodeNotReady" ? { "[EngineDown](EngineDown.md)": () => taken.close() } : {},
       stays: alert !== "NodeNotReady",
     });
   }
@@ -102,7 +102,7 @@ test("the consensus", async (t) => {
       cause: () => (alert === "QuorumAtRisk" ? cluster.stop("node-3") : undefined),
       notHere: ["replace-node"],
       stays: alert === "QuorumAtRisk",
-      deeds: alert === "QuorumAtRisk" ? {} : { "Start what is down": () => cluster.launch("node-3") },
+      actions: alert === "QuorumAtRisk" ? {} : { "Start what is down": () => cluster.launch("node-3") },
     });
   }
   await cluster.ready();
@@ -121,7 +121,7 @@ test("the consensus", async (t) => {
       cause: () =>
         alert === "QuorumLost" ? Promise.all(["node-2", "node-3"].map((id) => cluster.stop(id))) : undefined,
       stays: alert !== last,
-      deeds:
+      actions:
         alert === last
           ? { "bring back members before anything else": () => ["node-2", "node-3"].map((id) => cluster.launch(id)) }
           : {},
