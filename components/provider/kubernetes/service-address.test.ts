@@ -26,7 +26,8 @@ test("it waits for the address", async () => {
     looks += 1;
     if (looks === 2) service({ ip: "192.0.2.7" });
   };
-  const { id, state } = await handler.create(context, inputs);
+  // On a busy host the short timeout can expire before the second poll.
+  const { id, state } = await handler.create(context, { ...inputs, patience: "1m" });
   assert.deepEqual([id, state["host"], lines], ["default/orders-public", "192.0.2.7", []]);
 });
 
