@@ -8,6 +8,10 @@ interface StackOptions {
   stack: string;
 }
 
+interface ConfirmOptions extends StackOptions {
+  yes: boolean;
+}
+
 const imageTargets: readonly ImageTarget[] = ["node", "load-balancer"];
 
 /** Adds `start`, `stop`, `replace-keys`, `tools` and `images`. */
@@ -16,41 +20,43 @@ export function addToolCommands(program: Command, { directory, print, warn }: Su
     print(`${await explained(work)}\n`);
   };
 
-  withStack(program.command("start"))
+  withConfirmation(withStack(program.command("start")))
     .description(
       "Get what is missing (Pulumi, its plugins, etcd, images), then run `pulumi up` for a stack. Run it again at any " +
         "time: it changes only what differs, and starts a node that has died.",
     )
     .option("--json", "print the outputs of the stack as JSON, and everything else on stderr", false)
-    .action(({ stack, json }: StackOptions & { json: boolean }) =>
+    .action(({ stack, json, yes }: ConfirmOptions & { json: boolean }) =>
       printed(async () => {
         const { startStack } = await script("stack.mjs");
         const project = await projectAround(directory);
         await provideImages(project, stack);
-        return startStack({ project, stack, json, stop: typed("stop", stack) });
+        return startStack({ project, stack, json, yes, stop: typed("stop", stack) });
       }),
     );
 
-  withStack(program.command("stop"))
-    .description("Run `pulumi destroy` for a stack. The data of its nodes is kept.")
-    .action(({ stack }: StackOptions) =>
+  withConfirmation(withStack(program.command("stop")))
+    .description(
+      "Run `pulumi destroy` for a stack. The data of its nodes is kept unless it was deployed with keep_data: false.",
+    )
+    .action(({ stack, yes }: ConfirmOptions) =>
       printed(async () => {
         const { stopStack } = await script("stack.mjs");
         const project = await projectAround(directory);
         await provideProvider(warn);
-        return stopStack({ project, stack, start: typed("start", stack) });
+        return stopStack({ project, stack, yes, start: typed("start", stack) });
       }),
     );
 
-  withStack(program.command("replace-keys"))
+  withConfirmation(withStack(program.command("replace-keys")))
     .description(
       "Replace what every node knows, while the cluster serves: certificates with their authority, join token, admin " +
         "token and the password of backups. For a node that was stolen, or a file of one that got out.",
     )
-    .action(({ stack }: StackOptions) =>
+    .action(({ stack, yes }: ConfirmOptions) =>
       printed(async () => {
         const { replaceKeys } = await script("stack.mjs");
-        return replaceKeys({ project: await projectAround(directory), stack });
+        return replaceKeys({ project: await projectAround(directory), stack, yes });
       }),
     );
 
@@ -78,6 +84,17 @@ export function addToolCommands(program: Command, { directory, print, warn }: Su
         const { makeImages } = await import("../toolchain/image/images.ts");
         return makeImages({ targets: target === undefined ? imageTargets : [target], fresh: !cache });
       }),
+    );
+}
+
+/** Adds `--yes` to a command that can delete data. */
+function withConfirmation(command: Command): Command {
+  return command
+    .option("--yes", "do not ask before deleting", false)
+    .addHelpText(
+      "after",
+      "\nBefore it deletes data, or resources that quorumkit does not own, it lists them and asks.\n" +
+        "Without a terminal it lists them and proceeds.",
     );
 }
 

@@ -2,7 +2,11 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
+import { isDeepStrictEqual } from "node:util";
 import { chosenBackend, isService, passphraseFile, prepareBackend } from "./backend.mjs";
+import { confirm } from "./confirm.mjs";
+import { describeImpact, describeStop, describeStopped, section } from "./deletion-report.mjs";
+import { assessDeletion, describeResource, isDestructive, isManaged, nameOf } from "./deletion.mjs";
 import { toolEnvironment } from "./environment.mjs";
 import { programsOnPath } from "./locate.mjs";
 import { Problem } from "./problem.mjs";
@@ -13,6 +17,9 @@ import { formatDuration, note, style } from "./terminal.mjs";
 
 /**
  * @typedef {{ project: string, stack: string }} Chosen `project` is a directory
+ * @typedef {Chosen & { yes?: boolean }} Confirmable `yes` skips the question before something is deleted
+ * @typedef {import("./deletion.mjs").StateResource} StateResource
+ * @typedef {{ resources: StateResource[], pending: StateResource[] }} State `pending` are those of interrupted operations
  * @typedef {{ cli: string, env: NodeJS.ProcessEnv, project: string }} Pulumi `project` is the directory that it runs in
  */
 
@@ -22,36 +29,91 @@ const flags = ["--yes", "--skip-preview"];
 /**
  * Runs `pulumi up`.
  *
- * @param {Chosen & { stop: string, json?: boolean }} request `stop` is the command that takes the stack down again
+ * @param {Confirmable & { stop: string, json?: boolean }} request `stop` is the command that takes the stack down again
  * @returns {Promise<string>} what to print: the outputs as JSON, or what there is now
  */
-export async function startStack({ project, stack, stop, json = false }) {
+export async function startStack({ project, stack, stop, json = false, yes = false }) {
   checkStackFile(stack, project);
   const pulumi = await openStack(stack, project);
   const select = await selectStack(pulumi, stack, ["--create"]);
   if (select.code !== 0) throw stackProblem(`Creating the stack "${stack}"`, select.stderr);
-  await change(pulumi, "up", stack, "put right what it names, then run this again: what is up already stays up", json);
+  await confirmUpdate(pulumi, stack, await readState(pulumi, stack), yes);
+  await update(pulumi, stack, "put right what it names, then run this again: what is up already stays up", json);
   const outputs = await readOutputs(pulumi, stack);
-  return json ? JSON.stringify(outputs, null, 2) : summarize(outputs, { stack, stop });
+  if (json) return JSON.stringify(outputs, null, 2);
+  const { resources } = await readState(pulumi, stack);
+  return summarize(outputs, { stack, stop, stopNote: describeStop(resources) });
 }
 
 /**
- * Runs `pulumi destroy`; the data stays.
+ * Runs `pulumi destroy`, and reports what became of the data.
  *
- * @param {Chosen & { start: string }} request `start` is the command that brings the stack up again
+ * @param {Confirmable & { start: string }} request `start` is the command that brings the stack up again
  * @returns {Promise<string>} what to print
  */
-export async function stopStack({ project, stack, start }) {
+export async function stopStack({ project, stack, start, yes = false }) {
   const pulumi = await openStack(stack, project);
   const select = await selectStack(pulumi, stack);
   if (select.code !== 0 && /no stack named/.test(select.stderr)) {
     return `There is no stack ${stack}: nothing to stop.`;
   }
   if (select.code !== 0) throw new Problem(`Choosing the stack "${stack}"`, select.stderr.trim(), []);
-  const outputs = await readOutputs(pulumi, stack);
-  await change(pulumi, "destroy", stack, "put right what it names, then run this again");
-  const kept = outputs.dataDirectory ? ` Its data is kept in ${outputs.dataDirectory}.` : " Its data is kept.";
-  return `\n${style("green", `Stack ${stack} is down.`, process.stdout)}${kept} Start again: ${start}`;
+  const step = `Stopping stack "${stack}"`;
+  const state = await readState(pulumi, stack);
+  const { resources, pending } = state;
+  if (resources.length + pending.length === 0) return `Stack ${stack} has no resources: nothing to stop.`;
+  // Pulumi fails only when it reaches a protected resource, after it has deleted others.
+  const protectedResources = resources.filter(({ protect }) => protect).map(describeResource);
+  if (protectedResources.length > 0) {
+    throw new Problem(
+      step,
+      section("Nothing was changed. These resources are protected:", protectedResources).join("\n"),
+      [
+        `remove the protection: pulumi state unprotect --all --stack ${stack}`,
+        `delete only the other resources: pulumi destroy --exclude-protected --stack ${stack}`,
+      ],
+    );
+  }
+  const impact = assessDeletion(resources);
+  impact.unknown.push(
+    ...pending.map((each) => `An interrupted update may have left ${describeResource(each)} behind.`),
+  );
+  if (isDestructive(impact)) await confirmOrAbort(pulumi, stack, state, describeImpact(impact, "planned"), yes);
+  const code = await runPulumi(pulumi, "destroy", stack);
+  const remaining = (await readState(pulumi, stack)).resources;
+  if (code === 0 && remaining.length === 0) return `\n${describeStopped(stack, impact, start)}`;
+  const reason = [
+    `\`pulumi destroy\` exited with code ${code}. Data that was to be deleted may be gone already.`,
+    ...section("These resources remain:", remaining.filter(isManaged).map(describeResource)),
+  ];
+  throw new Problem(step, reason.join("\n"), ["fix the cause that Pulumi's output names, then run this again"]);
+}
+
+/**
+ * Asks before `pulumi up` deletes data, or resources that quorumkit does not own. The preview takes seconds, so it runs
+ * only if the state has any of these.
+ *
+ * @param {Pulumi} pulumi @param {string} stack @param {State} state @param {boolean} yes
+ */
+async function confirmUpdate(pulumi, stack, state, yes) {
+  if (!isDestructive(assessDeletion(state.resources))) return;
+  const deletions = await previewDeletions(pulumi, stack, state);
+  if (deletions === undefined) {
+    const lines = [`\`pulumi preview --stack ${stack}\` fails, so it is not known whether this update deletes data.`];
+    return confirmOrAbort(pulumi, stack, state, lines, yes);
+  }
+  const impact = assessDeletion(deletions);
+  if (isDestructive(impact)) await confirmOrAbort(pulumi, stack, state, describeImpact(impact, "planned"), yes);
+}
+
+/** @param {Pulumi} pulumi @param {string} stack @param {State} state @param {string[]} lines @param {boolean} yes */
+async function confirmOrAbort(pulumi, stack, state, lines, yes) {
+  const step = `Changing stack "${stack}"`;
+  if (!(await confirm(lines, yes))) throw new Problem(step, "It was not confirmed. Nothing was changed.", []);
+  // The stack is not locked while the question is open.
+  if (!isDeepStrictEqual(await readState(pulumi, stack), state)) {
+    throw new Problem(step, "A different update has changed the stack since the list was printed.", ["run this again"]);
+  }
 }
 
 /** Endings of the names of what the kit draws and issues for nodes. Whoever has one node has all of it. */
@@ -60,31 +122,42 @@ const nodeKeys = ["-certificates", "-token", "-admin-token", "-backup-password"]
 /**
  * Replaces what every node of a stack knows, while it serves.
  *
- * @param {Chosen} request @returns {Promise<string>} what to print
+ * @param {Confirmable} request @returns {Promise<string>} what to print
  */
-export async function replaceKeys({ project, stack }) {
+export async function replaceKeys({ project, stack, yes = false }) {
   const pulumi = await openStack(stack, project);
-  const { code, stdout, stderr } = await capture(pulumi.cli, ["stack", "export", "--stack", stack], {
-    cwd: pulumi.project,
-    env: pulumi.env,
-  });
-  if (code !== 0) throw new Problem(`Reading the resources of stack "${stack}"`, stderr.trim(), []);
-  const urns = keysAmong(JSON.parse(stdout));
+  const state = await readState(pulumi, stack);
+  const urns = keysAmong({ deployment: state });
   if (urns.length === 0) {
     throw new Problem(`Replacing the keys of stack "${stack}"`, "it has no cluster of quorumkit", [
       "name another one by --stack",
     ]);
   }
+  // Such a resource has the same key after its replacement.
+  const derived = state.resources.filter(
+    ({ urn, inputs }) => urns.includes(urn) && (inputs?.given ?? inputs?.authorityKey),
+  );
+  if (derived.length > 0) {
+    const title = "Nothing was changed. These keys are not generated, so they would stay the same:";
+    throw new Problem(
+      `Replacing the keys of stack "${stack}"`,
+      section(title, derived.map(describeResource)).join("\n"),
+      [
+        "change their source: the override that sets them, or regions.secret (read docs/security.md first)",
+        "replace the other keys one by one: pulumi up --replace URN",
+      ],
+    );
+  }
+  await confirmUpdate(pulumi, stack, state, yes);
   const replaced = urns.flatMap((urn) => ["--replace", urn]);
-  await change(
+  await update(
     pulumi,
-    "up",
     stack,
     "put right what it names, then `pulumi up` goes on: the old keys are good until then",
     false,
     replaced,
   );
-  const names = urns.map((urn) => urn.slice(urn.lastIndexOf("::") + 2)).join(", ");
+  const names = urns.map(nameOf).join(", ");
   return `\n${style("green", "The old keys are refused from now on.", process.stdout)} Replaced: ${names}.
 The admin token of now: pulumi stack output adminToken --show-secrets --stack ${stack}
 What the stack file itself holds (API keys, passwords, keys of a bucket) is changed there.`;
@@ -156,16 +229,51 @@ function selectStack({ cli, env, project }, stack, options = []) {
   return capture(cli, ["stack", "select", stack, ...options, "--non-interactive"], { cwd: project, env });
 }
 
-/**
- * @param {Pulumi} pulumi @param {"up" | "destroy"} command @param {string} stack @param {string} remedy @param {boolean}
- * [json] @param {string[]} [further]
- */
-async function change({ cli, env, project }, command, stack, remedy, json = false, further = []) {
-  const options = /** @type {const} */ ({ cwd: project, env, stdout: json ? 2 : "inherit" });
-  const code = await runInForeground(cli, [command, "--stack", stack, ...flags, ...further], options);
+/** @param {Pulumi} pulumi @param {string} stack @param {string} remedy @param {boolean} json @param {string[]} [further] */
+async function update(pulumi, stack, remedy, json, further = []) {
+  const code = await runPulumi(pulumi, "up", stack, json, further);
   if (code === 0) return;
   const reason = `it ended with ${code}; its own output above says why`;
-  throw new Problem(`\`pulumi ${command}\` of stack "${stack}"`, reason, [remedy]);
+  throw new Problem(`\`pulumi up\` of stack "${stack}"`, reason, [remedy]);
+}
+
+/**
+ * @param {Pulumi} pulumi @param {"up" | "destroy"} command @param {string} stack @param {boolean} [json]
+ * @param {string[]} [further] @returns {Promise<number>} the exit code
+ */
+function runPulumi({ cli, env, project }, command, stack, json = false, further = []) {
+  const options = /** @type {const} */ ({ cwd: project, env, stdout: json ? 2 : "inherit" });
+  return runInForeground(cli, [command, "--stack", stack, ...flags, ...further], options);
+}
+
+/**
+ * With secrets, because one secret value encrypts the whole property that says whether data is kept.
+ *
+ * @param {Pulumi} pulumi @param {string} stack @returns {Promise<State>}
+ */
+async function readState({ cli, env, project }, stack) {
+  const result = await capture(cli, ["stack", "export", "--show-secrets", "--stack", stack], { cwd: project, env });
+  if (result.code !== 0) throw new Problem(`Reading the resources of stack "${stack}"`, result.stderr.trim(), []);
+  /** @type {{ resources?: StateResource[], pending_operations?: { resource: StateResource }[] }} */
+  const { resources = [], pending_operations: operations = [] } = JSON.parse(result.stdout).deployment ?? {};
+  return { resources, pending: operations.map(({ resource }) => resource) };
+}
+
+/**
+ * @param {Pulumi} pulumi @param {string} stack @param {State} state
+ * @returns {Promise<StateResource[] | undefined>} what `pulumi up` would delete or replace; undefined if the preview fails
+ */
+async function previewDeletions({ cli, env, project }, stack, { resources }) {
+  const args = ["preview", "--json", "--show-replacement-steps", "--non-interactive", "--stack", stack];
+  note("checking whether the update deletes data");
+  const result = await capture(cli, args, { cwd: project, env });
+  if (result.code !== 0) return undefined;
+  /** @type {{ steps?: { op: string, oldState: StateResource }[] }} */
+  const { steps = [] } = JSON.parse(result.stdout);
+  // The preview masks secrets, so the state's record is preferred.
+  return steps
+    .filter(({ op }) => op === "delete" || op === "delete-replaced")
+    .map(({ oldState }) => resources.find(({ urn, id }) => urn === oldState.urn && id === oldState.id) ?? oldState);
 }
 
 /** Without its secrets. @param {Pulumi} pulumi @param {string} stack @returns {Promise<Record<string, unknown>>} */
@@ -186,19 +294,16 @@ function stackProblem(step, stderr) {
   return new Problem(step, stderr.trim(), remedies);
 }
 
-/** @param {Record<string, unknown>} outputs @param {{ stack: string, stop: string }} run */
-function summarize(outputs, { stack, stop }) {
+/** @param {Record<string, unknown>} outputs @param {{ stack: string, stop: string, stopNote: string }} run */
+function summarize(outputs, { stack, stop, stopNote }) {
   const tryIt = outputs.tryIt ?? (outputs.address && `curl -fsS ${outputs.address}/api/v1/ready`);
-  const kept = outputs.dataDirectory
-    ? style("dim", `  (the data stays in ${outputs.dataDirectory})`, process.stdout)
-    : "";
   const lines = [
     ["address", outputs.addresses ?? outputs.address],
     ["status page", outputs.statusPages ?? outputs.statusPage],
     ["metrics", outputs.metricsAddresses ?? outputs.metricsAddress],
     ["try it", tryIt],
     ["admin token", outputs.adminToken && `pulumi stack output adminToken --show-secrets --stack ${stack}`],
-    ["stop it", `${stop}${kept}`],
+    ["stop it", `${stop}${stopNote && style("dim", `  (${stopNote})`, process.stdout)}`],
   ].filter(([, value]) => value !== undefined && value !== null);
   return [
     `\n${style("green", `Stack ${stack} is up`, process.stdout)} after ${formatDuration(process.uptime() * 1000)}.`,

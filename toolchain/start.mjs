@@ -9,6 +9,7 @@ const help = `npm start [-- options]: installs what is missing, then runs \`pulu
 
   --stack NAME   the stack to bring up, stacks/Pulumi.NAME.yaml (default: dev)
   --json         print the stack's outputs as JSON on stdout, and everything else on stderr
+  --yes          do not ask before the update deletes data, or resources that quorumkit does not own
   --help         print this
 
 Run it again at any time: it changes only what differs, and starts a node that has died. Stop: npm run stop`;
@@ -16,12 +17,13 @@ Run it again at any time: it changes only what differs, and starts a node that h
 const options = /** @type {const} */ ({
   stack: { type: "string", default: "dev" },
   json: { type: "boolean", default: false },
+  yes: { type: "boolean", default: false },
 });
 
-await runCommand({ name: "npm start", help, options }, async ({ stack, json }) => {
+await runCommand({ name: "npm start", help, options }, async ({ stack, json, yes }) => {
   checkStackFile(stack, root);
   await ensurePackages();
   const stop = stack === "dev" ? "npm run stop" : `npm run stop -- --stack ${stack}`;
-  console.log(await startStack({ project: root, stack, stop, json }));
+  console.log(await startStack({ project: root, stack, stop, json, yes }));
   return 0;
 });
