@@ -1,5 +1,5 @@
 /** `quorumkit doctor`: what a stack needs of this machine, and the command that mends what is missing. */
-import { dirname, relative } from "node:path";
+import { dirname } from "node:path";
 import process from "node:process";
 import { readLocated } from "@quorumkit/schema";
 import { stateDirectory } from "../../components/resources/state-directory.ts";
@@ -22,7 +22,7 @@ const usualStack = "dev";
 export async function doctorCommand(options: DoctorOptions, surroundings: Surroundings): Promise<void> {
   const { print, exitWith, directory } = surroundings;
   const stack = options.stack ?? chooseStack(listStacks(directory));
-  const { examined, title, mistakes } = await openExamined(stack, surroundings);
+  const { examined, title, mistakes, file } = await openExamined(stack, surroundings);
   if (!options.json) print(`${title}\n\n`);
   const findings: Finding[] = [];
   const tell = (finding: Finding) => {
@@ -34,8 +34,29 @@ export async function doctorCommand(options: DoctorOptions, surroundings: Surrou
   for await (const finding of examine(examined)) tell(finding);
   const missing = findings.filter(({ state }) => state === "missing").length;
   if (missing > 0) exitWith(1);
-  if (options.json) print(`${JSON.stringify({ ok: missing === 0, stack: stack ?? null, findings }, null, 2)}\n`);
-  else print(missing === 0 ? "\nNothing is missing.\n" : `\n${count(missing, "thing")} missing.\n`);
+  const scope = describeScope(examined.plan === undefined ? undefined : file, stack);
+  if (options.json) {
+    print(`${JSON.stringify({ ok: missing === 0, stack: stack ?? null, ...scope, findings }, null, 2)}\n`);
+    return;
+  }
+  print(
+    `\nChecked: ${scope.checked}. ${missing === 0 ? "Nothing is missing." : `${count(missing, "thing")} missing.`}\n`,
+  );
+  print(`Not checked: ${scope.notChecked}.\n`);
+}
+
+/** `file` is the stack file, if its cluster was checked. */
+function describeScope(file: string | undefined, stack = usualStack): { checked: string; notChecked: string } {
+  const reason = `doctor does not run the program. Use \`pulumi preview --stack ${stack}\``;
+  return file === undefined
+    ? {
+        checked: "the tools that every stack needs",
+        notChecked: `the programs, ports and disks of any cluster, because none could be read from a stack file and ${reason}`,
+      }
+    : {
+        checked: `what the cluster in ${file} needs`,
+        notChecked: `clusters that are defined or changed in code, because ${reason}`,
+      };
 }
 
 function chooseStack(stacks: readonly string[]): string | undefined {
@@ -60,10 +81,15 @@ async function openExamined(stack: string | undefined, surroundings: Surrounding
     now: surroundings.now(),
   };
   if (stack === undefined)
-    return { examined, title: "There is no stack file here: this is what every stack needs.", mistakes: undefined };
+    return {
+      examined,
+      title: "There is no stack file here: this is what every stack needs.",
+      mistakes: undefined,
+      file: undefined,
+    };
 
   const { path, ...texts } = openStack(stack, surroundings);
-  const { plan, problems } = await readStack(texts, stateDirectory(name, stack, "cluster"));
+  const { plan, problems, hasCluster } = await readStack(texts, stateDirectory(name, stack, "cluster"));
   const errors = problems.filter(({ severity }) => severity === "error").length;
   const mistakes: Finding = {
     name: "Stack file",
@@ -71,11 +97,12 @@ async function openExamined(stack: string | undefined, surroundings: Surrounding
     found: errors === 0 ? "it has no cluster that can be read" : `it has ${count(errors, "mistake")}`,
     fix: `npx quorumkit validate --stack ${stack}`,
   };
-  const shown = relative(surroundings.directory, path) || path;
   return {
     examined: { ...examined, plan, secretsProvider: secretsProviderOf(texts.text) },
-    title: `Stack ${stack} (${shown})${plan === undefined ? "" : `: ${describePlan(plan)}`}`,
-    mistakes: plan === undefined ? mistakes : undefined,
+    title: `Stack ${stack} (${path})${plan === undefined ? "" : `: ${describePlan(plan)}`}`,
+    // A stack file needs no cluster if the program defines it.
+    mistakes: plan === undefined && (hasCluster || errors > 0) ? mistakes : undefined,
+    file: path,
   };
 }
 

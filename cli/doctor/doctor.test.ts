@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { freePorts } from "../../test/support/ports.ts";
+import { temporaryFolder } from "../../toolchain/testing/temporary.mjs";
+import { run } from "../program.ts";
+
+async function doctor(context: TestContext, stackFile: string): Promise<string> {
+  const files = { "Pulumi.yaml": "name: shop\nruntime: nodejs\n", "Pulumi.dev.yaml": stackFile };
+  let output = "";
+  const print = (text: string) => void (output += text);
+  await run(["doctor"], { directory: temporaryFolder(context, files), print, printError: print, now: () => 0 });
+  return output;
+}
+
+test("doctor says that it checked the stack file, and not the program", async (context) => {
+  const [port, metricsPort] = await freePorts(2);
+  const cluster = { name: "shop", system: "coordinator", api: { port }, monitoring: { metrics_port: metricsPort } };
+  const output = await doctor(context, `config:\n  quorumkit:cluster: ${JSON.stringify(cluster)}\n`);
+  assert.match(output, /^Checked: what the cluster in Pulumi\.dev\.yaml needs\./m);
+  assert.match(output, /^Not checked: clusters that are defined or changed in code.*pulumi preview --stack dev/m);
+});
+
+test("a stack file without a cluster is no mistake, and no cluster is checked", async (context) => {
+  const output = await doctor(context, "config:\n  shop:region: eu\n");
+  assert.doesNotMatch(output, /^missing +Stack file/m);
+  assert.match(output, /^Checked: the tools that every stack needs\..*\nNot checked: the programs, ports and disks/m);
+});
