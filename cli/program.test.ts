@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { run } from "./program.ts";
 
@@ -38,4 +39,11 @@ test("outside a project the way to one is named", async () => {
     errors,
     "start: there is no Pulumi project here: no Pulumi.yaml in /, nor above it.\nFix: go to the directory of one, or make it: npx quorumkit init\n",
   );
+});
+
+test("the help names documentation that exists", async () => {
+  for (const args of [["--help"], ["compose-file", "--help"]]) {
+    const { out } = await call(args);
+    assert.ok(existsSync(/(?:Documentation:|See)\s+(\/.+)/.exec(out)?.[1] ?? ""), out);
+  }
 });

@@ -4,6 +4,7 @@ import { Command, CommanderError, Option } from "commander";
 import { version } from "../components/version.ts";
 import { addCompletionCommand } from "./completion.ts";
 import type { ComposeFileOptions } from "./compose-file.ts";
+import { docsPath } from "./docs.ts";
 import type { DoctorOptions } from "./doctor/doctor.ts";
 import { addHashCommand } from "./hash-password.ts";
 import { addImportCommand } from "./import-command.ts";
@@ -32,7 +33,8 @@ function addDoctorCommand(program: Command, surroundings: Surroundings): void {
   program
     .command("doctor")
     .description(
-      "Look at what a stack needs of this machine, and name the command that mends what is missing. It changes nothing.",
+      "Check that this host has what the cluster in a stack file needs, and name the command that fixes what is missing. " +
+        "It changes nothing, and does not check clusters that are defined in code.",
     )
     .option("--stack <stack>", "the stack; dev, or the only one, where none is named", stackName)
     .option("--json", "print one JSON document", false)
@@ -89,7 +91,7 @@ function addOutputCommands(program: Command, surroundings: Surroundings): void {
   withStack(program.command("compose-file"))
     .description(
       "Write a stack (target.kind: compose) as DIRECTORY/compose.yaml, with all files that it mounts. Tokens and " +
-        "certificates are made once and kept there. See docs/compose-file.md.",
+        `certificates are made once and kept there. See ${docsPath("compose-file.md")}`,
     )
     .requiredOption("--output <directory>", "an empty directory, none yet, or that of an earlier run", directoryName)
     .option("--swarm", "write DIRECTORY/stack.yaml, for docker stack deploy, instead", false)
@@ -186,6 +188,7 @@ function build(surroundings: Surroundings, colours: Terminal["colours"]): Comman
   program.commandsGroup("This program:");
   addCompletionCommand(program, surroundings);
   program.helpCommand("help [command]", "print the help of a command");
+  program.addHelpText("after", `\nDocumentation: ${docsPath()}`);
 
   for (const command of [program, ...program.commands]) addColourOption(command);
   return program;

@@ -6,10 +6,10 @@ import process from "node:process";
 
 const pack = new URL("pack.ts", import.meta.url);
 const source = existsSync(pack);
-const needed = source ? 24 : 22;
-if (Number(process.versions.node.split(".")[0]) < needed) {
+const oldest = source ? 24 : 22;
+if (Number(process.versions.node.split(".")[0]) < oldest) {
   process.stderr.write(
-    `quorumkit policy pack: needs Node.js ${needed} or newer, this is ${process.versions.node}.\n` +
+    `quorumkit policy pack: needs Node.js 24 or newer, this is ${process.versions.node}.\n` +
       "Fix: npm install --save-dev node@24 (it goes into the project only), or install Node.js 24.\n",
   );
   process.exit(1);

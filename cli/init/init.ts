@@ -4,6 +4,7 @@ import { basename, dirname, isAbsolute, join, relative, resolve } from "node:pat
 import { shellQuote, type SystemName } from "@quorumkit/schema";
 import { readTextFile } from "../../components/plan/stack-file/project.ts";
 import { version } from "../../components/version.ts";
+import { docsPath } from "../docs.ts";
 import { block, type Surroundings } from "../options.ts";
 import { compilerOptions, type ProjectPlan, readme, stackFiles, type Target, titleOf } from "./templates.ts";
 
@@ -169,7 +170,7 @@ function requireRoom(directory: string, names: readonly string[]): void {
   if (taken.length === 0) return;
   throw new Error(
     `${directory} has ${taken.join(" and ")} already, and nothing was written.\n` +
-      "Fix: name another directory (npx quorumkit init DIRECTORY), or add a cluster to the program that is there: see docs/components.md.",
+      `Fix: name another directory (npx quorumkit init DIRECTORY), or add a cluster to the program that is there: see ${docsPath("components.md")}`,
   );
 }
 

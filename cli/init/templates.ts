@@ -25,7 +25,7 @@ const templates: Readonly<Record<Target, Template>> = {
   "single-node": {
     title: "one node on this machine",
     component: "SingleNode",
-    outputs: ["address", "statusPage", "tryIt"],
+    outputs: ["address", "statusPage", "dataDirectory", "tryIt"],
     options: ["preset: development"],
   },
   "local-cluster": {
@@ -111,9 +111,11 @@ A ${system} cluster: ${titleOf(target)}. [Pulumi.dev.yaml](Pulumi.dev.yaml) desc
 npm install
 npx quorumkit doctor --stack dev   # what this machine still needs
 npx quorumkit start --stack dev    # gets it, and runs \`pulumi up\`
-npx quorumkit stop --stack dev     # takes the cluster down; its data stays
+npx quorumkit stop --stack dev     # takes the cluster down; keeps its data unless keep_data is false
 \`\`\`
 
 After a change of Pulumi.dev.yaml: \`npx quorumkit validate\`, then start again.
+
+The documentation is in [node_modules/quorumkit](node_modules/quorumkit/README.md).
 `;
 }

@@ -2,6 +2,7 @@
 import { createInterface } from "node:readline/promises";
 import { parseDuration } from "@quorumkit/schema";
 import type { Surroundings } from "../options.ts";
+import { docsPath } from "../docs.ts";
 import type { QuorumRequest } from "./decisions.ts";
 import { diagnose } from "./diagnose.ts";
 import { type ClusterHandle, probeCluster } from "./members.ts";
@@ -59,7 +60,7 @@ function checkAction(action: RecoverAction, { deployed }: ClusterHandle): void {
   }
   if ((action.name === "quorum" || action.name === "replace") && ids.length === 1) {
     throw new Error(
-      `${deployed.cluster} has only one member. Restore a backup: docs/runbooks/procedures/complete-loss.md`,
+      `${deployed.cluster} has only one member. Restore a backup: ${docsPath("runbooks/procedures/complete-loss.md")}`,
     );
   }
 }

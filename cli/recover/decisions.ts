@@ -1,4 +1,5 @@
 /** Decides whether a recovery is safe, and which member it keeps. Pure. */
+import { docsPath } from "../docs.ts";
 import type { MemberData, MemberStatus } from "./members.ts";
 
 /** The requested recovery is unsafe or cannot work. The message says what to do instead. */
@@ -44,7 +45,7 @@ export function planQuorumRecovery(members: readonly MemberData[], request: Quor
   if (survivor === undefined) {
     throw new RefusalError(
       candidates.length === 0
-        ? "No member has usable data. Restore a backup: docs/runbooks/procedures/complete-loss.md"
+        ? `No member has usable data. Restore a backup: ${docsPath("runbooks/procedures/complete-loss.md")}`
         : `${request.member ?? ""} has no usable data. These members do: ${listIds(candidates)}.`,
     );
   }

@@ -1,5 +1,6 @@
 /** `quorumkit recover` without a subcommand. */
 import { z } from "zod";
+import { docsPath } from "../docs.ts";
 import { recommend } from "./decisions.ts";
 import { type ClusterHandle, describeData, inspectMembers, type MemberStatus, probeCluster } from "./members.ts";
 
@@ -26,7 +27,7 @@ export async function diagnose(cluster: ClusterHandle, print: (line: string) => 
     for (const each of data) print(`${each.id} has ${describeData(each)}.`);
     print(recommend(members, data));
   }
-  print(`${cluster.deployed.cluster} is not healthy. See docs/runbooks/procedures/README.md.`);
+  print(`${cluster.deployed.cluster} is not healthy. See ${docsPath("runbooks/procedures/README.md")}`);
   return false;
 }
 

@@ -8,6 +8,7 @@ import { connectKubernetes, loadKubeConfig } from "../../components/provider/kub
 import { execInPod } from "../../components/provider/kubernetes/exec.ts";
 import { withForwards } from "../../components/provider/kubernetes/members.ts";
 import { corePath, type Pod, readPod, readWarning } from "../../components/provider/kubernetes/objects.ts";
+import { docsPath } from "../docs.ts";
 import { memberConfigOptions, nodeContainer, oneOffPod, type StatefulSet, statefulSetSchema } from "./one-off-pod.ts";
 import { type CommandOutput, oneOffLabel, type Platform, type WaitOptions } from "./platform.ts";
 import type { KubernetesCluster } from "./stack-state.ts";
@@ -46,7 +47,7 @@ export async function kubernetesPlatform(cluster: KubernetesCluster, options: Wa
     const isGone = (pod: Pod | undefined): boolean => pod?.metadata.uid !== uid;
     if ((await poll(() => getPod(name), isGone, timeout, signal)).done) return;
     throw new Error(
-      `pod ${namespace}/${name} did not terminate. If its Kubernetes node is down, see docs/runbooks/NodeDown.md.`,
+      `pod ${namespace}/${name} did not terminate. If its Kubernetes node is down, see ${docsPath("runbooks/NodeDown.md")}`,
     );
   };
 
@@ -90,7 +91,7 @@ export async function kubernetesPlatform(cluster: KubernetesCluster, options: Wa
       const remaining = seen.flatMap((pod) => pod?.metadata.name ?? []);
       if (remaining.length === 0) return;
       throw new Error(
-        `${remaining.join(", ")} did not terminate. If a Kubernetes node is down, see docs/runbooks/NodeDown.md.`,
+        `${remaining.join(", ")} did not terminate. If a Kubernetes node is down, see ${docsPath("runbooks/NodeDown.md")}`,
       );
     },
 

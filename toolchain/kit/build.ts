@@ -32,9 +32,11 @@ function pack(): string {
   const output = dirname(kit);
   const place = join(output, "package");
   rmSync(place, { recursive: true, force: true });
-  cpSync(kit, join(place, relative(root, kit)), { recursive: true });
-  for (const name of ["README.md", "LICENSE"]) cpSync(join(root, name), join(place, name));
-  writeJson(join(place, "package.json"), publishedManifest());
+  const manifest = publishedManifest();
+  const files = (manifest["files"] as string[]).filter((name) => !name.startsWith("!"));
+  for (const name of [...files, "README.md", "LICENSE"])
+    cpSync(join(root, name), join(place, name), { recursive: true });
+  writeJson(join(place, "package.json"), manifest);
   const packed = execFileSync("npm", ["pack", "--json", "--pack-destination", output, place], { encoding: "utf8" });
   rmSync(place, { recursive: true });
   const [{ filename }] = JSON.parse(packed) as [{ filename: string }];

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -59,4 +60,20 @@ test("nothing of the repository's own is published", () => {
     fields.filter((field) => ["scripts", "workspaces", "devDependencies", "private"].includes(field)),
     [],
   );
+});
+
+test("the package contains every file that the README links to", () => {
+  const files = publishedManifest()["files"] as string[];
+  const links = [...readFileSync(join(root, "README.md"), "utf8").matchAll(/\]\((?!https?:|#)([^)#/]+)/g)];
+  assert.ok(links.length > 0);
+  assert.deepEqual(
+    links.map(([, top = ""]) => top).filter((top) => !files.includes(top)),
+    [],
+  );
+});
+
+test("npm pack is refused, with the command that builds the package", () => {
+  const { status, stderr } = spawnSync("npm", ["pack", "--dry-run"], { cwd: root, encoding: "utf8" });
+  assert.equal(status, 1);
+  assert.match(stderr, /Run `npm run build`/);
 });
