@@ -77,3 +77,7 @@ test("npm pack is refused, with the command that builds the package", () => {
   assert.equal(status, 1);
   assert.match(stderr, /Run `npm run build`/);
 });
+
+test("the package requires the Node.js version that nodes need", () => {
+  assert.deepEqual(publishedManifest()["engines"], { node: ">=24" });
+});
