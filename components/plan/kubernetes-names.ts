@@ -7,6 +7,12 @@ export type PodComponent = "node" | "gateway" | "load-balancer" | "prometheus" |
 /** Annotation of the members' pods that changes when they have to be made anew; the provider reads it. */
 export const rollsAnnotation = "quorumkit.io/checksum";
 
+/**
+ * Annotation of a StatefulSet whose pods `pulumi up` replaces one at a time if its update strategy is OnDelete. The policy pack
+ * accepts OnDelete only with it.
+ */
+export const managedRollout = { key: "quorumkit.io/rollout", value: "pulumi" } as const;
+
 type Named = Pick<ClusterSpec, "name" | "system" | "target">;
 
 /** The namespace of a cluster. */

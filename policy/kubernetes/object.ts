@@ -1,6 +1,6 @@
 /** Objects of Kubernetes among the resources of a stack. */
 import { isMap, mapAt } from "@quorumkit/schema";
-import { listAt, textAt, textsAt, type Resource, type Values } from "../resource.ts";
+import { at, listAt, textAt, textsAt, type Resource, type Values } from "../resource.ts";
 
 /** An object of Kubernetes. */
 export interface KubernetesObject {
@@ -81,6 +81,6 @@ export function isMemberSet(object: KubernetesObject): boolean {
 
 /** How many pods a workload asks for; 1 where it says nothing, as Kubernetes has it. */
 export function replicasOf({ manifest }: KubernetesObject): number | undefined {
-  const { replicas = 1 } = mapAt(manifest, "spec");
+  const replicas = at(manifest, "spec", "replicas") ?? 1;
   return typeof replicas === "number" ? replicas : undefined;
 }

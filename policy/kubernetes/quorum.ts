@@ -1,5 +1,6 @@
 /** Policies for what happens to members: evictions, rolls, and the volumes that they leave. Pure. */
 import { isMap, mapAt, show } from "@quorumkit/schema";
+import { managedRollout } from "../../components/plan/kubernetes-names.ts";
 import { selects } from "../../components/plan/label-selector.ts";
 import type { Finding, Policy, PolicyOptions } from "../policy.ts";
 import { at, listAt, textsAt, unknownValue } from "../resource.ts";
@@ -58,11 +59,11 @@ function countOf(value: unknown, members: number): number {
   return share === undefined ? 0 : Math.ceil((Number(share) * members) / 100);
 }
 
-/** Members roll by themselves, one at a time. */
+/** Kubernetes or KubernetesCluster updates the members, one at a time. */
 const rollingUpdate: Policy = {
   name: "members-roll-one-at-a-time",
   description:
-    "Members are a StatefulSet that is updated by RollingUpdate, one pod at a time and never by a second pod beside the first: two processes on one volume, or a quorum that is away, lose data.",
+    "Members are a StatefulSet that is updated one pod at a time, by RollingUpdate or by KubernetesCluster, and never by a second pod beside the first: two processes on one volume, or a lost quorum, lose data.",
   severity: "error",
   each: (resource) => {
     const object = objectOf(resource);
@@ -75,13 +76,15 @@ const rollingUpdate: Policy = {
     const strategy = at(object.manifest, "spec", "updateStrategy");
     const { type = "RollingUpdate" } = mapAt(strategy);
     const unavailable = at(strategy, "rollingUpdate", "maxUnavailable") ?? 1;
+    const rollout = at(object.manifest, "metadata", "annotations", managedRollout.key);
+    const managed = type === "OnDelete" && (rollout === managedRollout.value || rollout === unknownValue);
     return [
-      ...(type === "RollingUpdate" || type === unknownValue
+      ...(type === "RollingUpdate" || type === unknownValue || managed
         ? []
         : [
             {
               urn: resource.urn,
-              message: `spec.updateStrategy.type of ${titleOf(object)} is ${show(type)}: nobody would roll its members; set RollingUpdate`,
+              message: `spec.updateStrategy.type of ${titleOf(object)} is ${show(type)}: no controller would update its pods; set RollingUpdate`,
             },
           ]),
       ...(unavailable === 1 || unavailable === unknownValue

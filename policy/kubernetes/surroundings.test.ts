@@ -68,6 +68,18 @@ describe("update strategy", () => {
     assert.match(refusal(name, { nodes: many }), /maxUnavailable of StatefulSet orders is 2/);
   });
 
+  test("may be OnDelete if KubernetesCluster replaces the pods", () => {
+    const managed = (updateStrategy: object): Record<string, Change> => ({
+      nodes: ({ metadata, spec }) => {
+        metadata.annotations = { "quorumkit.io/rollout": "pulumi" };
+        spec["updateStrategy"] = updateStrategy;
+      },
+    });
+    assert.deepEqual(refusedBy(clusterResources({}, managed({ type: "OnDelete" }))), []);
+    const many = managed({ type: "RollingUpdate", rollingUpdate: { maxUnavailable: 2 } });
+    assert.match(refusal(name, many), /maxUnavailable of StatefulSet orders is 2/);
+  });
+
   test("is that of a StatefulSet", () => {
     const deployment = clusterResources({}, { nodes: (manifest) => void (manifest.kind = "Deployment") });
     assert.match(findingsOf(name, deployment)[0]?.message ?? "", /make it a StatefulSet/);

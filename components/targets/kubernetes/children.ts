@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
+import { managedRollout, namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
 import { authorityKey, type SharedToken, sharedToken } from "../../plan/regions/keys.ts";
 import type { Part } from "../../plan/regions/parts.ts";
 import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
@@ -305,7 +305,7 @@ function declareObject(
       : (resolveDeferred(manifest, valueOf) as Record<string, unknown>);
   const fields = { ...resolved, ...(secret === true ? secretFields(resolved) : {}) };
   const args = { ...(key === "nodes" ? replacedByKit(fields) : fields), apiVersion, kind } as ObjectArgs;
-  return createObject(`${name}-${key}`, waited(key, kind) ? args : unwaited(args), {
+  return createObject(`${name}-${key}`, waited(key, kind) ? args : annotate(args, { "pulumi.com/skipAwait": "true" }), {
     parent: component,
     dependsOn,
     // Where pods start with it, only the members' resources know when it isn't needed any more.
@@ -322,7 +322,7 @@ function replacedByKit(fields: Readonly<Record<string, unknown>>): Record<string
     // A strategy of an override stands.
     updateStrategy: isDeepStrictEqual(updateStrategy, nodeSet.updateStrategy) ? { type: "OnDelete" } : updateStrategy,
   }));
-  return { ...fields, spec };
+  return { ...annotate(fields, { [managedRollout.key]: managedRollout.value }), spec };
 }
 
 /**
@@ -334,12 +334,12 @@ function waited(key: string, kind: string): boolean {
   return key !== "nodes" && kind !== "Service" && kind !== "PersistentVolumeClaim";
 }
 
-function unwaited(args: ObjectArgs): ObjectArgs {
-  const mark = (metadata: PlannedObject["manifest"]["metadata"]) => ({
+function annotate<Fields extends pulumi.Inputs>(fields: Fields, annotations: Record<string, string>): Fields {
+  const add = (metadata: PlannedObject["manifest"]["metadata"]) => ({
     ...metadata,
-    annotations: { ...metadata.annotations, "pulumi.com/skipAwait": "true" },
+    annotations: { ...metadata.annotations, ...annotations },
   });
-  return { ...args, metadata: pulumi.output(args["metadata"]).apply(mark) };
+  return { ...fields, metadata: pulumi.output(fields["metadata"]).apply(add) };
 }
 
 function secretFields(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {

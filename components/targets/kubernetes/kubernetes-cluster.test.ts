@@ -71,7 +71,8 @@ describe("what is made", () => {
       const made = shown(inputsOf(`orders-${key}`)) as typeof manifest;
       const waitsItself = key === "nodes" || manifest.kind === "Service";
       // What Pulumi leaves to the kit: to wait, and to replace the members' pods.
-      const annotations = { ...manifest.metadata.annotations, "pulumi.com/skipAwait": "true" };
+      const rollout = key === "nodes" ? { "quorumkit.io/rollout": "pulumi" } : {};
+      const annotations = { ...manifest.metadata.annotations, "pulumi.com/skipAwait": "true", ...rollout };
       const metadata = waitsItself ? { ...manifest.metadata, annotations } : manifest.metadata;
       const spec = { ...(manifest["spec"] as object), updateStrategy: { type: "OnDelete" } };
       const wanted = { ...manifest, metadata, ...(key === "nodes" ? { spec } : {}) };
