@@ -8,6 +8,7 @@ export type Properties = Record<string, unknown>;
 
 /** A property that can't have the value it was given. */
 export interface CheckFailure {
+  /** Pulumi shows it only if it is a top-level input, so the reason for a nested one has to name its subject. */
   property: string;
   reason: string;
 }

@@ -64,10 +64,14 @@ export function readInputs<Shape extends z.ZodObject>(shape: Shape, properties: 
 /** What is wrong with inputs of which some may not be known yet. */
 export function checkInputs(shape: z.ZodObject, known: Properties): CheckFailure[] {
   const { error } = shape.partial().safeParse(known);
-  return (error?.issues ?? []).map((issue) => ({ property: issue.path.join("."), reason: issue.message }));
+  return (error?.issues ?? []).map(({ path, message }) => {
+    const property = path.join(".");
+    return { property, reason: path.length > 1 ? `${property}: ${message}` : message };
+  });
 }
 
-function compare(path: string, before: unknown, after: unknown): PropertyChange[] {
+/** The changes between two values, down to the entries of maps. */
+export function compare(path: string, before: unknown, after: unknown): PropertyChange[] {
   if (before === undefined && after === undefined) return [];
   if (before === undefined) return [{ path, kind: "add", input: true }];
   if (after === undefined) return [{ path, kind: "delete", input: true }];

@@ -15,7 +15,10 @@ const thing: Handler = {
   outputs: [],
   replacing: ["host"],
   check: (_context, _olds, news) =>
-    Promise.resolve(news["size"] === "bad" ? [{ property: "size", reason: "is bad" }] : []),
+    Promise.resolve([
+      ...(news["size"] === "bad" ? [{ property: "size", reason: "is bad" }] : []),
+      ...("parts" in news ? [{ property: "parts[0]", reason: "the first part is missing" }] : []),
+    ]),
   complete: (_context, olds) => Promise.resolve({ place: olds?.["place"] ?? "here", token: "t0ken" }),
   diff: () => Promise.resolve({ changes: [], notes: [] }),
   create: () => Promise.reject(new Error("not asked for")),
@@ -51,6 +54,7 @@ async function check(olds: Record<string, unknown>, news: Record<string, unknown
   return {
     inputs: response.getInputs()?.toJavaScript(),
     failures: response.getFailuresList().map((failure) => failure.getReason()),
+    properties: response.getFailuresList().map((failure) => failure.getProperty()),
   };
 }
 
@@ -82,6 +86,12 @@ test("bad inputs are refused, and nothing is decided for them", async () => {
   const { inputs, failures } = await check({}, { size: "bad" });
   assert.deepEqual(failures, ["is bad"]);
   assert.deepEqual(inputs, { size: "bad" });
+});
+
+test("a failure names only a top-level property, whose value the engine can print", async () => {
+  const { failures, properties } = await check({}, { size: "bad", parts: [1] });
+  assert.deepEqual(failures, ["is bad", "the first part is missing"]);
+  assert.deepEqual(properties, ["size", ""]);
 });
 
 test("an unknown input that can't change in place is a replacement, any other an update", async () => {

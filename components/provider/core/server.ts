@@ -123,7 +123,8 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
       response.setInputs(toStruct({ ...request.getNews()?.toJavaScript(), ...marked }));
       for (const { property, reason } of failures) {
         const failure = new providerMessages.CheckFailure();
-        failure.setProperty(property);
+        // The engine prints the value of the property, which it finds only at the top level: otherwise it prints "{<nil>}".
+        if (Object.hasOwn(news.properties, property)) failure.setProperty(property);
         failure.setReason(hide(reason));
         response.addFailures(failure);
       }

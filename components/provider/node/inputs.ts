@@ -34,7 +34,10 @@ export function configOf(inputs: CarriesConfig): NodeConfig {
 /** Problems of the config in known inputs, as failures of the property `config`. */
 function checkConfig(known: Properties): CheckFailure[] {
   if (!hasConfig(known)) return [];
-  return readConfig(known).errors.map(({ path, message }) => ({ property: `config.${path}`, reason: message }));
+  return readConfig(known).errors.map(({ path, message }) => ({
+    property: `config.${path}`,
+    reason: message.includes(path) ? message : `${path}: ${message}`,
+  }));
 }
 
 function readConfig({ config, secretConfig }: CarriesConfig): ReturnType<typeof readNodeConfig> {
