@@ -14,6 +14,7 @@ import { engine } from "./docker/engine.ts";
 import { containers as signalled, serviceFiles } from "./docker/service-files.ts";
 import { containers, serviceReady } from "./docker/service-ready.ts";
 import { connectKubernetes } from "./kubernetes/connection.ts";
+import { driftRepair } from "./kubernetes/drift-repair.ts";
 import { membersBefore } from "./kubernetes/members-before.ts";
 import { membersReady, pace } from "./kubernetes/members-ready.ts";
 import { withForwards } from "./kubernetes/members.ts";
@@ -44,6 +45,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:cluster:ClusterMembers", clusterMembers(nodeApi)],
   ["quorumkit:cluster:LeaderLast", leaderLast({ connect: leaderApi, lookAt: lookAtNode, patience })],
   ["quorumkit:kubernetes:ClusterPreflight", preflight(connectKubernetes)],
+  ["quorumkit:kubernetes:DriftRepair", driftRepair(connectKubernetes)],
   [
     "quorumkit:kubernetes:MembersBefore",
     membersBefore({ connect: connectKubernetes, withNodes: withForwards, api: nodeApi, now: Date.now }),

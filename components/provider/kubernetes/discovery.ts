@@ -170,10 +170,15 @@ export interface MadeObject {
 /** One that is there already under such a name, whoever made it. */
 export async function findNamesake(
   { get }: Requests,
-  { apiVersion, kind, name }: MadeObject,
+  made: MadeObject,
   namespace: string,
 ): Promise<FoundObject | undefined> {
-  return object.safeParse(await get(`${pathOf(apiVersion, kind, namespace)}/${encodeURIComponent(name)}`)).data;
+  return object.safeParse(await get(objectPath(made, namespace))).data;
+}
+
+/** The API path of an object. A cluster-scoped one has no namespace. */
+export function objectPath({ apiVersion, kind, name }: MadeObject, namespace: string | undefined): string {
+  return `${pathOf(apiVersion, kind, namespace)}/${encodeURIComponent(name)}`;
 }
 
 function folder({ kind, namespace }: WantedObject, own: string): string {

@@ -23,7 +23,8 @@ import {
   wantedKinds,
 } from "./discovery.ts";
 import { readStatefulSet } from "./objects.ts";
-import { KubernetesError } from "./requests.ts";
+import { refreshCommand } from "./refresh-command.ts";
+import { isForbidden, KubernetesError } from "./requests.ts";
 
 const shape = z.object({
   connection: connectionInput,
@@ -178,6 +179,7 @@ async function findProblems(search: Search): Promise<CheckFailure[]> {
     return [{ property: "connection", reason }];
   }
   await warnOfLoss(search);
+  await reportMissing(search);
   const groups = await Promise.all([
     ...inputs.definitions.map((definition, index) => definitionProblem(search, definition, index)),
     storageProblem(search),
@@ -185,6 +187,27 @@ async function findProblems(search: Search): Promise<CheckFailure[]> {
     namespaceProblems(search),
   ]);
   return groups.flat();
+}
+
+/**
+ * If an update changes a deleted object, the Kubernetes provider fails with "not found" before DriftRepair can name the fix. This
+ * is only a hint: the preflight cannot tell a deleted object from one that a failed update never created.
+ */
+async function reportMissing({ urn, log, kubernetes, inputs, olds }: Search): Promise<void> {
+  const former = new Set(olds?.made?.map((object) => canonicalJson(object)));
+  const expected = inputs.made.filter((object) => former.has(canonicalJson(object)));
+  const exists = await Promise.all(
+    expected.map((object) =>
+      unlessForbidden(async () => (await findNamesake(kubernetes, object, inputs.namespace)) !== undefined),
+    ),
+  );
+  const missing = expected.filter((_, index) => exists[index] === false).map(({ kind, name }) => `${kind} ${name}`);
+  if (missing.length === 0) return;
+  const more = missing.length > 3 ? ` and ${missing.length - 3} more` : "";
+  await log(
+    "info",
+    `missing in namespace ${inputs.namespace}: ${missing.slice(0, 3).join(", ")}${more}. To recreate deleted objects, use ${refreshCommand(urn)}`,
+  );
 }
 
 /** A preview of `pulumi destroy` asks no provider anything: it is said when it is decided. */
@@ -378,10 +401,6 @@ async function unlessForbidden<Found>(look: () => Promise<Found>): Promise<Found
     if (!isForbidden(error)) throw error;
     return undefined;
   }
-}
-
-function isForbidden(error: unknown): error is KubernetesError {
-  return error instanceof KubernetesError && error.status === 403;
 }
 
 /** Who may not look goes on without: making the object would say the same, later. */

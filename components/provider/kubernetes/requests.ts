@@ -15,6 +15,8 @@ export interface Requests {
   text: (path: string, signal?: AbortSignal) => Promise<string | undefined>;
   /** Merges a part into an object (RFC 7386). */
   patch: (path: string, part: unknown, signal?: AbortSignal) => Promise<void>;
+  /** Server-side apply that takes over conflicting fields. Returns the resulting object. */
+  apply: (path: string, manifest: unknown, fieldManager: string, signal?: AbortSignal) => Promise<unknown>;
   post: (path: string, body: unknown, signal?: AbortSignal) => Promise<void>;
   /** Deletes an object; of a `uid` that one alone. It is no error where it is gone. */
   remove: (path: string, uid: string | undefined, signal?: AbortSignal) => Promise<void>;
@@ -30,6 +32,11 @@ export class KubernetesError extends Error {
     super(message);
     this.status = status;
   }
+}
+
+/** Whether RBAC has denied a request. */
+export function isForbidden(error: unknown): error is KubernetesError {
+  return error instanceof KubernetesError && error.status === 403;
 }
 
 /** The cluster doesn't answer, or not to this user. The message names the option, and the fix. */
@@ -118,6 +125,15 @@ export function requestsOf(config: KubeConfig, { server, context }: { server: st
       const type = "application/merge-patch+json";
       const question = { method: "PATCH", path, body: JSON.stringify(part), type };
       must(await ask(question, signal), question);
+    },
+    apply: async (path, manifest, fieldManager, signal) => {
+      const question = {
+        method: "PATCH",
+        path: `${path}?force=true&fieldManager=${encodeURIComponent(fieldManager)}`,
+        body: JSON.stringify(manifest),
+        type: "application/apply-patch+yaml",
+      };
+      return JSON.parse(must(await ask(question, signal), question).text) as unknown;
     },
     post: async (path, body, signal) => {
       const question = { method: "POST", path, body: JSON.stringify(body), type: "application/json" };

@@ -31,6 +31,14 @@ test("it waits for the address", async () => {
   assert.deepEqual([id, state["host"], lines], ["default/orders-public", "192.0.2.7", []]);
 });
 
+test("a deleted Service fails without waiting, with the command that recreates it", async () => {
+  kubernetes.objects.clear();
+  await assert.rejects(
+    handler.create({ ...context, urn: "urn:pulumi:prod::shop::type::name" }, { ...inputs, patience: "1h" }),
+    /Service default\/orders-public does not exist\. Fix: run pulumi up --refresh --stack prod$/,
+  );
+});
+
 test("where nobody gives one out it says so, and looks again with the next update", async () => {
   const { state } = await handler.create(context, inputs);
   assert.equal(state["host"], "");

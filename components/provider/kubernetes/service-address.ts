@@ -6,6 +6,7 @@ import { durationInput, kindOf } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
 import { connectionInput, type Connect } from "./connection.ts";
 import { corePath } from "./objects.ts";
+import { refreshCommand } from "./refresh-command.ts";
 
 const shape = z.object({
   connection: connectionInput,
@@ -30,21 +31,26 @@ const serviceShape = z.object({
 
 /** The handler. */
 export function serviceAddress(connect: Connect): Handler {
-  /** Empty where it has none. */
-  const look = async ({ connection, namespace, service }: Inputs, signal: AbortSignal): Promise<string> => {
+  /** Empty if the Service has no address, undefined if it does not exist. */
+  const look = async ({ connection, namespace, service }: Inputs, signal: AbortSignal): Promise<string | undefined> => {
     const kubernetes = await connect(connection);
-    const found = serviceShape.safeParse(await kubernetes.get(corePath(namespace, "services", service), signal));
+    const live = await kubernetes.get(corePath(namespace, "services", service), signal);
+    if (live === undefined) return undefined;
+    const found = serviceShape.safeParse(live);
     const [first] = found.data?.status.loadBalancer.ingress ?? [];
     return first?.hostname ?? first?.ip ?? "";
   };
 
-  const wait = async (inputs: Inputs, { log, signal }: Context) => {
+  const wait = async (inputs: Inputs, { urn, log, signal }: Context) => {
     const { seen: host } = await poll(
       () => look(inputs, signal),
       (address) => address !== "",
       parseDuration(inputs.patience),
       signal,
     );
+    if (host === undefined) {
+      throw new Error(`Service ${inputs.namespace}/${inputs.service} does not exist. Fix: run ${refreshCommand(urn)}`);
+    }
     if (host === "") {
       await log(
         "warning",

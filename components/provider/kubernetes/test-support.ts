@@ -11,6 +11,8 @@ export class FakeKubernetes implements Kubernetes {
   readonly objects = new Map<string, unknown>();
   readonly logs = new Map<string, string>();
   readonly patches: [string, unknown][] = [];
+  readonly applies: { path: string; manifest: unknown; fieldManager: string }[] = [];
+  onApply: (path: string) => unknown = (path) => this.objects.get(path);
   readonly posts: [string, unknown][] = [];
   /** Paths of what was deleted, with the uid where one was given. */
   readonly removed: string[] = [];
@@ -37,6 +39,11 @@ export class FakeKubernetes implements Kubernetes {
   patch = (path: string, part: unknown): Promise<void> => {
     this.patches.push([path, part]);
     return Promise.resolve();
+  };
+  /** Records the request, and returns what `onApply` does. */
+  apply = (path: string, manifest: unknown, fieldManager: string): Promise<unknown> => {
+    this.applies.push({ path, manifest, fieldManager });
+    return Promise.resolve(this.onApply(path));
   };
   post = (path: string, body: unknown): Promise<void> => {
     this.posts.push([path, body]);

@@ -176,6 +176,35 @@ export class KubernetesMembersBefore extends KitResource {
   }
 }
 
+/** Arguments of {@link KubernetesDriftRepair}. */
+interface KubernetesDriftRepairArgs {
+  connection: pulumi.Input<KubernetesConnection>;
+  /** The outputs of each object, with `metadata.managedFields`, as JSON. */
+  objects: pulumi.Input<pulumi.Input<string>[]>;
+}
+
+/**
+ * Compares live objects with what Pulumi applied, in every preview and update. It applies changed fields again. If an object was
+ * deleted, it fails and names `pulumi up --refresh`. Deleting it changes nothing.
+ */
+export class KubernetesDriftRepair extends KitResource {
+  static readonly __pulumiType = "quorumkit:kubernetes:DriftRepair";
+  static readonly get: Get<KubernetesDriftRepair, KubernetesDriftRepairArgs> = getterOf(KubernetesDriftRepair);
+  static override readonly isInstance = instancesOf<KubernetesDriftRepair>(KubernetesDriftRepair.__pulumiType);
+
+  /** The objects that were repaired or refreshed since Pulumi applied them, as they should be; secret. */
+  declare readonly baselines: pulumi.Output<string[]>;
+
+  constructor(name: string, args: KubernetesDriftRepairArgs, opts?: pulumi.CustomResourceOptions) {
+    super(
+      KubernetesDriftRepair.__pulumiType,
+      name,
+      { baselines: undefined, ...args },
+      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["objects", "baselines"] }),
+    );
+  }
+}
+
 /** A volume that every member has. */
 interface KubernetesVolume {
   /** Its name in the pods: the claim of a member is `<name>-<id>`. */

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
+import { mapAt } from "@quorumkit/schema";
 import { managedRollout, namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
 import { authorityKey, type SharedToken, sharedToken } from "../../plan/regions/keys.ts";
 import type { Part } from "../../plan/regions/parts.ts";
@@ -10,6 +11,7 @@ import { drawToken, issueCertificates, override, type Parent } from "../../resou
 import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
 import {
   KubernetesAddress,
+  KubernetesDriftRepair,
   KubernetesMembersBefore,
   KubernetesMembersReady,
   KubernetesPreflight,
@@ -221,6 +223,16 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
   for (const planned of shape.objects.filter((planned) => !isNamespace(planned))) {
     make(planned, planned.key === "nodes" ? [preflight, before] : [preflight]);
   }
+  const drift = new KubernetesDriftRepair(
+    `${name}-drift`,
+    {
+      connection: members.connection,
+      objects: pulumi.secret(
+        shape.objects.map((planned) => outputsAsJson(planned, present(objects[planned.key], planned.key))),
+      ),
+    },
+    parent,
+  );
   const ready = new KubernetesMembersReady(
     `${name}-ready`,
     override(
@@ -235,7 +247,7 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
       },
       ["cluster", "nodes", "joinToken"],
     ),
-    { ...parent, dependsOn: Object.values(objects) },
+    { ...parent, dependsOn: [...Object.values(objects), drift] },
   );
   const address =
     shape.spec.loadBalancer.serviceType === "LoadBalancer"
@@ -251,7 +263,7 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
             },
             ["namespace", "service"],
           ),
-          parent,
+          { ...parent, dependsOn: [drift] },
         )
       : undefined;
   return {
@@ -305,7 +317,12 @@ function declareObject(
       : (resolveDeferred(manifest, valueOf) as Record<string, unknown>);
   const fields = { ...resolved, ...(secret === true ? secretFields(resolved) : {}) };
   const args = { ...(key === "nodes" ? replacedByKit(fields) : fields), apiVersion, kind } as ObjectArgs;
-  return createObject(`${name}-${key}`, waited(key, kind) ? args : annotate(args, { "pulumi.com/skipAwait": "true" }), {
+  const annotations = {
+    // After `kubectl edit` or `kubectl scale` another field manager owns the field, and an apply would fail with a conflict.
+    "pulumi.com/patchForce": "true",
+    ...(waited(key, kind) ? {} : { "pulumi.com/skipAwait": "true" }),
+  };
+  return createObject(`${name}-${key}`, annotate(args, annotations), {
     parent: component,
     dependsOn,
     // Where pods start with it, only the members' resources know when it isn't needed any more.
@@ -315,12 +332,22 @@ function declareObject(
   });
 }
 
+/** The object as the API server returned it to Pulumi. Like the ID, it is unknown in a preview that creates the object. */
+function outputsAsJson({ manifest }: PlannedObject, resource: pulumi.CustomResource): pulumi.Output<string> {
+  const outputs = resource as unknown as pulumi.Inputs;
+  // The API server stores `stringData` as `data`.
+  const fields = Object.keys(manifest).map((field) => (field === "stringData" ? "data" : field));
+  const object = Object.fromEntries(fields.map((field) => [field, outputs[field]]));
+  return pulumi.all([object, resource.id]).apply(([values]) => JSON.stringify(values));
+}
+
 /** Kubernetes waits until somebody deletes the pods of before. Without Pulumi it replaces them by itself. */
 function replacedByKit(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const spec = pulumi.output(fields["spec"] as Record<string, unknown>).apply(({ updateStrategy, ...rest }) => ({
-    ...rest,
+  const spec = mergeInto(fields["spec"], ({ updateStrategy }) => ({
     // A strategy of an override stands.
-    updateStrategy: isDeepStrictEqual(updateStrategy, nodeSet.updateStrategy) ? { type: "OnDelete" } : updateStrategy,
+    updateStrategy: pulumi
+      .output(updateStrategy)
+      .apply((strategy) => (isDeepStrictEqual(strategy, nodeSet.updateStrategy) ? { type: "OnDelete" } : strategy)),
   }));
   return { ...annotate(fields, { [managedRollout.key]: managedRollout.value }), spec };
 }
@@ -335,11 +362,19 @@ function waited(key: string, kind: string): boolean {
 }
 
 function annotate<Fields extends pulumi.Inputs>(fields: Fields, annotations: Record<string, string>): Fields {
-  const add = (metadata: PlannedObject["manifest"]["metadata"]) => ({
-    ...metadata,
-    annotations: { ...metadata.annotations, ...annotations },
-  });
-  return { ...fields, metadata: pulumi.output(fields["metadata"]).apply(add) };
+  const metadata = mergeInto(fields["metadata"], (given) => ({
+    annotations: mergeInto(given["annotations"], () => annotations),
+  }));
+  return { ...fields, metadata };
+}
+
+/**
+ * Adds entries to a map. An `apply` on a plain map would make all of it unknown or secret as soon as one value is, and policies
+ * could not check it in a first preview.
+ */
+function mergeInto(input: unknown, entries: (map: Record<string, unknown>) => object): unknown {
+  const merge = (map: unknown) => ({ ...mapAt(map), ...entries(mapAt(map)) });
+  return pulumi.Output.isInstance(input) ? input.apply(merge) : merge(input);
 }
 
 function secretFields(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {

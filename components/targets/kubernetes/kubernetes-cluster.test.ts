@@ -72,8 +72,14 @@ describe("what is made", () => {
       const waitsItself = key === "nodes" || manifest.kind === "Service";
       // What Pulumi leaves to the kit: to wait, and to replace the members' pods.
       const rollout = key === "nodes" ? { "quorumkit.io/rollout": "pulumi" } : {};
-      const annotations = { ...manifest.metadata.annotations, "pulumi.com/skipAwait": "true", ...rollout };
-      const metadata = waitsItself ? { ...manifest.metadata, annotations } : manifest.metadata;
+      const unawaited = waitsItself ? { "pulumi.com/skipAwait": "true" } : {};
+      const annotations = {
+        ...manifest.metadata.annotations,
+        "pulumi.com/patchForce": "true",
+        ...unawaited,
+        ...rollout,
+      };
+      const metadata = { ...manifest.metadata, annotations };
       const spec = { ...(manifest["spec"] as object), updateStrategy: { type: "OnDelete" } };
       const wanted = { ...manifest, metadata, ...(key === "nodes" ? { spec } : {}) };
       assert.deepEqual(made, JSON.parse(JSON.stringify(wanted)), key);

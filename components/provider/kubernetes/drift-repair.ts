@@ -1,0 +1,195 @@
+/**
+ * `quorumkit:kubernetes:DriftRepair`: compares a cluster's live objects with what Pulumi applied. Without `--refresh`, Pulumi
+ * compares the program with its state only. Even a refresh misses additions to a list or a selector, because the Kubernetes
+ * provider prunes the live object to the shape of its inputs.
+ *
+ * The reference is the objects' outputs, not the plan, so transforms, defaults and mutating webhooks are not drift. Changed fields
+ * are applied again under Pulumi's field manager. A deleted object fails the update: only Pulumi can recreate it in the right
+ * order, after the checks that protect the data.
+ */
+import { canonicalJson, mapAt } from "@quorumkit/schema";
+import { z } from "zod";
+import type { Context, Handler, Properties } from "../core/handler.ts";
+import { checkInputs, compare, kindOf } from "../core/inputs.ts";
+import { connectionInput, type Connect, type Kubernetes } from "./connection.ts";
+import { objectPath } from "./discovery.ts";
+import { apiObject, type ApiObject, findPulumiEntry, isAutoscaled, selectFields } from "./managed-fields.ts";
+import { refreshCommand } from "./refresh-command.ts";
+import { isForbidden } from "./requests.ts";
+
+const shape = z.object({
+  connection: connectionInput,
+  /** The outputs of each object, as JSON. */
+  objects: z.array(z.string()),
+});
+
+const { standard, byState, inputsOf, changesOf } = kindOf(shape, [], ["connection"]);
+
+/** `baselines` has the objects whose reference differs from `objects`: those that were repaired or refreshed since. */
+const stateShape = z.object({ objects: z.array(z.string()).default([]), baselines: z.array(z.string()).default([]) });
+
+/** An object that Pulumi manages. */
+interface Tracked {
+  /** As Pulumi has it in this run. */
+  output: ApiObject;
+  /** As it was last applied. */
+  baseline: ApiObject;
+  /** Whether Pulumi has applied it since this resource was last updated. In a preview that was a dry run. */
+  applied: boolean;
+}
+
+/** The handler. */
+export function driftRepair(connect: Connect): Handler {
+  const repair = async (context: Context, old: Properties, news: Properties): Promise<Properties> => {
+    const inputs = inputsOf(news);
+    const kubernetes = await connect(inputs.connection);
+    const baselines = await Promise.all(
+      track(old, inputs.objects).map(async ({ output, baseline }) => {
+        const current = await reapply(kubernetes, baseline, context);
+        return fingerprint(current) === fingerprint(output) ? [] : [JSON.stringify(current)];
+      }),
+    );
+    return { ...inputs, baselines: baselines.flat() };
+  };
+
+  return {
+    ...standard,
+    byState: {
+      ...byState,
+      diff: (_context, _id, old, news) => Promise.resolve({ changes: inputChanges(old, news), notes: [] }),
+    },
+    secrets: ["objects", "baselines"],
+    outputs: ["baselines"],
+
+    async check(context, _olds, news) {
+      const failures = checkInputs(shape, news);
+      // `objects` is unknown in a preview that creates one of them. The update checks again.
+      const { data: inputs } = shape.safeParse(news);
+      if (inputs === undefined) return failures;
+      const kubernetes = await connect(inputs.connection);
+      const found = await Promise.all(inputs.objects.map((text) => describeLoss(kubernetes, parse(text), context)));
+      const losses = found.filter((loss) => loss !== undefined);
+      if (losses.length === 0) return [];
+      return [{ property: "", reason: `${losses.join("; ")}. Fix: run ${refreshCommand(context.urn)}` }];
+    },
+
+    async diff({ signal }, _id, old, news) {
+      const inputs = inputsOf(news);
+      const kubernetes = await connect(inputs.connection);
+      const unchanged = track(old, inputs.objects).filter(({ applied }) => !applied);
+      const drifts = await Promise.all(unchanged.map(({ baseline }) => findDrift(kubernetes, baseline, signal)));
+      const notes = drifts.flatMap((drift) => (drift === undefined ? [] : `repairs ${drift.description}`));
+      const drifted = notes.length === 0 ? [] : [{ path: "baselines", kind: "update" as const, input: false }];
+      return { changes: [...inputChanges(old, news), ...drifted], notes };
+    },
+
+    create: async (context, news) => ({ id: "drift", state: await repair(context, {}, news) }),
+    update: (context, _id, old, news) => repair(context, old, news),
+  };
+}
+
+function inputChanges(old: Properties, news: Properties): ReturnType<typeof changesOf> {
+  const inputs = inputsOf(news);
+  const sameCount = stateShape.parse(old).objects.length === inputs.objects.length;
+  const same = sameCount && !track(old, inputs.objects).some(({ applied }) => applied);
+  return [...changesOf(old, inputs), ...(same ? [] : [{ path: "objects", kind: "update" as const, input: true }])];
+}
+
+/** A refresh copies drift into the outputs, so they replace the baseline only if Pulumi has applied the object since. */
+function track(old: Properties, outputs: readonly string[]): Tracked[] {
+  const { objects, baselines } = stateShape.parse(old);
+  const recorded = new Map([...objects, ...baselines].map(parse).map((object) => [pathOf(object), object]));
+  return outputs.map(parse).map((output) => {
+    const baseline = recorded.get(pathOf(output));
+    const applied = baseline === undefined || appliedAt(output) > appliedAt(baseline);
+    return { output, baseline: applied ? output : baseline, applied };
+  });
+}
+
+/** Undefined if the object that Pulumi knows still exists. */
+async function describeLoss(
+  kubernetes: Kubernetes,
+  output: ApiObject,
+  { log, signal }: Context,
+): Promise<string | undefined> {
+  const live = await readLive(kubernetes, output, signal);
+  const title = titleOf(output);
+  if (live === "forbidden") {
+    await log("warning", `${title} was not checked for drift: the user of context ${kubernetes.context} cannot get it`);
+    return undefined;
+  }
+  if (live === undefined) return `${title} was deleted outside Pulumi`;
+  if (live.metadata.deletionTimestamp !== undefined) return `${title} is being deleted (wait until it is gone)`;
+  return live.metadata.uid === output.metadata.uid ? undefined : `${title} was recreated outside Pulumi`;
+}
+
+interface Drift {
+  /** Names the object and its changed fields, but no values, which may be secret. */
+  description: string;
+  manager: string;
+  manifest: Record<string, unknown>;
+}
+
+async function findDrift(kubernetes: Kubernetes, baseline: ApiObject, signal: AbortSignal): Promise<Drift | undefined> {
+  const entry = findPulumiEntry(baseline);
+  const live = await readLive(kubernetes, baseline, signal);
+  // `check` reports what cannot be read.
+  if (entry === undefined || live === undefined || live === "forbidden") return undefined;
+  const { "f:replicas": _replicas, ...unscaled } = mapAt(entry.fieldsV1, "f:spec");
+  const fields = isAutoscaled(live) ? { ...entry.fieldsV1, "f:spec": unscaled } : entry.fieldsV1;
+  const [wanted, found] = [mapAt(selectFields(baseline, fields)), mapAt(selectFields(live, fields))];
+  const paths = Object.keys(wanted).flatMap((name) => compare(name, found[name], wanted[name]).map(({ path }) => path));
+  if (paths.length === 0) return undefined;
+  const { apiVersion, kind, metadata } = baseline;
+  // With the UID, the apply cannot create an object that was deleted in the meantime.
+  const identity = { name: metadata.name, namespace: metadata.namespace, uid: live.metadata.uid };
+  return {
+    description: `${titleOf(baseline)}, which was changed outside Pulumi: ${paths.join(", ")}`,
+    manager: entry.manager,
+    manifest: { ...wanted, apiVersion, kind, metadata: { ...mapAt(wanted, "metadata"), ...identity } },
+  };
+}
+
+/** Returns the new baseline. */
+async function reapply(kubernetes: Kubernetes, baseline: ApiObject, { log, signal }: Context): Promise<ApiObject> {
+  const drift = await findDrift(kubernetes, baseline, signal);
+  if (drift === undefined) return baseline;
+  const repaired = apiObject.parse(await kubernetes.apply(pathOf(baseline), drift.manifest, drift.manager, signal));
+  await log("info", `repaired ${drift.description}`);
+  return repaired;
+}
+
+async function readLive(
+  kubernetes: Kubernetes,
+  object: ApiObject,
+  signal: AbortSignal,
+): Promise<ApiObject | "forbidden" | undefined> {
+  try {
+    return apiObject.optional().parse(await kubernetes.get(pathOf(object), signal));
+  } catch (error) {
+    if (isForbidden(error)) return "forbidden";
+    throw error;
+  }
+}
+
+/** Equal for two copies of an object that are the same baseline. */
+function fingerprint(object: ApiObject): string {
+  const entry = findPulumiEntry(object);
+  return entry === undefined ? "" : canonicalJson([entry.time, selectFields(object, entry.fieldsV1)]);
+}
+
+function appliedAt(object: ApiObject): string {
+  return findPulumiEntry(object)?.time ?? "";
+}
+
+function parse(text: string): ApiObject {
+  return apiObject.parse(JSON.parse(text));
+}
+
+function pathOf({ apiVersion, kind, metadata: { name, namespace } }: ApiObject): string {
+  return objectPath({ apiVersion, kind, name }, namespace);
+}
+
+function titleOf({ kind, metadata }: ApiObject): string {
+  return `${kind} ${metadata.name}`;
+}
