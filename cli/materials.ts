@@ -16,7 +16,11 @@ export interface WantedMaterials {
   drawn: readonly string[];
   /** The authority and its certificates; none where nodes need none. */
   certificates?: { clusterName: string; nodes: CertificateSubject[] };
+  /** The name of the file that keeps them. */
+  certificatesFile?: string;
 }
+
+export const defaultCertificatesFile = "certificates.json";
 
 /** Texts by the name that plans have for them, and lines that say what was made. */
 interface ProvidedMaterials extends Pick<Materials, "texts"> {
@@ -32,14 +36,14 @@ interface CertificatesState {
 /** Makes what is missing in `directory`, renews certificates that end soon, and leaves all else as it is. */
 export async function provideMaterials(
   directory: string,
-  { drawn, certificates }: WantedMaterials,
+  { drawn, certificates, certificatesFile = defaultCertificatesFile }: WantedMaterials,
   now: () => number,
 ): Promise<ProvidedMaterials> {
   const texts: Record<string, string> = {};
   const notes: string[] = [];
   for (const name of drawn) texts[name] = await provideToken(join(directory, name), name, notes);
   if (certificates !== undefined) {
-    const file = join(directory, "certificates.json");
+    const file = join(directory, certificatesFile);
     const state = await provideCertificates(file, certificates, now, notes);
     texts["certificate-authority"] = state.caCertificate;
     for (const [id, { certificate, key }] of Object.entries(state.certificates)) {

@@ -11,6 +11,9 @@ export const materialsDirectory = "materials";
 /** Says whose directory it is, and which files were written there. */
 const markerName = ".quorumkit.json";
 
+/** Its name among Kubernetes manifests, where `kubectl apply --filename` would take a .json file for one. */
+const kubernetesMarkerName = ".quorumkit";
+
 const marker = z.object({
   cluster: z.string(),
   kind: z.enum(["compose", "swarm", "kubernetes"]),
@@ -50,7 +53,8 @@ export async function takeDirectory(path: string, purpose: Purpose): Promise<Out
 async function openDirectory(path: string, purpose: Purpose): Promise<OutputDirectory> {
   const names = await listNames(path);
   if (names.length === 0) return { path, purpose, before: [] };
-  const known = parseMarker(await readIfThere(join(path, markerName)));
+  const name = names.includes(kubernetesMarkerName) ? kubernetesMarkerName : markerName;
+  const known = parseMarker(await readIfThere(join(path, name)));
   if (known === undefined) {
     throw new ForeignDirectory(
       `${path} has files that aren't written by this command: name an empty directory, or none`,
@@ -120,7 +124,9 @@ async function removeFile(root: string, path: string): Promise<void> {
 }
 
 async function writeMarker(path: string, purpose: Purpose, files: string[]): Promise<void> {
-  await writePrivately(join(path, markerName), `${JSON.stringify({ ...purpose, files }, null, 2)}\n`);
+  const name = purpose.kind === "kubernetes" ? kubernetesMarkerName : markerName;
+  await writePrivately(join(path, name), `${JSON.stringify({ ...purpose, files }, null, 2)}\n`);
+  if (name !== markerName) await rm(join(path, markerName), { force: true });
 }
 
 function parseMarker(text: string | undefined): z.output<typeof marker> | undefined {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
@@ -49,9 +49,9 @@ test("writes every object of the plan, and what kustomize needs", async () => {
   const { value } = planKubernetes(cluster);
   assert.ok(value);
   const expected = value.objects.map(({ key, secret }) => (secret === true ? `secrets/${key}.yaml` : `${key}.yaml`));
-  assert.deepEqual(files().sort(), [...expected, "kustomization.yaml"].sort());
+  assert.deepEqual(files().sort(), [...expected, "00-namespace.yaml"].sort());
   assert.deepEqual(
-    read("kustomization.yaml")["resources"],
+    read("Kustomization")["resources"],
     expected.filter((name) => !name.startsWith("secrets/")),
   );
   for (const { key, secret, manifest } of value.objects) {
@@ -60,7 +60,7 @@ test("writes every object of the plan, and what kustomize needs", async () => {
     if (!planned.includes("${quorumkit:")) assert.deepEqual(written, JSON.parse(planned), key);
     assert.ok(!JSON.stringify(written).includes("${quorumkit:"), key);
   }
-  assert.match(out, /kubectl apply --server-side --kustomize /);
+  assert.match(out, /kubectl apply --server-side --filename \S+out --filename \S+secrets/);
 });
 
 test("secrets are drawn once, are for their owner alone, and nowhere else", async () => {
@@ -93,6 +93,20 @@ test("a token that is adopted is nowhere, and the Secret has a name all the same
   assert.deepEqual(Object.keys(secret["stringData"] as object), ["node.yaml"]);
   assert.throws(() => statSync(join(output, "materials/join-token")), { code: "ENOENT" });
   assert.ok(statSync(join(output, "materials/name-key")).isFile());
+});
+
+test("a directory of an earlier release keeps its CA, and loses the files that kubectl rejects", async () => {
+  await render();
+  const tls = read("secrets/tls.yaml");
+  renameSync(join(output, "materials/certificates"), join(output, "materials/certificates.json"));
+  renameSync(join(output, "Kustomization"), join(output, "kustomization.yaml"));
+  rmSync(join(output, ".quorumkit"));
+  const marker = { cluster: "orders", kind: "kubernetes", files: ["kustomization.yaml"] };
+  writeFileSync(join(output, ".quorumkit.json"), JSON.stringify(marker));
+  assert.equal((await render()).code, 0);
+  assert.deepEqual(read("secrets/tls.yaml"), tls);
+  const others = readdirSync(output).filter((name) => /quorumkit(?:\.json)?$|^kustomization/i.test(name));
+  assert.deepEqual(others.sort(), [".quorumkit", "Kustomization"]);
 });
 
 test("an object that is no longer planned goes", async () => {
@@ -128,5 +142,5 @@ test("the directory may be named by --out, as earlier releases had it", async ()
     now: () => 0,
   };
   assert.equal(await run(["render", "--stack", "test", "--out", output], terminal), 0, errors);
-  assert.ok(files().includes("kustomization.yaml"));
+  assert.ok(files().includes("nodes.yaml"));
 });

@@ -1,4 +1,5 @@
 /** `quorumkit render`: writes the objects of a Kubernetes stack as plain manifests, for those who use GitOps. */
+import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellQuote, writeYaml } from "@quorumkit/schema";
 import { reachedByOthers } from "../components/plan/access.ts";
@@ -8,7 +9,7 @@ import { discoverKubernetes } from "../components/targets/kubernetes/discover.ts
 import { certificateSubjects, connectionOf } from "../components/targets/kubernetes/preflight.ts";
 import type { PlannedObject } from "../components/targets/kubernetes/object.ts";
 import { materialsOf, planKubernetes, resolveObjects } from "../components/targets/kubernetes/plan.ts";
-import { provideMaterials, provideNameKey } from "./materials.ts";
+import { defaultCertificatesFile, provideMaterials, provideNameKey } from "./materials.ts";
 import { materialsDirectory, takeDirectory, writeDirectory } from "./output-directory.ts";
 import { openPlainStack } from "./stack.ts";
 import { block, type Surroundings } from "./options.ts";
@@ -29,8 +30,11 @@ interface Report {
   notes: string[];
 }
 
-/** The file by which kustomize, and with it Argo CD and Flux, finds the others. */
-const mainFile = "kustomization.yaml";
+/** The file by which kustomize finds the others. `kubectl apply --filename` would take kustomization.yaml for a manifest. */
+const mainFile = "Kustomization";
+
+/** A copy of namespace.yaml: `kubectl apply --filename` applies a directory in alphabetical order. */
+const firstFile = "00-namespace.yaml";
 
 /** What must not be committed as it is. */
 const ignoredFile = ".gitignore";
@@ -65,6 +69,8 @@ async function render({ stack, output, discover }: RenderOptions, surroundings: 
   const { drawn, certificates } = materialsOf(plan);
   const wanted = {
     drawn,
+    // `kubectl apply --recursive` would take a .json file for a manifest. A directory of an earlier release keeps its CA in one.
+    ...(existsSync(join(kept, defaultCertificatesFile)) ? {} : { certificatesFile: "certificates" }),
     ...(certificates ? { certificates: { clusterName, nodes: certificateSubjects(plan) } } : {}),
   };
   const { texts, notes } = await provideMaterials(kept, wanted, surroundings.now);
@@ -79,7 +85,9 @@ async function render({ stack, output, discover }: RenderOptions, surroundings: 
       file: fileOf(object),
       secret: object.secret === true,
     })),
-    commands: commandsOf(path, objects),
+    commands: [
+      `kubectl apply --server-side --filename ${shellQuote(path)} --filename ${shellQuote(join(path, "secrets"))}`,
+    ],
     notes: [
       ...notes,
       ...(reachedByOthers(plan.spec, publicOpenings(plan)) ?? []),
@@ -100,26 +108,13 @@ function filesOf(objects: readonly PlannedObject[]) {
     "# Written by `quorumkit render`. What is changed here by hand is undone by its next run: change the stack file.\n";
   return writtenFiles({ path: mainFile, text: `${notice}${writeYaml(kustomization)}`, secret: false }, [
     ...files,
+    ...files.filter(({ path }) => path === "namespace.yaml").map((file) => ({ ...file, path: firstFile })),
     { path: ignoredFile, text: `/${materialsDirectory}/\n/secrets/\n`, secret: false },
   ]);
 }
 
 function fileOf({ key, secret }: PlannedObject): string {
   return secret === true ? `secrets/${key}.yaml` : `${key}.yaml`;
-}
-
-function commandsOf(path: string, objects: readonly PlannedObject[]): string[] {
-  const namespace = objects.find(({ key }) => key === "namespace");
-  const files = [
-    ...(namespace === undefined ? [] : [join(path, fileOf(namespace))]),
-    ...(objects.some(({ secret }) => secret === true) ? [join(path, "secrets")] : []),
-  ];
-  return [
-    ...(files.length === 0
-      ? []
-      : [`kubectl apply ${files.map((file) => `--filename ${shellQuote(file)}`).join(" ")} &&`]),
-    `kubectl apply --server-side --kustomize ${shellQuote(path)}`,
-  ];
 }
 
 function describe({ directory, objects, commands, notes }: Report): string {
