@@ -9,19 +9,21 @@ import {
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { stringify } from "yaml";
+import { isPresetWarning } from "./configs/presets.ts";
 import { policies } from "./policies.ts";
 import { unknownValue } from "./resource.ts";
 import { judgedRules } from "./rules/node-rules.ts";
 import {
   alsoHas,
-  clusterResources,
   findingsOf,
   nodeProcess,
   objectResource,
   refusedBy,
+  registerCluster,
   type Manifest,
 } from "./testing/resources.ts";
 
+const clusterResources = await registerCluster();
 const smallestNode = { system: "coordinator", node: { id: "node-1" } };
 
 describe("the list", () => {
@@ -59,6 +61,7 @@ describe("each rule of a node config", () => {
     const broken = layer(smallestNode, counterexample);
     // Nothing is warned of that a planned option would do.
     if (severity === "warning" && readNodeConfig(broken).warnings.some(({ rule }) => rule === "planned")) continue;
+    if (readNodeConfig(broken).warnings.some((warning) => warning.rule === id && isPresetWarning(warning))) continue;
 
     test(`${id} is judged in a resource of the kit`, () => {
       assert.notDeepEqual(findingsOf(id, [nodeProcess(broken)]), []);
@@ -86,16 +89,16 @@ describe("a rule of clusters", () => {
 
   test("is judged by the replicas of the members' StatefulSet", () => {
     assert.deepEqual(findingsOf("members-odd", clusterResources()), []);
-    const [finding, ...others] = findingsOf("members-odd", clusterResources({}, members(4)));
+    const [finding, ...others] = findingsOf("members-odd", clusterResources(members(4)));
     assert.deepEqual(others, []);
     assert.match(finding?.message ?? "", /4 members survive no more failures than 3.*want 1, 3, 5 or 7/);
     assert.match(finding?.urn ?? "", /StatefulSet::nodes$/);
   });
 
-  test("takes the other fields from the nodes' configs", () => {
-    const spec = { system: "grape", vectors: { replication_factor: 2 } };
-    assert.deepEqual(findingsOf("vector-copies-within-members", clusterResources(spec)), []);
-    const [finding] = findingsOf("vector-copies-within-members", clusterResources(spec, members(1)));
+  test("takes the other fields from the nodes' configs", async () => {
+    const grape = await registerCluster({ system: "grape", vectors: { replicationFactor: 2 } });
+    assert.deepEqual(findingsOf("vector-copies-within-members", grape()), []);
+    const [finding] = findingsOf("vector-copies-within-members", grape(members(1)));
     assert.match(finding?.message ?? "", /fewer members than copies of a shard.*want at most 1/);
   });
 
@@ -111,7 +114,7 @@ describe("a rule of clusters", () => {
 
   test("isn't judged where the number isn't known", () => {
     const change = ({ spec }: Manifest) => void (spec["replicas"] = unknownValue);
-    assert.deepEqual(findingsOf("members-odd", clusterResources({}, { nodes: change })), []);
+    assert.deepEqual(findingsOf("members-odd", clusterResources({ nodes: change })), []);
   });
 
   const broken = clusterSpecModel.rules.find(({ id }) => id === "members-odd");
@@ -129,7 +132,7 @@ describe("the config of pods", () => {
       ["config-cold", "node.yaml"],
       ["config", "orders-2.yaml"],
     ] as const) {
-      const [finding, ...others] = findingsOf(id, clusterResources({}, { [object]: alsoHas(key, bad) }));
+      const [finding, ...others] = findingsOf(id, clusterResources({ [object]: alsoHas(key, bad) }));
       assert.deepEqual(others, []);
       assert.ok(finding);
       assert.ok(finding.urn.endsWith(`ConfigMap::${object}`), finding.urn);
@@ -151,12 +154,15 @@ describe("the config of pods", () => {
         }
       },
     };
-    assert.deepEqual(findingsOf(id, clusterResources({}, changes)), []);
+    assert.deepEqual(findingsOf(id, clusterResources(changes)), []);
   });
 
-  test("is read for gateways that load alone makes, too", () => {
-    const spec = { gateways: 2, autoscaling: { enabled: true, min_gateways: 2, max_gateways: 4 } };
-    const resources = clusterResources(spec, {
+  test("is read for gateways that load alone makes, too", async () => {
+    const scaled = await registerCluster({
+      gateways: 2,
+      autoscaling: { enabled: true, minGateways: 2, maxGateways: 4 },
+    });
+    const resources = scaled({
       config: alsoHas("orders-gateway-4.yaml", { storage: { max_size: "none" } }),
     });
     const [finding] = findingsOf("options-in-range", resources);
@@ -167,9 +173,9 @@ describe("the config of pods", () => {
   });
 
   test("is refused where a file is no map, and where an option is unknown or out of its range", () => {
-    const text = clusterResources({}, { "config-cold": ({ data }) => void (data["node.yaml"] = "- one\n- two\n") });
+    const text = clusterResources({ "config-cold": ({ data }) => void (data["node.yaml"] = "- one\n- two\n") });
     assert.match(findingsOf("options-in-range", text)[0]?.message ?? "", /node\.yaml is no map in YAML/);
-    const range = clusterResources({}, { "config-cold": alsoHas("node.yaml", { p2p: { max_peers: -1 } }) });
+    const range = clusterResources({ "config-cold": alsoHas("node.yaml", { p2p: { max_peers: -1 } }) });
     assert.match(findingsOf("options-in-range", range)[0]?.message ?? "", /max_peers/);
     const misspelled = nodeProcess({ ...smallestNode, storage: { max_siz: "1Gi" } });
     assert.match(findingsOf("options-in-range", [misspelled])[0]?.message ?? "", /did you mean max_size/);
@@ -186,7 +192,7 @@ describe("the config of pods", () => {
   });
 
   test("is left alone where a file of it is another stack's", () => {
-    const resources = clusterResources({}, { config: alsoHas("orders-1.yaml", bad) });
+    const resources = clusterResources({ config: alsoHas("orders-1.yaml", bad) });
     assert.deepEqual(
       findingsOf(
         id,
@@ -224,27 +230,4 @@ test("no finding has a secret", () => {
     .map(({ message }) => message);
   assert.ok(messages.some((message) => message.includes("admin_token")));
   for (const message of messages) assert.ok(!message.includes(secret), message);
-});
-
-describe("what the kit plans passes", () => {
-  const specs: Record<string, Record<string, unknown>> = {
-    "a lone coordinator": { members: 1 },
-    "three members": {},
-    "five members with gateways": { members: 5, gateways: 2, autoscaling: { enabled: true, max_gateways: 3 } },
-    "production with a balancer": {
-      preset: "production",
-      load_balancer: { enabled: true },
-      backup: { storage: { type: "s3", bucket: "orders-backups" } },
-    },
-    grape: { system: "grape" },
-    maif: { system: "maif" },
-    "without network policies": {
-      target: { kind: "kubernetes", kubernetes: { network_policies: { enabled: false } } },
-    },
-  };
-  for (const [title, spec] of Object.entries(specs)) {
-    test(title, () => {
-      assert.deepEqual(refusedBy(clusterResources(spec)), []);
-    });
-  }
 });

@@ -34,6 +34,11 @@ export function at(value: unknown, ...path: readonly string[]): unknown {
   return current;
 }
 
+/** Whether a value is unknown, or contains one that is. */
+export function holdsUnknown(value: unknown): boolean {
+  return value === unknownValue || (typeof value === "object" && Object.values(value ?? {}).some(holdsUnknown));
+}
+
 /** The list at a path; an empty one where there is none. */
 export function listAt(value: unknown, ...path: readonly string[]): readonly unknown[] {
   const found = at(value, ...path);

@@ -3,7 +3,7 @@ import { type ClusterSpec, clusterSpecSchema, isMap, readClusterArgs } from "@qu
 import { planLosses, unborneZones } from "../components/plan/planner/planner.ts";
 import { subjectOf } from "../components/plan/planner/table.ts";
 import type { Finding, Policy } from "./policy.ts";
-import { at, type Resource, unknownValue } from "./resource.ts";
+import { at, holdsUnknown, type Resource } from "./resource.ts";
 
 /** The kit's components, whose inputs are their spec. */
 const targets: Readonly<Record<string, ClusterSpec["target"]["kind"]>> = {
@@ -51,10 +51,6 @@ function specOf(props: Resource["props"]): ClusterSpec | undefined {
   const regions = isMap(args["regions"]) ? { ...args["regions"], secret: undefined } : args["regions"];
   if (deciding.some((key) => holdsUnknown(key === "regions" ? regions : args[key]))) return undefined;
   return readClusterArgs(withoutUnknown(args)).value;
-}
-
-function holdsUnknown(value: unknown): boolean {
-  return value === unknownValue || (typeof value === "object" && Object.values(value ?? {}).some(holdsUnknown));
 }
 
 /** Defaults take its place. */

@@ -1,5 +1,5 @@
 /** Chooses the component for the target of a stack. */
-import type * as pulumi from "@pulumi/pulumi";
+import * as pulumi from "@pulumi/pulumi";
 import {
   ComposeCluster,
   discoverKubernetes,
@@ -15,6 +15,14 @@ import { regionsOf, withRegionsSecret } from "./regions.ts";
 
 /** Makes the cluster; returns the outputs of the stack. */
 export async function makeCluster(name: string, args: StackArgs): Promise<Record<string, unknown>> {
+  const outputs = await createForTarget(name, args);
+  // Pulumi warns of an output that is undefined, and leaves out one that is null.
+  const orNull = (output: unknown) =>
+    pulumi.Output.isInstance(output) ? output.apply((value) => value ?? null) : output;
+  return Object.fromEntries(Object.entries(outputs).map(([key, output]) => [key, orNull(output)]));
+}
+
+async function createForTarget(name: string, args: StackArgs): Promise<Record<string, unknown>> {
   const { mode, here } = regionsOf(args);
   if (mode !== undefined && here === undefined) {
     tellLosses("kubernetes", args);
@@ -71,16 +79,5 @@ type Cluster = SingleNode | LocalCluster | ComposeCluster | KubernetesCluster;
 
 /** How people get in. */
 function accessOf({ tryIt, access, adminToken, caCertificate, backupPassword }: Cluster): Record<string, unknown> {
-  return {
-    tryIt,
-    access,
-    adminToken: orNothing(adminToken),
-    caCertificate: orNothing(caCertificate),
-    backupPassword: orNothing(backupPassword),
-  };
-}
-
-/** Pulumi warns of an output that is undefined, and leaves out one that is null. */
-function orNothing(value: pulumi.Output<string | undefined>): pulumi.Output<string | null> {
-  return value.apply((text) => text ?? null);
+  return { tryIt, access, adminToken, caCertificate, backupPassword };
 }

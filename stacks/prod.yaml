@@ -12,6 +12,9 @@ consensus:
 resources:
   requests: { cpu: 500m, memory: 512Mi, storage: 10Gi }
   limits: { cpu: "2", memory: 1Gi }
+storage:
+  # Below the size of the volume.
+  max_size: 8GB
 backup:
   # The preset turns backups and restore drills on. Each region has a bucket of its own, below; keys are those of the pods'
   # service account unless access_key_id and secret_access_key are given.

@@ -14,7 +14,8 @@ import {
   readNodeConfig,
 } from "@quorumkit/schema";
 import { type KubernetesObject, objectsOf, titleOf } from "../kubernetes/object.ts";
-import { at, type Resource, textAt, textsAt, unknownValue, type Values } from "../resource.ts";
+import { at, holdsUnknown, type Resource, textAt, textsAt, unknownValue, type Values } from "../resource.ts";
+import { isPresetWarning } from "./presets.ts";
 import { type BadFile, podConfigsOf, readConfigText } from "./pods.ts";
 
 /** Part of a config: all of it, or a file of several that are laid over each other. */
@@ -57,7 +58,9 @@ export function judgeConfig({ wire, unknown }: FoundConfig): JudgedConfig {
   const known = judged.get(key);
   if (known !== undefined) return known;
   const { value, errors, warnings } = readNodeConfig(wire);
-  const problems = [...errors, ...warnings].filter((problem) => !dependsOn(problem, unknown));
+  const problems = [...errors, ...warnings.filter((warning) => !isPresetWarning(warning))].filter(
+    (problem) => !dependsOn(problem, unknown),
+  );
   const result = { value, problems };
   judged.set(key, result);
   return result;
@@ -77,11 +80,6 @@ export function withoutUnknown(values: Values): { wire: Values; unknown: string[
       }),
     );
   return { wire: clean(values, []), unknown };
-}
-
-function holdsUnknown(value: unknown): boolean {
-  if (Array.isArray(value)) return value.some(holdsUnknown);
-  return isMap(value) ? Object.values(value).some(holdsUnknown) : value === unknownValue;
 }
 
 /** Whether a problem is about what isn't known, or may be: by the fields that its rule reads. */

@@ -1,6 +1,6 @@
 /** Objects of Kubernetes among the resources of a stack. */
 import { isMap, mapAt } from "@quorumkit/schema";
-import { at, listAt, textAt, textsAt, type Resource, type Values } from "../resource.ts";
+import { at, holdsUnknown, listAt, textAt, textsAt, type Resource, type Values } from "../resource.ts";
 
 /** An object of Kubernetes. */
 export interface KubernetesObject {
@@ -60,6 +60,12 @@ export function podTemplateOf({ kind, manifest }: KubernetesObject): Values | un
   };
   const path = place[kind];
   return path === undefined ? undefined : mapAt(manifest, ...path);
+}
+
+/** Whether a preview cannot tell which selectors match the pods of a workload. */
+export function hasUnknownPodLabels(object: KubernetesObject): boolean {
+  const template = podTemplateOf(object) ?? {};
+  return Object.keys(template).length === 0 || holdsUnknown(at(template, "metadata", "labels"));
 }
 
 /** The containers of a pod that run beside each other. */

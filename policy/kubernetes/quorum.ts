@@ -3,8 +3,17 @@ import { isMap, mapAt, show } from "@quorumkit/schema";
 import { managedRollout } from "../../components/plan/kubernetes-names.ts";
 import { selects } from "../../components/plan/label-selector.ts";
 import type { Finding, Policy, PolicyOptions } from "../policy.ts";
-import { at, listAt, textsAt, unknownValue } from "../resource.ts";
-import { clusterOf, isMemberSet, memberSetsOf, objectOf, objectsOf, titleOf, type KubernetesObject } from "./object.ts";
+import { at, holdsUnknown, listAt, textsAt, unknownValue } from "../resource.ts";
+import {
+  clusterOf,
+  hasUnknownPodLabels,
+  isMemberSet,
+  memberSetsOf,
+  objectOf,
+  objectsOf,
+  titleOf,
+  type KubernetesObject,
+} from "./object.ts";
 
 /** A PodDisruptionBudget leaves the quorum alone. */
 const disruptionBudget: Policy = {
@@ -16,7 +25,7 @@ const disruptionBudget: Policy = {
     const objects = objectsOf(resources);
     return memberSetsOf(objects).flatMap(({ set, members }) =>
       // A lone member has no quorum to keep.
-      members === undefined || members < 2 ? [] : budgetFindings(set, members, objects),
+      members === undefined || members < 2 || hasUnknownPodLabels(set) ? [] : budgetFindings(set, members, objects),
     );
   },
 };
@@ -28,7 +37,7 @@ function budgetFindings(set: KubernetesObject, members: number, objects: readonl
     ({ kind, namespace, manifest }) =>
       kind === "PodDisruptionBudget" &&
       namespace === set.namespace &&
-      selects(mapAt(manifest, "spec", "selector"), labels),
+      (holdsUnknown(at(manifest, "spec", "selector")) || selects(mapAt(manifest, "spec", "selector"), labels)),
   );
   const fix = `minAvailable: ${quorum}, which is the quorum of ${members}`;
   if (budgets.length === 0) {
@@ -36,7 +45,7 @@ function budgetFindings(set: KubernetesObject, members: number, objects: readonl
     return [{ urn: set.resource.urn, message }];
   }
   return budgets
-    .filter(({ manifest }) => staying(mapAt(manifest, "spec"), members) < quorum)
+    .filter(({ manifest }) => !holdsUnknown(manifest["spec"]) && staying(mapAt(manifest, "spec"), members) < quorum)
     .map((budget) => ({
       urn: budget.resource.urn,
       message: `${titleOf(budget)} lets ${members - staying(mapAt(budget.manifest, "spec"), members)} of ${members} members go at once; set ${fix}`,
@@ -47,7 +56,6 @@ function budgetFindings(set: KubernetesObject, members: number, objects: readonl
 function staying(spec: unknown, members: number): number {
   const least = at(spec, "minAvailable");
   const most = at(spec, "maxUnavailable");
-  if (least === unknownValue || most === unknownValue) return members;
   if (least !== undefined) return countOf(least, members);
   return members - (most === undefined ? 1 : countOf(most, members));
 }

@@ -6,8 +6,17 @@ import { isMap, listOptions, mapAt, nodeConfigSchema, snakeCase } from "@quorumk
 import { selects } from "../../components/plan/label-selector.ts";
 import { contentOf, readConfigText } from "../configs/pods.ts";
 import type { Finding, Policy } from "../policy.ts";
-import { at, listAt, textsAt, unknownValue, type Values } from "../resource.ts";
-import { clusterOf, isOurs, type KubernetesObject, objectOf, objectsOf, podTemplateOf, titleOf } from "./object.ts";
+import { at, holdsUnknown, listAt, textsAt, unknownValue, type Values } from "../resource.ts";
+import {
+  clusterOf,
+  hasUnknownPodLabels,
+  isOurs,
+  type KubernetesObject,
+  objectOf,
+  objectsOf,
+  podTemplateOf,
+  titleOf,
+} from "./object.ts";
 
 /** Kinds of volumes that restricted pod security has. */
 const volumeKinds = [
@@ -57,8 +66,12 @@ function containerProblems(container: unknown, pod: unknown): string[] {
   const either = (...path: string[]) => at(own, ...path) ?? at(pod, ...path);
   const seccomp = either("seccompProfile", "type");
   const dropped = listAt(own, "capabilities", "drop");
-  const added = listAt(own, "capabilities", "add").filter((name) => name !== "NET_BIND_SERVICE");
-  const hostPorts = listAt(container, "ports").some((port) => Number(at(port, "hostPort") ?? 0) > 0);
+  const added = listAt(own, "capabilities", "add").filter(
+    (name) => name !== "NET_BIND_SERVICE" && name !== unknownValue,
+  );
+  const hostPorts = listAt(container, "ports")
+    .map((port) => at(port, "hostPort") ?? 0)
+    .some((port) => port !== unknownValue && Number(port) > 0);
   const checks: [boolean, string][] = [
     [is(either("runAsNonRoot"), true), "securityContext.runAsNonRoot isn't true; set it on the pod or the container"],
     [either("runAsUser") !== 0, "securityContext.runAsUser is 0; name an account that isn't root"],
@@ -69,7 +82,7 @@ function containerProblems(container: unknown, pod: unknown): string[] {
       "securityContext.readOnlyRootFilesystem isn't true; set it, and mount an emptyDir where it writes",
     ],
     [
-      dropped.includes("ALL") || at(own, "capabilities", "drop") === unknownValue,
+      dropped.includes("ALL") || dropped.includes(unknownValue) || at(own, "capabilities", "drop") === unknownValue,
       "securityContext.capabilities.drop hasn't ALL; add it",
     ],
     [added.length === 0, `securityContext.capabilities.add has ${added.join(", ")}; leave it out`],
@@ -198,7 +211,7 @@ export const deniedByDefault: Policy = {
     const guarded = new Set(policies.map(keyOf));
     return objects
       .filter((object) => guarded.has(keyOf(object)) && podTemplateOf(object) !== undefined)
-      .filter(({ manifest }) => manifest["spec"] !== unknownValue)
+      .filter((object) => !hasUnknownPodLabels(object))
       .filter((object) => !policies.some((policy) => denies(policy, object)))
       .map((object) => ({
         urn: object.resource.urn,
@@ -215,6 +228,7 @@ function denies(policy: KubernetesObject, workload: KubernetesObject): boolean {
   const spec = at(policy.manifest, "spec");
   const types = listAt(spec, "policyTypes");
   const labels = textsAt(podTemplateOf(workload), "metadata", "labels");
+  if (holdsUnknown(spec) && listAt(spec, "ingress").length + listAt(spec, "egress").length === 0) return true;
   return (
     policy.namespace === workload.namespace &&
     types.includes("Ingress") &&

@@ -3,17 +3,19 @@ import { describe, test } from "node:test";
 import { unknownValue } from "../resource.ts";
 import {
   alsoHas,
-  clusterResources,
   findingsOf,
   objectResource,
   refusedBy,
+  registerCluster,
   type Change,
   type Manifest,
 } from "../testing/resources.ts";
 
+const clusterResources = await registerCluster();
+
 /** What one policy says when one object is changed; no other policy refuses it. */
 function refusal(name: string, changes: Record<string, Change>): string {
-  const resources = clusterResources({}, changes);
+  const resources = clusterResources(changes);
   assert.deepEqual(refusedBy(resources), [name]);
   return findingsOf(name, resources)
     .map(({ message }) => message)
@@ -41,9 +43,9 @@ describe("disruption budget", () => {
     assert.match(refusal(name, budget({ minAvailable: 1 })), /lets 2 of 3 members go at once; set minAvailable: 2/);
     assert.match(refusal(name, budget({ maxUnavailable: 2 })), /lets 2 of 3/);
     assert.match(refusal(name, budget({ maxUnavailable: "50%" })), /lets 2 of 3/);
-    assert.deepEqual(refusedBy(clusterResources({}, budget({ maxUnavailable: 1 }))), []);
-    assert.deepEqual(refusedBy(clusterResources({}, budget({ minAvailable: "51%" }))), []);
-    assert.deepEqual(refusedBy(clusterResources({}, budget({ minAvailable: unknownValue }))), []);
+    assert.deepEqual(refusedBy(clusterResources(budget({ maxUnavailable: 1 }))), []);
+    assert.deepEqual(refusedBy(clusterResources(budget({ minAvailable: "51%" }))), []);
+    assert.deepEqual(refusedBy(clusterResources(budget({ minAvailable: unknownValue }))), []);
   });
 
   test("has to be there and to select the members", () => {
@@ -60,28 +62,22 @@ describe("disruption budget", () => {
 describe("update strategy", () => {
   const name = "members-roll-one-at-a-time";
 
-  test("is RollingUpdate of one at a time", () => {
-    const onDelete = ({ spec }: Manifest) => void (spec["updateStrategy"] = { type: "OnDelete" });
-    assert.match(refusal(name, { nodes: onDelete }), /OnDelete.*set RollingUpdate/);
-    const many = ({ spec }: Manifest) =>
-      void (spec["updateStrategy"] = { type: "RollingUpdate", rollingUpdate: { maxUnavailable: 2 } });
-    assert.match(refusal(name, { nodes: many }), /maxUnavailable of StatefulSet orders is 2/);
+  test("may be OnDelete only if KubernetesCluster replaces the pods", () => {
+    assert.deepEqual(refusedBy(clusterResources()), []);
+    const unmanaged = ({ metadata }: Manifest) => void (metadata.annotations = {});
+    assert.match(refusal(name, { nodes: unmanaged }), /OnDelete.*set RollingUpdate/);
   });
 
-  test("may be OnDelete if KubernetesCluster replaces the pods", () => {
-    const managed = (updateStrategy: object): Record<string, Change> => ({
-      nodes: ({ metadata, spec }) => {
-        metadata.annotations = { "quorumkit.io/rollout": "pulumi" };
-        spec["updateStrategy"] = updateStrategy;
-      },
+  test("may be RollingUpdate of one pod at a time", () => {
+    const rolling = (maxUnavailable: number): Record<string, Change> => ({
+      nodes: ({ spec }) => void (spec["updateStrategy"] = { type: "RollingUpdate", rollingUpdate: { maxUnavailable } }),
     });
-    assert.deepEqual(refusedBy(clusterResources({}, managed({ type: "OnDelete" }))), []);
-    const many = managed({ type: "RollingUpdate", rollingUpdate: { maxUnavailable: 2 } });
-    assert.match(refusal(name, many), /maxUnavailable of StatefulSet orders is 2/);
+    assert.deepEqual(refusedBy(clusterResources(rolling(1))), []);
+    assert.match(refusal(name, rolling(2)), /maxUnavailable of StatefulSet orders is 2/);
   });
 
   test("is that of a StatefulSet", () => {
-    const deployment = clusterResources({}, { nodes: (manifest) => void (manifest.kind = "Deployment") });
+    const deployment = clusterResources({ nodes: (manifest) => void (manifest.kind = "Deployment") });
     assert.match(findingsOf(name, deployment)[0]?.message ?? "", /make it a StatefulSet/);
   });
 });
@@ -94,14 +90,14 @@ describe("volumes of members", () => {
     },
   });
 
-  test("stay, unless the options of the policy name the cluster", () => {
+  test("stay, unless the options of the policy name the cluster", async () => {
     assert.match(refusal(name, retention("whenDeleted")), /whenDeleted of StatefulSet orders is Delete.*set Retain/);
-    const spec = { target: { kind: "kubernetes", kubernetes: { keep_data: false } } };
+    const disposable = await registerCluster({ target: { kind: "kubernetes", kubernetes: { keepData: false } } });
     const options = { clusters_that_may_lose_their_data: ["orders"] };
-    assert.equal(findingsOf(name, clusterResources(spec)).length, 1);
-    assert.deepEqual(findingsOf(name, clusterResources(spec), options), []);
+    assert.equal(findingsOf(name, disposable()).length, 1);
+    assert.deepEqual(findingsOf(name, disposable(), options), []);
     assert.match(refusal(name, retention("whenScaled")), /whenScaled/);
-    assert.equal(findingsOf(name, clusterResources({}, retention("whenScaled")), options).length, 1);
+    assert.equal(findingsOf(name, clusterResources(retention("whenScaled")), options).length, 1);
   });
 
   test("are there at all", () => {
@@ -189,7 +185,7 @@ describe("ConfigMaps", () => {
   test("have no private keys and no secret options", () => {
     assert.match(refusal(name, holding("-----BEGIN EC PRIVATE KEY-----\nabc")), /config, note has a private key/);
     const option = alsoHas("node.yaml", { security: { admin_token: "T6b1uJ0aVq8Zc3Xe" } });
-    const resources = clusterResources({}, { "config-cold": option });
+    const resources = clusterResources({ "config-cold": option });
     const [finding] = findingsOf(name, resources);
     assert.match(finding?.message ?? "", /has security.admin_token, which is secret; put it into a Secret/);
     assert.ok(!finding?.message.includes("T6b1uJ0aVq8Zc3Xe"));
@@ -201,13 +197,10 @@ describe("ConfigMaps", () => {
       ["stringData", token],
       ["data", Buffer.from(token).toString("base64")],
     ] as const) {
-      const resources = clusterResources(
-        {},
-        {
-          ...holding(`token=${token}`),
-          secret: (manifest) => void (manifest[field] = { "join-token": value }),
-        },
-      );
+      const resources = clusterResources({
+        ...holding(`token=${token}`),
+        secret: (manifest) => void (manifest[field] = { "join-token": value }),
+      });
       const [finding] = findingsOf(name, resources);
       assert.match(finding?.message ?? "", /ConfigMap orders-config, note has the content of Secret .*, join-token/);
       assert.ok(!finding?.message.includes(token));

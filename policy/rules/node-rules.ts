@@ -2,10 +2,10 @@
  * A policy for each rule of a node config, and one for its fields. Made from the schema, so that they are never older than
  * it. Pure.
  */
-import { clusterSpecModel, describeProblem, nodeConfigModel, type Problem } from "@quorumkit/schema";
+import { clusterSpecModel, describeProblem, isLoopback, nodeConfigModel, type Problem } from "@quorumkit/schema";
 import { configOfResource, type FoundConfig, judgeConfig, kubernetesConfigsOf, partOf } from "../configs/found.ts";
 import type { Finding, Policy } from "../policy.ts";
-import type { Resource } from "../resource.ts";
+import { at, listAt, type Resource, unknownValue } from "../resource.ts";
 import { brokenByCluster, isJudgedByCluster } from "./cluster-rules.ts";
 
 type Rule = (typeof nodeConfigModel.rules)[number] | (typeof clusterSpecModel.rules)[number];
@@ -35,13 +35,33 @@ export function rulePolicies(): Policy[] {
       name: id,
       description,
       severity,
-      each: (resource: Resource) => findingsOf(resource, (problem) => problem.rule === id),
+      each: (resource: Resource) =>
+        dependsOnPorts(id, resource) ? [] : findingsOf(resource, (problem) => problem.rule === id),
       all: (resources: readonly Resource[]) => [
+        ...resources
+          .filter((resource) => dependsOnPorts(id, resource) && !isLoopbackOnly(resource, resources))
+          .flatMap((resource) => findingsOf(resource, (problem) => problem.rule === id)),
         ...findingsOfAll(resources, (problem) => problem.rule === id),
         ...brokenByCluster(id, resources),
       ],
     })),
   ];
+}
+
+/** A node in a container listens on all of its addresses. The published ports decide who reaches it. */
+function dependsOnPorts(rule: string, { type }: Resource): boolean {
+  return rule.startsWith("reachable-api-") && type === "quorumkit:host:NodeConfigFile";
+}
+
+/** Whether a component has containers, and none of them is known to publish a port beyond localhost. */
+function isLoopbackOnly({ parent }: Resource, resources: readonly Resource[]): boolean {
+  const containers = resources.filter(
+    (other) => other.parent === parent && other.type === "docker:index/container:Container",
+  );
+  const addresses = containers.flatMap(({ props }) => listAt(props, "ports")).map((port) => at(port, "ip"));
+  return (
+    containers.length > 0 && addresses.every((ip) => ip === unknownValue || (typeof ip === "string" && isLoopback(ip)))
+  );
 }
 
 function findingsOf(resource: Resource, concerns: (problem: Problem) => boolean): Finding[] {

@@ -1,9 +1,15 @@
-/** Resources for tests: what the kit plans, as Pulumi would have it. */
+/** Resources for tests: what the components register. */
 import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
-import { resolveDeferred, type KubernetesObject } from "../../components/targets/kubernetes/object.ts";
-import { planKubernetes } from "../../components/targets/kubernetes/plan.ts";
+import { mapLeaves } from "../../components/plan/args/secrets.ts";
+import { unknownValue as wireUnknown, unwrap } from "../../components/provider/core/values.ts";
+import {
+  KubernetesCluster,
+  type KubernetesClusterArgs,
+} from "../../components/targets/kubernetes/kubernetes-cluster.ts";
+import type { KubernetesObject } from "../../components/targets/kubernetes/object.ts";
+import { captureRegistrations } from "../../test/engine/mocks.ts";
 import { policies } from "../policies.ts";
 import { judge, type Finding, type PolicyOptions } from "../policy.ts";
 import { unknownValue, type Resource, type Values } from "../resource.ts";
@@ -49,24 +55,32 @@ export function alsoHas(key: string, values: Values): Change {
   };
 }
 
-/** The resources of a cluster on Kubernetes as a first preview sees them: what is drawn and issued isn't known. */
-export function clusterResources(more: Record<string, unknown> = {}, changes: Record<string, Change> = {}): Resource[] {
-  const smallest = { name: "orders", system: "coordinator", members: 3, target: { kind: "kubernetes" } };
-  const { value: plan, errors } = planKubernetes({ ...smallest, ...more });
-  assert.deepEqual(errors, []);
-  assert.ok(plan);
-  return plan.objects.map(({ key, manifest }) => {
-    const resolved = resolveDeferred(manifest, (name) => (name.startsWith("admission/") ? undefined : unknownValue));
-    const copy = structuredCloneWithUnknown(resolved) as Manifest;
-    changes[key]?.(copy);
-    return objectResource(copy, key);
+/** What a program registers, as the engine passes it to policies: secrets in the clear, and unknown values marked. */
+export async function registeredResources(program: () => unknown, firstPreview: boolean): Promise<Resource[]> {
+  return (await captureRegistrations(program, firstPreview)).map((request) => {
+    const [type, name] = [request.getType(), request.getName()];
+    const { properties } = unwrap(request.getObject()?.toJavaScript() ?? {});
+    const props = mapLeaves(properties, (value) => (value === wireUnknown ? unknownValue : value)) as Values;
+    return { type, name, urn: urnOf(type, name), parent: request.getParent(), protect: request.getProtect(), props };
   });
 }
 
-function structuredCloneWithUnknown(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(structuredCloneWithUnknown);
-  if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, structuredCloneWithUnknown(item)]));
+/**
+ * Runs KubernetesCluster as in a first preview, with more args. The result returns copies of what it registered, named by their
+ * keys, after the given changes.
+ */
+export async function registerCluster(
+  more: Partial<KubernetesClusterArgs> = {},
+): Promise<(changes?: Record<string, Change>) => Resource[]> {
+  const args = { name: "orders", system: "coordinator", members: 3, target: { kind: "kubernetes" }, ...more } as const;
+  const resources = await registeredResources(() => new KubernetesCluster("orders", args), true);
+  return (changes = {}) =>
+    resources.map((resource) => {
+      const name = resource.name.replace(/^orders-/, "");
+      const props = mapLeaves(resource.props, (value) => value) as Manifest;
+      changes[name]?.(props);
+      return { ...resource, name, urn: urnOf(resource.type, name), props };
+    });
 }
 
 /** What a policy finds. */

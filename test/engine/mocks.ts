@@ -28,6 +28,29 @@ export async function recordResources(preview = false, outputs = outputsOf): Pro
   return resources;
 }
 
+type Monitor = NonNullable<ReturnType<typeof pulumi.runtime.getMonitor>>;
+
+/** A request as the engine gets it. Unlike the arguments of a mock, it has aliases, the parent and unknown values. */
+export type Registration = Parameters<Monitor["registerResource"]>[0];
+
+/** Runs a program to its end under mocks. In a `firstPreview`, everything that providers would add is unknown. */
+export async function captureRegistrations(program: () => unknown, firstPreview = false): Promise<Registration[]> {
+  await recordResources(firstPreview, firstPreview ? () => ({}) : outputsOf);
+  const monitor = pulumi.runtime.getMonitor();
+  if (monitor === undefined) throw new Error("no mocks");
+  const requests: Registration[] = [];
+  const register = monitor.registerResource.bind(monitor) as (
+    ...all: unknown[]
+  ) => ReturnType<Monitor["registerResource"]>;
+  monitor.registerResource = (request: Registration, ...rest: unknown[]) => {
+    requests.push(request);
+    return register(request, ...rest);
+  };
+  await program();
+  await pulumi.runtime.disconnect();
+  return requests;
+}
+
 /** What a provider would add. */
 function outputsOf(type: string, inputs: unknown, _name: string): Record<string, unknown> {
   switch (type) {

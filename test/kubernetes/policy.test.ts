@@ -38,7 +38,7 @@ describe("stacks of this repository", () => {
       const { code, text } = await project.pulumi("preview", "--stack", stack, "--policy-pack", pack);
       assert.equal(code, 0, text);
       assert.match(text, /quorumkit@v\d+\.\d+\.\d+/);
-      assert.doesNotMatch(text, /\[(?:mandatory|advisory)\]/);
+      assert.doesNotMatch(text, /\[(?:mandatory|advisory)\]|warning: (?!using pulumi-)/);
     }
   });
 });

@@ -1,6 +1,6 @@
 /** Runs components under Pulumi's mocks, to see as what the engine would know their resources. */
-import * as pulumi from "@pulumi/pulumi";
-import { recordResources } from "../../test/engine/mocks.ts";
+import type * as pulumi from "@pulumi/pulumi";
+import { captureRegistrations, type Registration } from "../../test/engine/mocks.ts";
 
 /** A resource, in the names by which a stack's state has it: `TYPE::NAME`, types of its parents before its own. */
 export interface Found {
@@ -9,29 +9,12 @@ export interface Found {
   before: string[];
 }
 
-type Monitor = NonNullable<ReturnType<typeof pulumi.runtime.getMonitor>>;
-type Request = Parameters<Monitor["registerResource"]>[0];
-
 /** Makes a component and gives its resources, itself among them. */
 export async function lookAt(make: () => pulumi.Resource): Promise<Found[]> {
-  await recordResources();
-  const monitor = pulumi.runtime.getMonitor();
-  if (monitor === undefined) throw new Error("no mocks");
-  // Mocks are told no aliases and no parents, so requests are looked at on their way.
-  const requests: Request[] = [];
-  const register = monitor.registerResource.bind(monitor) as (
-    ...all: unknown[]
-  ) => ReturnType<Monitor["registerResource"]>;
-  monitor.registerResource = (request: Request, ...rest: unknown[]) => {
-    requests.push(request);
-    return register(request, ...rest);
-  };
-  make();
-  await pulumi.runtime.disconnect();
-  return identify(requests);
+  return identify(await captureRegistrations(make));
 }
 
-function identify(requests: readonly Request[]): Found[] {
+function identify(requests: readonly Registration[]): Found[] {
   const found = new Map<string, Found>();
   // Parents are registered before their children.
   for (const request of requests) {

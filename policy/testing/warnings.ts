@@ -1,0 +1,27 @@
+/** Everything that a user is warned of when a component runs with the policy pack. */
+import type { TestContext } from "node:test";
+import { ComposeCluster, KubernetesCluster, LocalCluster, SingleNode } from "../../components/index.ts";
+import { mapAt } from "@quorumkit/schema";
+import { policies } from "../policies.ts";
+import { judge } from "../policy.ts";
+import { registeredResources } from "./resources.ts";
+
+const components = {
+  "single-node": SingleNode,
+  "local-cluster": LocalCluster,
+  compose: ComposeCluster,
+  kubernetes: KubernetesCluster,
+};
+
+/** The component's warnings and the names of the policies that object, in a first preview and in an update. */
+export async function collectWarnings(t: TestContext, args: object): Promise<string[]> {
+  const kind = (mapAt(args, "target")["kind"] ?? "single-node") as keyof typeof components;
+  const found = new Set<string>();
+  // Without an engine, Pulumi logs to the console.
+  t.mock.method(console, "warn", (message: string) => found.add(message));
+  for (const firstPreview of [true, false]) {
+    const resources = await registeredResources(() => new components[kind]("cluster", args as never), firstPreview);
+    for (const policy of policies) if (judge(policy, resources).length > 0) found.add(policy.name);
+  }
+  return [...found];
+}
