@@ -16,7 +16,7 @@ import { storedData } from "./stored-data.mjs";
  */
 
 /** The types that run something. */
-const workloadTypes = /:(?:NodeProcess|NodeUnit|Container|StatefulSet|Deployment|CronJob)$/;
+export const workloadTypes = /:(?:NodeProcess|NodeUnit|Container|StatefulSet|Deployment|CronJob)$/;
 
 /**
  * Call it before the deletion: it checks which directories exist.
@@ -71,8 +71,12 @@ export function isManaged({ custom, external, type }) {
   return custom === true && external !== true && !type.startsWith("pulumi:providers:");
 }
 
-/** A program may also give its own resources a component as their parent. @param {StateResource} resource */
-function isOwned({ urn, type, parent = "" }) {
+/**
+ * A program may also give its own resources a component as their parent.
+ *
+ * @param {Pick<StateResource, "urn" | "type" | "parent">} resource
+ */
+export function isOwned({ urn, type, parent = "" }) {
   const isChild = /(?:^|\$)quorumkit:[^$]*$/.test(parent.split("::")[2] ?? "");
   return type.startsWith("quorumkit:") || (isChild && nameOf(urn).startsWith(`${nameOf(parent)}-`));
 }

@@ -60,7 +60,7 @@ const statelessKinds = {
   quorumkit: [
     ...["BootstrapCheck", "ClusterCertificates", "ClusterMembers", "ClusterPlace", "ClusterPreflight", "DockerHost"],
     ...["FixedOptions", "LeaderLast", "MembersReady", "NodeReady", "RandomToken", "ServiceAddress", "ServiceFiles"],
-    "ServiceReady",
+    ...["DriftRepair", "ServiceReady"],
   ],
   docker: ["Container", "Network", "RemoteImage"],
   kubernetes: [
@@ -145,7 +145,7 @@ function namespaced(kind, read) {
 const signatureKey = "4dabf18193072939515e22adb298388d";
 
 /** @param {any} value @param {readonly string[]} path @returns {Property} */
-function readProperty(value, path, secret = false) {
+export function readProperty(value, path, secret = false) {
   if (value === undefined || value === null) return { value: undefined, secret };
   if (typeof value === "object" && signatureKey in value) {
     if (typeof value.plaintext !== "string") return { value: null, secret: true };

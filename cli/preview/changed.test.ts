@@ -10,7 +10,7 @@ const places = { project: "/infra", stackDirectory: "/infra/stacks", extension: 
 const stackFile = (stack: string, text = ""): StackFile => {
   return { stack, path: `/infra/stacks/Pulumi.${stack}.yaml`, text };
 };
-const all = [stackFile("dev"), stackFile("prod", "config:\n  shop:rules: rules/prod.md\n")];
+const all = [stackFile("dev"), stackFile("prod", "config:\n  shop:rules: rules/README.md\n")];
 const touched = (...paths: string[]) =>
   touchedBy(
     paths.map((path) => `/infra/${path}`),
@@ -20,23 +20,42 @@ const touched = (...paths: string[]) =>
 
 test("a stack file touches its stack, and the program touches all", () => {
   assert.deepEqual(touched("stacks/Pulumi.dev.yaml").stacks, ["dev"]);
-  for (const path of ["index.ts", "package-lock.json", "Pulumi.yaml", "scripts/deploy", ".npmrc"]) {
+  for (const path of [
+    "index.ts",
+    "package-lock.json",
+    "Pulumi.yaml",
+    "scripts/deploy",
+    ".npmrc",
+    "clusters.txt",
+    "docs/keys.md",
+    ".github/workflows/ci.yml",
+    "README.ts",
+  ]) {
     assert.deepEqual(touched(path).stacks, ["dev", "prod"], path);
   }
 });
 
-test("what no program reads touches none, but the stack that names it", () => {
-  for (const path of ["README.md", "LICENSE", ".github/workflows/ci.yml", "index.test.ts"]) {
+test("documentation touches no stack but one that names it", () => {
+  for (const path of ["README.md", "LICENSE", "../CHANGELOG.md", "docs/readme.txt"]) {
     assert.deepEqual(touched(path).stacks, [], path);
   }
-  assert.deepEqual(touched("rules/prod.md").stacks, ["prod"]);
+  assert.deepEqual(touched("rules/README.md").stacks, ["prod"]);
+});
+
+test("ignored files touch no stack but one that names them", () => {
+  const ignoring = (path: string) =>
+    touchedBy([`/infra/${path}`], all, places, ["docs/**", "rules/*", "../site/**"]).stacks;
+  assert.deepEqual(["docs/a/b.md", "../site/a.md", "rules/README.md", "index.ts"].map(ignoring), [
+    [],
+    [],
+    ["prod"],
+    ["dev", "prod"],
+  ]);
 });
 
 test("the file of a stack that isn't there any more is told of", () => {
-  assert.deepEqual(touched("stacks/Pulumi.old.yaml"), {
-    stacks: [],
-    gone: [{ stack: "old", path: "/infra/stacks/Pulumi.old.yaml" }],
-  });
+  const { stacks, gone } = touched("stacks/Pulumi.old.yaml");
+  assert.deepEqual([stacks, gone], [[], [{ stack: "old", path: "/infra/stacks/Pulumi.old.yaml" }]]);
 });
 
 test("git tells of files that are new, renamed, deleted, or have unusual names", async (t) => {
@@ -47,6 +66,7 @@ test("git tells of files that are new, renamed, deleted, or have unusual names",
   const place = (name: string) => join(directory, "infra", name);
   for (const name of ["kept.ts", "renamed.ts", "gone.pem"]) writeFileSync(place(name), `${name}\n`.repeat(10));
   run("init", "--quiet");
+  run("config", "diff.relative", "true");
   run("add", ".");
   run("commit", "--quiet", "--message", "First");
   renameSync(place("renamed.ts"), place('größe "neu".ts'));
@@ -59,6 +79,7 @@ test("git tells of files that are new, renamed, deleted, or have unusual names",
   assert.equal(await git.textAt("HEAD", place("gone.pem")), "gone.pem\n".repeat(10));
   assert.equal(await git.textAt("HEAD", place("new.yaml")), undefined);
   assert.equal(await git.textAt("", place("kept.ts")), undefined);
+  assert.equal(await git.prefix(), "infra");
   assert.equal(await git.commit("nowhere"), "");
   assert.equal(await git.commit("HEAD"), run("rev-parse", "HEAD").trim());
   assert.equal(await git.isBefore("HEAD"), true);
@@ -75,7 +96,7 @@ test("outside of a repository there are no commits", async (t) => {
   assert.equal(await openGit(folderFor(t)).commit("HEAD"), "");
 });
 
-test("a shared spec touches the stacks that name it, and so does a file that it names", () => {
+test("a shared spec touches the stacks that name it, and a file that it names may be read by all", () => {
   const places = { project: "/shop", stackDirectory: "/shop/stacks", extension: ".yaml" };
   const shared = { path: "stacks/prod.yaml", text: "security: { admin_token_file: token.txt }\n" };
   const files = ["dev", "eu", "us"].map((stack) => ({
@@ -83,7 +104,6 @@ test("a shared spec touches the stacks that name it, and so does a file that it 
     path: `/shop/stacks/Pulumi.${stack}.yaml`,
     ...(stack === "dev" ? { text: "config: {}\n" } : { text: "config:\n  quorumkit:spec: prod.yaml\n", shared }),
   }));
-  for (const changed of ["/shop/stacks/prod.yaml", "/shop/token.txt"]) {
-    assert.deepEqual(touchedBy([changed], files, places).stacks, ["eu", "us"]);
-  }
+  assert.deepEqual(touchedBy(["/shop/stacks/prod.yaml"], files, places).stacks, ["eu", "us"]);
+  assert.deepEqual(touchedBy(["/shop/token.txt"], files, places).stacks, ["dev", "eu", "us"]);
 });

@@ -1,6 +1,6 @@
 /** Chooses the stacks that a change touches, from what git says of its files. */
 import { existsSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { basename, dirname, join, matchesGlob, relative, resolve } from "node:path";
 import { isMap, readLocated } from "@quorumkit/schema";
 import { fromJson, readStackText, specKey } from "../../components/plan/stack-file/config.ts";
 import { projectNameAt } from "../../components/plan/stack-file/project.ts";
@@ -12,6 +12,8 @@ import type { StackTexts } from "../stack.ts";
 export interface Git {
   /** Full names; empty outside of a repository. */
   commit: (name: string) => Promise<string>;
+  /** The path of the directory in the repository; empty at its root, and outside of one. */
+  prefix: () => Promise<string>;
   /** Whether the directory's own commit has it among its ancestors. */
   isBefore: (commit: string) => Promise<boolean>;
   /** Files that differ between a commit and the directory as it is, with both names of those that were moved. */
@@ -35,11 +37,22 @@ export function openGit(directory: string): Git {
       const { code, stdout } = await ask("rev-parse", "--verify", "--quiet", "--end-of-options", `${name}^{commit}`);
       return code === 0 ? stdout.trim() : "";
     },
+    prefix: async () => (await ask("rev-parse", "--show-prefix")).stdout.replace(/\/?\n$/, ""),
     isBefore: async (commit) => (await ask("merge-base", "--is-ancestor", commit, "HEAD")).code === 0,
     changedSince: async (commit) => {
       const top = await root();
       const names = [
-        await insist("diff", "--no-renames", "--name-only", "-z", commit, "--"),
+        // The flags override git config that would hide changes outside the project, or in submodules.
+        await insist(
+          "diff",
+          "--no-renames",
+          "--no-relative",
+          "--ignore-submodules=none",
+          "--name-only",
+          "-z",
+          commit,
+          "--",
+        ),
         // A stack file that nobody has added yet.
         await insist("-C", top, "ls-files", "--others", "--exclude-standard", "-z"),
       ];
@@ -87,37 +100,47 @@ export interface Touched {
   stacks: string[];
   /** Their files were there before it, and aren't now. */
   gone: { stack: string; path: string }[];
+  /** By stack: the changed files that it may read, other than its stack file and shared spec. */
+  inputs: ReadonlyMap<string, readonly string[]>;
+  /** Whether a changed file may be part of the program, which every stack runs. */
+  program: boolean;
 }
 
-/** Files that no program reads: everything else may be a part of it. */
-const inert = [
-  /\.(?:md|mdx|adoc|rst|txt)$/i,
-  /(?:^|\/)(?:LICENSE|NOTICE|CODEOWNERS|OWNERS)$/i,
-  /(?:^|\/)\.(?:github|gitlab|vscode|idea|husky)\//,
-  /(?:^|\/)\.(?:gitignore|gitattributes|gitlab-ci\.yml|editorconfig|prettierrc|prettierignore)$/,
-  /\.test\.[cm]?[jt]sx?$/,
-];
+/** The only files that are assumed not to affect a program. Any other file may be an allow-list or a template. */
+const documentation =
+  /^(?:README|CHANGELOG|CONTRIBUTING|SECURITY|CODE_OF_CONDUCT|LICENSE|NOTICE|CODEOWNERS)(?:\.(?:md|adoc|rst|txt))?$/i;
 
-/** The stacks that changed files touch. What isn't clearly something else is taken for a part of the program. */
+/** The stacks that changed files touch. `ignore` has globs, relative to the project, of further files that no program reads. */
 export function touchedBy(
   changed: readonly string[],
   stacks: readonly StackFile[],
   { project, stackDirectory, extension }: Places,
+  ignore: readonly string[] = [],
 ): Touched {
-  const touched = new Set<string>();
-  const gone: Touched["gone"] = [];
-  for (const path of changed) {
-    const own = stacks.find((stack) => stack.path === path);
-    const [, former] = new RegExp(`^Pulumi\\.(.+)\\${extension}$`).exec(relative(stackDirectory, path)) ?? [];
-    if (own !== undefined) touched.add(own.stack);
-    else if (former !== undefined && !former.includes("/")) gone.push({ stack: former, path });
-    else {
-      const naming = stacks.filter((stack) => filesNamedIn(stack, project).has(path));
-      const readers = naming.length > 0 || inert.some((pattern) => pattern.test(path)) ? naming : stacks;
-      for (const { stack } of readers) touched.add(stack);
-    }
-  }
-  return { stacks: stacks.map(({ stack }) => stack).filter((stack) => touched.has(stack)), gone };
+  const stackFileName = new RegExp(`^Pulumi\\.([^/]+)\\${extension}$`);
+  const stackOf = (path: string) => stackFileName.exec(relative(stackDirectory, path))?.[1];
+  const isSpecOf = ({ shared }: StackFile, path: string) =>
+    shared !== undefined && resolve(project, shared.path) === path;
+  const isIgnored = (path: string) =>
+    documentation.test(basename(path)) || ignore.some((glob) => matchesGlob(relative(project, path), glob));
+  const others = changed.filter((path) => stackOf(path) === undefined && !stacks.some((file) => isSpecOf(file, path)));
+  const inputs = new Map(
+    stacks.map((file) => {
+      const named = filesNamedIn(file, project);
+      return [file.stack, others.filter((path) => named.has(path) || !isIgnored(path))] as const;
+    }),
+  );
+  const isTouched = (file: StackFile) =>
+    inputs.get(file.stack)?.length !== 0 || changed.some((path) => path === file.path || isSpecOf(file, path));
+  return {
+    stacks: stacks.filter(isTouched).map(({ stack }) => stack),
+    gone: changed.flatMap((path) => {
+      const stack = stackOf(path);
+      return stack === undefined || stacks.some((file) => file.path === path) ? [] : [{ stack, path }];
+    }),
+    inputs,
+    program: others.some((path) => !isIgnored(path)),
+  };
 }
 
 /** What a stack file names, and the change deletes. */

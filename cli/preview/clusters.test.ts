@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { judgeClusters, type NodeChange, type NodeOption } from "./clusters.ts";
-import type { Verdict } from "./report.ts";
+import { summarize, type Verdict } from "./report.ts";
 
 const port: NodeOption = { option: "api.port", apply: "rolling", before: "1", after: "2", effect: "rolling" };
 const level: NodeOption = { option: "monitoring.log_level", apply: "hot", before: "1", after: "2", effect: "hot" };
@@ -16,7 +16,7 @@ const token: NodeOption = {
 /** Nodes `a`, `b` and so on: each text is a fate, and what is special of it. */
 function cluster(...fates: [NodeChange["fate"], Partial<NodeChange>?][]) {
   const nodes = fates.map(([fate, more], index): NodeChange => {
-    return { id: "abcdefg"[index] ?? "", member: true, fate, options: [], losesData: false, ...more };
+    return { id: "abcdefg"[index] ?? "", member: true, fate, options: [], ...more };
   });
   return judgeClusters([{ name: "shop", nodes }]);
 }
@@ -25,24 +25,20 @@ const cases: [string, ReturnType<typeof cluster>, Verdict, string][] = [
   ["nothing", cluster(["stays"], ["stays"], ["stays"]), "nothing", ""],
   ["a new cluster", cluster(["starts"], ["starts"]), "hot", "Cluster shop is new: a and b start."],
   ["one more", cluster(["stays"], ["starts"]), "hot", "b joins."],
-  ["one less", cluster(["stays"], ["stays"], ["leaves"]), "hot", "c leaves, and the data is kept."],
+  ["one less", cluster(["stays"], ["stays"], ["leaves"]), "hot", "c leaves."],
+  ["a new single node", cluster(["starts"]), "hot", "Cluster shop is new: a starts."],
   [
-    "one less with its data",
-    cluster(["stays"], ["leaves", { losesData: true }]),
-    "deletes-data",
-    "What b has stored is deleted.",
+    "only new nodes",
+    cluster(["leaves"], ["starts"]),
+    "unknown",
+    "Cluster shop loses all of its nodes, and gets new ones.",
   ],
-  [
-    "taken down",
-    cluster(["leaves"], ["leaves"]),
-    "interrupts-writes",
-    "Cluster shop is taken down. The data of its nodes is kept.",
-  ],
+  ["taken down", cluster(["leaves"], ["leaves"]), "interrupts-writes", "Cluster shop is taken down."],
   [
     "hot",
     cluster(["reloads", { options: [level] }], ["stays"]),
     "hot",
-    "Nodes take monitoring.log_level over while they run.",
+    "Nodes reload monitoring.log_level without a restart.",
   ],
   [
     "rolling",
@@ -84,23 +80,20 @@ const cases: [string, ReturnType<typeof cluster>, Verdict, string][] = [
 
 for (const [name, judged, verdict, reason] of cases) {
   test(`${name}: ${verdict}`, () => {
-    assert.deepEqual([judged.verdict, judged.reasons.join(" ")], [verdict, reason]);
+    assert.deepEqual(summarize(judged.findings), { verdict, reason });
   });
 }
 
 test("of several clusters the worst decides, and all are spoken of", () => {
-  const nodes = (fate: NodeChange["fate"]): NodeChange[] => [
-    { id: fate, member: true, fate, options: [], losesData: false },
-  ];
-  const { verdict, reasons } = judgeClusters([
+  const nodes = (fate: NodeChange["fate"]): NodeChange[] => [{ id: "a", member: true, fate, options: [] }];
+  const { findings } = judgeClusters([
     { name: "one", nodes: nodes("starts") },
     { name: "two", nodes: nodes("leaves") },
   ]);
-  assert.equal(verdict, "interrupts-writes");
-  assert.deepEqual(
-    reasons.map((reason) => reason.split(" ")[1]),
-    ["two", "one"],
-  );
+  assert.deepEqual(summarize(findings), {
+    verdict: "interrupts-writes",
+    reason: "Cluster two is taken down. Cluster one is new: a starts.",
+  });
 });
 
 test("nodes go one after the other, the last member as the leader, and those that leave at the end", () => {

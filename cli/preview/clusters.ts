@@ -1,7 +1,7 @@
 /** Judges what a change does to clusters. Pure: where it was found out, from Pulumi or from stack files, doesn't matter. */
 import type { Apply } from "@quorumkit/schema";
 import { quorumOf } from "../../components/plan/clustered.ts";
-import { type OptionChange, type Verdict, verdicts } from "./report.ts";
+import { doubts, type Finding, type OptionChange } from "./report.ts";
 
 /** An option of one node whose value changes. */
 export interface NodeOption extends Omit<OptionChange, "nodes"> {
@@ -13,24 +13,25 @@ export interface NodeChange {
   id: string;
   /** Whether it has a vote; a gateway has none. */
   member: boolean;
-  fate: "stays" | "reloads" | "restarts" | "starts" | "leaves";
+  fate: "stays" | "reloads" | "restarts" | "starts" | "leaves" | "unmanaged" | "unknown";
   options: readonly NodeOption[];
-  /** Why it restarts beside its options: `the runtime is another release`. */
+  /** Why it restarts besides its options, or why its fate is unknown: `the runtime version changes`. */
   cause?: string | undefined;
-  /** Whether what it has stored is deleted. */
-  losesData: boolean;
 }
 
 /** A cluster with all its nodes, in the order in which they are seen to. */
 export interface ClusterChange {
   name: string;
   nodes: readonly NodeChange[];
+  /** Whether its members are the pods of a StatefulSet. */
+  kubernetes?: boolean;
+  /** Whether several members are deleted before the first is recreated. */
+  simultaneous?: boolean;
 }
 
 /** What there is to say of one or more clusters. */
 export interface Judgement {
-  verdict: Verdict;
-  reasons: string[];
+  findings: Finding[];
   options: OptionChange[];
   order: string[];
   warnings: string[];
@@ -39,59 +40,65 @@ export interface Judgement {
 /** Who comes without a load balancer finds nodes by these. */
 const addressOptions = ["api.port", "api.tls_port", "api.tls.enabled", "node.address"];
 
-/** Judges all clusters of a stack: the worst decides, and the others have their sentences, too. */
+/** On Kubernetes, Services and network policies repeat these. */
+const routedOptions = [...addressOptions, "consensus.peer_port"];
+
+/** Judges all clusters of a stack. */
 export function judgeClusters(clusters: readonly ClusterChange[]): Judgement {
-  const judged = clusters.map((cluster) => ({ ...judgeNodes(cluster), cluster }));
-  judged.sort((one, other) => verdicts.indexOf(one.verdict) - verdicts.indexOf(other.verdict));
   const options = clusters.flatMap(({ nodes }) => mergeOptions(nodes));
   const moved = [...new Set(options.map(({ option }) => option).filter((name) => addressOptions.includes(name)))];
   return {
-    verdict: judged[0]?.verdict ?? "nothing",
-    reasons: judged.flatMap(({ reason }) => (reason === "" ? [] : [reason])),
+    findings: clusters.flatMap(judgeNodes),
     options,
-    order: clusters.flatMap(({ nodes }) => orderOf(nodes)),
+    order: clusters.flatMap(orderOf),
     warnings: moved.length === 0 ? [] : [`Clients that connect to nodes themselves have to follow: ${listed(moved)}.`],
   };
 }
 
-function judgeNodes({ name, nodes }: ClusterChange): { verdict: Verdict; reason: string } {
+function judgeNodes(cluster: ClusterChange): Finding[] {
+  const { name, nodes } = cluster;
   const those = (fate: NodeChange["fate"]) => nodes.filter((node) => node.fate === fate);
   const before = nodes.filter(({ fate }) => fate !== "starts");
-  const lost = nodes.filter(({ losesData }) => losesData);
-  if (lost.length > 0) {
-    return {
-      verdict: "deletes-data",
-      reason: `What ${idsOf(lost)} ${lost.length === 1 ? "has" : "have"} stored is deleted.`,
-    };
-  }
-  if (before.length > 0 && those("leaves").length === nodes.length) {
-    return { verdict: "interrupts-writes", reason: `Cluster ${name} is taken down. The data of its nodes is kept.` };
-  }
-  const joining = those("starts");
-  const leaving = those("leaves");
-  const coming = [
-    ...(before.length === 0 && joining.length > 0 ? [`Cluster ${name} is new: ${idsOf(joining)} start.`] : []),
-    ...(before.length > 0 && joining.length > 0 ? [`${idsOf(joining)} ${verb(joining, "joins", "join")}.`] : []),
-    ...(leaving.length > 0 ? [`${idsOf(leaving)} ${verb(leaving, "leaves", "leave")}, and the data is kept.`] : []),
+  const hot = (some: readonly NodeChange[], one: string, several: string): Finding[] =>
+    some.length === 0 ? [] : [{ verdict: "hot", reason: `${idsOf(some)} ${verb(some, one, several)}.` }];
+  const [joining, leaving, restarting, reloading] = [
+    those("starts"),
+    those("leaves"),
+    those("restarts"),
+    those("reloads"),
   ];
-  const restarting = those("restarts");
-  if (restarting.length > 0) {
-    const { verdict, reason } = judgeRestarts(restarting, before);
-    return { verdict, reason: [reason, ...coming].join(" ") };
+  if (before.length === 0) {
+    return hot(joining, "starts", "start").map(({ verdict, reason }) => ({
+      verdict,
+      reason: `Cluster ${name} is new: ${reason}`,
+    }));
   }
-  const changed = [...new Set(those("reloads").flatMap(({ options }) => options.map(({ option }) => option)))];
-  const parts = [
-    ...coming,
-    ...(changed.length > 0 ? [`Nodes take ${listed(changed)} over while they run.`] : []),
-    ...(changed.length === 0 && those("reloads").length > 0 ? ["Nodes read their config anew while they run."] : []),
+  if (leaving.length === before.length) {
+    const how = joining.length === 0 ? "is taken down" : "loses all of its nodes, and gets new ones";
+    return [{ verdict: joining.length === 0 ? "interrupts-writes" : "unknown", reason: `Cluster ${name} ${how}.` }];
+  }
+  const changed = [...new Set(reloading.flatMap(({ options }) => options.map(({ option }) => option)))];
+  const reload = `Nodes reload ${changed.length > 0 ? listed(changed) : "their config"} without a restart.`;
+  const unknown = Map.groupBy(those("unknown"), ({ cause }) => cause);
+  return [
+    ...doubts([...unknown].map(([cause, some]) => `The effect on ${idsOf(some)} is not known: ${cause ?? ""}.`)),
+    ...(restarting.length > 0 ? [judgeRestarts(restarting, before, cluster)] : []),
+    ...hot(joining, "joins", "join"),
+    ...hot(leaving, "leaves", "leave"),
+    ...hot(
+      those("unmanaged"),
+      "is only removed from the state, and keeps running unmanaged",
+      "are only removed from the state, and keep running unmanaged",
+    ),
+    ...(reloading.length > 0 && restarting.length === 0 ? [{ verdict: "hot" as const, reason: reload }] : []),
   ];
-  return { verdict: parts.length > 0 ? "hot" : "nothing", reason: parts.join(" ") };
 }
 
 function judgeRestarts(
   restarting: readonly NodeChange[],
   before: readonly NodeChange[],
-): { verdict: Verdict; reason: string } {
+  { kubernetes = false, simultaneous = false }: ClusterChange,
+): Finding {
   const members = before.filter(({ member }) => member);
   const options = restarting.flatMap((node) => node.options).filter(({ apply }) => apply !== "hot");
   const names = [...new Set(options.map(({ option }) => option))];
@@ -112,6 +119,14 @@ function judgeRestarts(
       verdict: "refused",
       reason: `None of ${members.length} members can be spared for a restart, and one would have to be: ${cause}.`,
     };
+  }
+  if (simultaneous) {
+    return { verdict: "interrupts-writes", reason: `${idsOf(voting)} are stopped at the same time: ${cause}.` };
+  }
+  const ports = kubernetes ? names.filter((option) => routedOptions.includes(option)) : [];
+  if (ports.length > 0) {
+    const reason = `Services and network policies apply ${listed(ports)} before the pods have restarted, and requests fail until then.`;
+    return { verdict: "interrupts-writes", reason };
   }
   const together = options.filter(({ apply }) => apply === "restart").map(({ option }) => option);
   if (together.length > 0) {
@@ -141,11 +156,16 @@ function mergeOptions(nodes: readonly NodeChange[]): OptionChange[] {
 }
 
 /** Nodes are seen to one after the other, those that leave last. */
-function orderOf(nodes: readonly NodeChange[]): string[] {
+function orderOf(cluster: ClusterChange): string[] {
+  const { nodes, simultaneous = false } = cluster;
+  if (simultaneous) return [];
+  if (cluster.kubernetes === true) return kubernetesOrder(nodes);
   const last = nodes.findLast(({ fate, member }) => fate === "restarts" && member);
   const several = nodes.filter(({ fate, member }) => fate === "restarts" && member).length > 1;
   const words: Readonly<Record<NodeChange["fate"], string | undefined>> = {
     stays: undefined,
+    unmanaged: undefined,
+    unknown: undefined,
     reloads: "reloads its config",
     restarts: "restarts",
     starts: "starts",
@@ -154,6 +174,20 @@ function orderOf(nodes: readonly NodeChange[]): string[] {
   const steps = [...nodes.filter(({ fate }) => fate !== "leaves"), ...nodes.filter(({ fate }) => fate === "leaves")]
     .filter(({ fate }) => words[fate] !== undefined)
     .map((node) => `${node.id}${several && node === last ? ", which leads by then," : ""} ${words[node.fate] ?? ""}`);
+  return steps.length > 1 ? steps : [];
+}
+
+/** The leader is not moved beforehand, and the state does not record which member it is. */
+function kubernetesOrder(nodes: readonly NodeChange[]): string[] {
+  const those = (fate: NodeChange["fate"]) => nodes.filter((node) => node.fate === fate && node.member);
+  const [leaving, joining, restarting] = [those("leaves"), those("starts"), those("restarts")];
+  const steps = [
+    ...leaving.toReversed().map(({ id }) => `${id} leaves, and stops`),
+    ...joining.map(({ id }) => `${id} starts`),
+    ...(restarting.length > 1
+      ? [`the followers among ${idsOf(restarting.toReversed())} restart in this order`, "the leader restarts"]
+      : []),
+  ];
   return steps.length > 1 ? steps : [];
 }
 

@@ -1,23 +1,24 @@
 /** `quorumkit preview`: what a change does to running clusters, for a terminal, a program or a pull request. */
+import { resolve } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import type { Project } from "../../components/plan/stack-file/project.ts";
 import type { Surroundings } from "../options.ts";
-import { stackAt } from "./changed.ts";
+import { stackAt, type StackFile } from "./changed.ts";
 import { type Forge, openForge, writeSummary } from "./forge/index.ts";
-import { type Looked, lookAtStack } from "./look.ts";
+import { describeWithoutFile, type Looked, lookAtStack } from "./look.ts";
 import { listed } from "./clusters.ts";
-import { compareFiles } from "./plans.ts";
-import { bare, inOrder, type Preview, type StackPreview, type Verdict, verdicts, worstOf } from "./report.ts";
-import { type Chosen, chooseStacks, openLookout, openProject } from "./setup.ts";
+import { type Baseline, compareFiles } from "./plans.ts";
+import { inOrder, type Preview, type StackPreview, type Verdict, verdicts, worstOf } from "./report.ts";
+import { type Chosen, chooseStacks, openLookout, openProject, scopeOf, type Selection } from "./setup.ts";
 import { sideBySide } from "./side-by-side.ts";
-import { brokenOff, previewMarkdown, withheldMarkdown } from "./text/markdown.ts";
+import { brokenOff, previewMarkdown } from "./text/markdown.ts";
 import { previewText } from "./text/plain.ts";
-import { findSecret } from "./text/secrets.ts";
+import { maskPreview } from "./text/secrets.ts";
 import { headline } from "./text/words.ts";
 
-export interface PreviewOptions {
-  stack?: readonly string[];
-  since?: string;
+export interface PreviewOptions extends Selection {
+  policyPack?: readonly string[];
+  policyPackConfig?: readonly string[];
   format: "text" | "markdown" | "json";
   look: boolean;
   comment?: "github" | "gitlab";
@@ -31,35 +32,32 @@ const alwaysRed: Verdict = "refused";
 export async function previewCommand(options: PreviewOptions, surroundings: Surroundings): Promise<void> {
   const { directory, exitWith, now } = surroundings;
   const project = openProject(directory);
-  const forge = options.comment && openForge(options.comment, { env: process.env, now, wait });
+  const forge =
+    options.comment && openForge(options.comment, await scopeOf(options, project), { env: process.env, now, wait });
   const started = await forge?.begin();
   if (started?.written === false && forge?.trusted === true) surroundings.warn(started.reason);
   const run = { options, project, forge, surroundings };
-  const result = await previewAll(run).catch(async (error: unknown) => {
+  const preview = await previewAll(run).catch(async (error: unknown) => {
     // Nobody would know else that there is no result: the comment says that it is being previewed.
     await forge?.finish({ ...brokenOff(forge.commits), ok: false });
     throw error;
   });
-  await tell(result, run);
-  if (reaches(result.preview, options.failOn)) exitWith(1);
+  await tell(preview, run);
+  if (reaches(preview, options.failOn)) exitWith(1);
 }
 
-/** A preview, and what must not be in any text about it. */
-interface Result {
-  preview: Preview;
-  secrets: readonly string[];
-}
-
-async function previewAll(run: Run): Promise<Result> {
+async function previewAll(run: Run): Promise<Preview> {
   const chosen = await chooseStacks(run.options, run.project);
-  const looked = await lookAtAll(chosen, run);
-  const preview: Preview = {
+  const { looked, skipped } = await lookAtAll(chosen, run);
+  const secrets = looked.flatMap((each) => each.secrets);
+  const stacks = looked.map(({ preview }) => refuseWithout(chosen.missing.get(preview.stack) ?? [], preview));
+  return {
     version: 1,
     commits: run.forge?.commits ?? { head: chosen.head, base: chosen.base },
-    stacks: inOrder(looked.map((each) => refuseWithout(chosen.missing.get(each.preview.stack) ?? [], each.preview))),
+    stacks: inOrder(stacks.map((stack) => maskPreview(stack, secrets))),
     untouched: chosen.untouched,
+    skipped,
   };
-  return { preview, secrets: looked.flatMap((each) => each.secrets) };
 }
 
 /** Nodes can't start without what their options name. */
@@ -82,44 +80,42 @@ interface Run {
   surroundings: Surroundings;
 }
 
-async function lookAtAll(chosen: Chosen, run: Run): Promise<Looked[]> {
-  const { git, base, gone } = chosen;
-  const others = gone.map((preview) => ({ preview, secrets: [] }));
-  if (chosen.files.length === 0) return others;
-  if (run.forge?.trusted === false) {
+async function lookAtAll(
+  chosen: Chosen,
+  { options, project, forge }: Run,
+): Promise<{ looked: Looked[]; skipped: string[] }> {
+  const { git, base, gone, inputs, everything } = chosen;
+  const withoutSecrets = (preview: StackPreview): Looked => ({ preview, secrets: [] });
+  const baselineOf = async ({ stack, path }: StackFile): Promise<Baseline> => {
+    return { before: await stackAt(git, base, path), inputs: inputs.get(stack) ?? [] };
+  };
+  if (forge?.trusted === false || (chosen.files.length === 0 && !everything)) {
     // Without secrets there is no state to compare with.
-    const compared = chosen.files.map(async (file) => {
-      return { preview: await compareFiles(file.stack, await stackAt(git, base, file.path), file), secrets: [] };
-    });
-    return [...(await Promise.all(compared)), ...others];
+    const compared = await Promise.all(
+      chosen.files.map(async (file) => compareFiles(file.stack, await baselineOf(file), file)),
+    );
+    return { looked: [...compared, ...gone].map(withoutSecrets), skipped: [] };
   }
-  const { lookout, files } = await openLookout(chosen, run.project, run.options.look);
-  const looked = await sideBySide(files, async (file) => {
-    return lookAtStack(file, await stackAt(git, base, file.path), lookout);
-  });
-  return [...looked, ...others];
+  const policyArgs = [
+    ...(options.policyPack ?? []).map((path) => `--policy-pack=${resolve(path)}`),
+    ...(options.policyPackConfig ?? []).map((path) => `--policy-pack-config=${resolve(path)}`),
+  ];
+  const { lookout, files, skipped, deployed } = await openLookout(chosen, project, { look: options.look, policyArgs });
+  const looked = await sideBySide(files, async (file) => lookAtStack(file, await baselineOf(file), lookout));
+  const covered = [...files, ...gone].map(({ stack }) => stack);
+  const withoutFile = everything ? deployed.filter((stack) => !covered.includes(stack)).map(describeWithoutFile) : [];
+  return { looked: [...looked, ...[...gone, ...withoutFile].map(withoutSecrets)], skipped };
 }
 
-/** Prints it, and writes it where the pull request is. A text in which a secret was found is held back. */
-async function tell({ preview, secrets }: Result, { options, forge, surroundings }: Run): Promise<void> {
+/** Prints it, and writes it where the pull request is. */
+async function tell(preview: Preview, { options, forge, surroundings }: Run): Promise<void> {
   const { print, warn, style } = surroundings;
-  const markdown = (limit: number) => {
-    const text = previewMarkdown(preview, { limit });
-    return findSecret(text, secrets) ? withheldMarkdown(preview) : text;
-  };
-  const shown = findSecret(JSON.stringify(preview), secrets) ? withoutDetails(preview) : preview;
-  if (options.format === "json") print(`${JSON.stringify(shown, null, 2)}\n`);
-  else print(options.format === "markdown" ? `${markdown(Infinity)}\n` : previewText(shown, style));
+  const markdown = (limit: number) => previewMarkdown(preview, { limit });
+  if (options.format === "json") print(`${JSON.stringify(preview, null, 2)}\n`);
+  else print(options.format === "markdown" ? `${markdown(Infinity)}\n` : previewText(preview, style));
   if (forge === undefined) return;
   const ok = !reaches(preview, alwaysRed) && !reaches(preview, options.failOn);
   const written = await forge.finish({ text: markdown(forge.limit), title: headline(preview), ok });
   await writeSummary(markdown(Infinity), process.env);
   if (!written.written) warn(`there is no comment: ${written.reason}`);
-}
-
-function withoutDetails({ stacks, ...preview }: Preview): Preview {
-  const reason =
-    "The details were held back, since a secret stands in them as plain text, such as in a label or a URL: " +
-    "encrypt it there, too (`pulumi config set --secret`).";
-  return { ...preview, stacks: stacks.map(({ stack, verdict, basis }) => bare(stack, { verdict, basis, reason })) };
 }

@@ -16,6 +16,9 @@ export function addPreviewCommand(program: Command, surroundings: Surroundings):
       new Option("--stack <stack...>", "stacks: the part of their files between Pulumi. and .yaml").argParser(collect),
     )
     .option("--since <commit>", "only the stacks that the files changed since then touch")
+    .option("--ignore <glob...>", "with --since: files that no program reads, relative to the project")
+    .option("--policy-pack <path...>", "check the change against these policy packs, as pulumi up will")
+    .option("--policy-pack-config <path...>", "one config file for each policy pack")
     .addOption(
       new Option("--format <format>", "how it is printed").choices(["text", "markdown", "json"]).default("text"),
     )
@@ -23,6 +26,7 @@ export function addPreviewCommand(program: Command, surroundings: Surroundings):
     .addOption(
       new Option("--comment <forge>", "write it into the pull request of this job").choices(["github", "gitlab"]),
     )
+    .option("--key <name>", "with --comment: distinguishes matrix jobs that preview the same project and stacks")
     .addOption(new Option("--fail-on <verdict>", "exit with 1 from this verdict on").choices(verdicts))
     .addOption(
       new Option("--drift", "say instead whether nodes and resources are still as declared").conflicts("failOn"),

@@ -5,11 +5,11 @@ import type { PreviewOptions } from "./command.ts";
 import { type Forge, openForge } from "./forge/index.ts";
 import { lookForDrift } from "./look.ts";
 import type { Drift, StackDrift } from "./report.ts";
-import { chooseStacks, openLookout, openProject } from "./setup.ts";
+import { chooseStacks, openLookout, openProject, scopeOf } from "./setup.ts";
 import { sideBySide } from "./side-by-side.ts";
 import { driftMarkdown } from "./text/markdown.ts";
 import { driftText } from "./text/plain.ts";
-import { findSecret } from "./text/secrets.ts";
+import { maskDrift } from "./text/secrets.ts";
 import { driftHeadline } from "./text/words.ts";
 
 const answers: readonly StackDrift["answer"][] = ["differs", "unseen", "same"];
@@ -18,12 +18,13 @@ const answers: readonly StackDrift["answer"][] = ["differs", "unseen", "same"];
 export async function driftCommand(options: PreviewOptions, surroundings: Surroundings): Promise<void> {
   const { directory, now, print, warn, style, exitWith } = surroundings;
   const project = openProject(directory);
-  const forge = options.comment && openForge(options.comment, { env: process.env, now, wait });
+  const forge =
+    options.comment && openForge(options.comment, await scopeOf(options, project), { env: process.env, now, wait });
   const chosen = await chooseStacks(options, project);
-  const { lookout, files } = await openLookout(chosen, project, true);
+  const { lookout, files } = await openLookout(chosen, project, { look: true, policyArgs: [] });
   const looked = await sideBySide(files, async (file) => {
     const { drift, secrets } = await lookForDrift(file, lookout, chosen.git);
-    return findSecret(JSON.stringify(drift), secrets) ? withoutValues(drift) : drift;
+    return maskDrift(drift, secrets);
   });
   const drift: Drift = {
     version: 1,
@@ -45,9 +46,4 @@ async function report(forge: Forge | undefined, drift: Drift, markdown: (limit: 
   const differs = drift.stacks.some(({ answer }) => answer === "differs");
   if (!differs && drift.stacks.some(({ answer }) => answer === "unseen")) return undefined;
   return forge?.reportDrift({ title: driftHeadline(drift), text: differs ? markdown(forge.limit) : undefined });
-}
-
-function withoutValues(drift: StackDrift): StackDrift {
-  const what = "held back, since a secret stands in it as plain text";
-  return { ...drift, differences: drift.differences.map((difference) => ({ ...difference, what })) };
 }

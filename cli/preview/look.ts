@@ -3,15 +3,15 @@ import { existsSync } from "node:fs";
 import { relative } from "node:path";
 import { mapAt, shellQuote } from "@quorumkit/schema";
 import { readTextFile, stackFile } from "../../components/plan/stack-file/project.ts";
-import { describePlan, readStack, type StackTexts, type TargetPlan, withShared } from "../stack.ts";
+import { describePlan, readStack, type TargetPlan, withShared } from "../stack.ts";
 import type { Git, StackFile } from "./changed.ts";
 import { type Applied, findDifferences } from "./engine/drift.ts";
 import { explainFailure, wentUnseen } from "./engine/explain.ts";
 import { judgeEvents } from "./engine/judge.ts";
 import { askPulumi, type EngineRun, previewStack, type Pulumi } from "./engine/pulumi.ts";
 import { findLocks, readState } from "./engine/state.ts";
-import { compareFiles, describeErrors } from "./plans.ts";
-import { bare, type Basis, type Difference, type StackDrift, type StackPreview } from "./report.ts";
+import { type Baseline, compareFiles, describeErrors } from "./plans.ts";
+import { bare, type Basis, type Difference, doubts, type StackDrift, type StackPreview, summarize } from "./report.ts";
 
 /** What previews of all stacks have in common. */
 export interface Lookout {
@@ -22,6 +22,8 @@ export interface Lookout {
   backend: string | undefined;
   /** Whether nodes are looked at. */
   look: boolean;
+  /** The flags of `pulumi preview` that name policy packs. */
+  policyArgs: readonly string[];
 }
 
 /** A preview, and what must not be in any text about it. */
@@ -30,20 +32,23 @@ export interface Looked {
   secrets: string[];
 }
 
-/** Previews a stack that has a file. `before` is the text of that in the commit to compare with, if there is one. */
-export async function lookAtStack(file: StackFile, before: StackTexts | undefined, lookout: Lookout): Promise<Looked> {
-  const { backend, project, pulumi } = lookout;
-  const { elsewhere, warnings, secrets } = await readState(pulumi, file.stack, file.text, file.project);
+/** Previews a stack that has a file. `baseline` is used only if Docker or Kubernetes is unreachable. */
+export async function lookAtStack(file: StackFile, baseline: Baseline, lookout: Lookout): Promise<Looked> {
+  const { backend, project, pulumi, policyArgs } = lookout;
+  const { elsewhere, resources, problems, secrets } = await readState(pulumi, file.stack, file.text, file.project);
   const look = lookout.look && !elsewhere;
-  const run = await previewStack(pulumi, file.stack, { look });
-  const preview =
-    run.complete && !wentUnseen(run)
-      ? { stack: file.stack, basis: basisOf(look), ...judgeEvents(run.events, look) }
-      : await describeFailure(run, { file, before, look });
+  const run = await previewStack(pulumi, file.stack, { look, policyArgs });
+  const judged = run.complete && !wentUnseen(run);
+  const preview = judged
+    ? { stack: file.stack, basis: basisOf(look), ...judgeEvents(run.events, look, resources) }
+    : await describeFailure(run, { file, baseline, look });
+  // A state that is being updated, or whose update was interrupted, may not describe what runs.
+  const unsettled = [...findLocks(backend, project, file.stack), ...problems];
+  const unreadable = judged && resources === undefined ? ["`pulumi stack export` could not read the state."] : [];
   return {
     preview: {
       ...preview,
-      warnings: [...findLocks(backend, project, file.stack), ...warnings, ...preview.warnings],
+      ...summarize([preview, ...doubts([...unsettled, ...unreadable])]),
       unchecked: [
         ...preview.unchecked,
         ...(lookout.look && elsewhere ? ["Its nodes: they run on another machine than this one"] : []),
@@ -60,7 +65,7 @@ function basisOf(look: boolean): Basis {
 /** What can be said without the engine. */
 async function describeFailure(
   run: EngineRun,
-  { file, before, look }: { file: StackFile; before: StackTexts | undefined; look: boolean },
+  { file, baseline, look }: { file: StackFile; baseline: Baseline; look: boolean },
 ): Promise<StackPreview> {
   const { stack } = file;
   const { plan, problems } = await readStack(file);
@@ -70,11 +75,11 @@ async function describeFailure(
   if (run.code === noSuchStack) return describeNew(stack, plan);
   const { unreachable, ...failure } = explainFailure(run, stack);
   if (unreachable !== true) return bare(stack, { basis: basisOf(look), ...failure });
-  if (before === undefined) {
+  if (baseline.before === undefined) {
     const reason = `${failure.reason} \`--since COMMIT\` compares at least the stack files.`;
     return bare(stack, { verdict: "unknown", reason, basis: "files" });
   }
-  const compared = await compareFiles(stack, before, file);
+  const compared = await compareFiles(stack, baseline, file);
   return { ...compared, warnings: [failure.reason, ...compared.warnings] };
 }
 
@@ -132,6 +137,13 @@ export function describeGone(stack: string, path: string, project: string, base:
         `Under another name it is another stack: \`pulumi stack rename --stack ${stack} NAME\`.`,
     ],
   };
+}
+
+/** A deployed stack that has no stack file. Its config may be elsewhere, so a preview without it would mislead. */
+export function describeWithoutFile(stack: string): StackPreview {
+  const reason =
+    "The stack is deployed but has no stack file, so it was not previewed. Commit its file, or select stacks with `--stack`.";
+  return bare(stack, { verdict: "unknown", reason, basis: "files" });
 }
 
 /** The stack files of a project, by the names of their stacks. */

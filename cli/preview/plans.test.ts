@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { StackTexts } from "../stack.ts";
 import { compareFiles } from "./plans.ts";
 import type { Verdict } from "./report.ts";
 
@@ -11,46 +12,68 @@ function file(...lines: string[]): string {
 /** Later keys replace earlier ones. */
 const grown = file().replace("members: 3", "members: 5");
 const losing = "{ kind: local-cluster, local_cluster: { keep_data: false } }";
+const compose = (image: string) =>
+  file().replace("{ kind: local-cluster }", `{ kind: compose, compose: { image: ${image} } }`);
+const token = (secure: string) => file(`security: { admin_token: { secure: "${secure}" } }`);
+const since = (before: StackTexts | undefined, inputs: string[] = []) => ({ before, inputs });
 
 const cases: [string, string | undefined, string, Verdict, RegExp][] = [
   ["a comment", file(), `# Ours.\n${file()}`, "nothing", /^$/],
-  ["a hot option", file(), file("monitoring: { log_level: debug }"), "hot", /take monitoring\.log_level over/],
+  ["a hot option", file(), file("monitoring: { log_level: debug }"), "hot", /reload monitoring\.log_level/],
   ["a rolling option", file(), file("consensus: { snapshot_threshold: 2000 }"), "rolls-nodes", /one at a time/],
   ["more members", file(), grown, "hot", /shop-4 and shop-5 join/],
-  ["fewer members", grown, file(), "hot", /leave, and the data is kept/],
+  ["fewer members", grown, file(), "hot", /shop-4 and shop-5 leave/],
   [
     "fewer members, whose data isn't kept",
     grown.replace("{ kind: local-cluster }", losing),
     file().replace("{ kind: local-cluster }", losing),
     "deletes-data",
-    /shop-4 and shop-5 have stored/,
+    /data of shop-4 and shop-5 is deleted/,
   ],
   ["another name", file(), file().replace("name: shop", "name: store"), "refused", /node\.id.* can't change in place/],
   ["another target", file(), file().replace("local-cluster", "compose"), "unknown", /from local-cluster to compose/],
   ["a mistake", file(), file("storag: {}"), "refused", /^Line 7, column 5: .*did you mean storage/],
   ["no YAML", file(), "config: [", "refused", /^Line /],
   ["a new stack", undefined, file(), "unknown", /no file in the commit before/],
+  ["a program's own stack", "config: { shop:size: 1 }", "config: { shop:size: 2 }", "unknown", /change to shop:size/],
+  ["an image", compose("a"), compose("b"), "unknown", /change to target\.compose\.image/],
   [
-    "a program's own stack",
-    "config: { shop:size: 1 }",
-    "config: { shop:size: 2 }",
+    "overrides",
+    file(),
+    `${file()}  quorumkit:overrides: { process: { merge: { keepData: false } } }\n`,
     "unknown",
-    /the program says what it is/,
+    /quorumkit:overrides/,
   ],
+  ["an ESC environment", file(), `environment: [prod]\n${file()}`, "unknown", /change to environment/],
+  ["an encrypted value", token("v1:a"), token("v1:b"), "unknown", /change to security\.admin_token/],
+  ["keep_data", file(), file().replace("{ kind: local-cluster }", losing), "unknown", /keep_data/],
 ];
 
 for (const [name, before, after, verdict, reason] of cases) {
   test(`${name}: ${verdict}`, async () => {
-    const preview = await compareFiles("prod", before === undefined ? undefined : { text: before }, { text: after });
+    const preview = await compareFiles("prod", since(before === undefined ? undefined : { text: before }), {
+      text: after,
+    });
     assert.equal(preview.verdict, verdict, preview.reason);
     assert.match(preview.reason, reason);
     assert.equal(preview.basis, "files");
   });
 }
 
+test("a change to the program or the lock file is not known, and options are still listed", async () => {
+  const after = { text: file("monitoring: { log_level: debug }") };
+  const { verdict, reason, options } = await compareFiles(
+    "prod",
+    since({ text: file() }, ["package-lock.json"]),
+    after,
+  );
+  assert.deepEqual([verdict, options.length], ["unknown", 1]);
+  assert.match(reason, /change to package-lock\.json/);
+});
+
 test("encrypted values are named, and never shown", async () => {
   const secret = file("security: { admin_token: { secure: v1:abcdefgh } }");
-  const preview = await compareFiles("prod", { text: file() }, { text: secret });
+  const preview = await compareFiles("prod", since({ text: file() }), { text: secret });
   assert.deepEqual(preview.unchecked, ["security.admin_token: its value is encrypted"]);
   assert.doesNotMatch(JSON.stringify(preview), /abcdefgh/);
 });
@@ -63,7 +86,10 @@ test("a change of the shared spec alone is a change of its stacks", async () => 
       text: `{ name: a, system: coordinator, members: ${members}, target: { kind: compose } }`,
     },
   });
-  assert.equal((await compareFiles("prod", stack(3), stack(3))).verdict, "nothing");
-  assert.notEqual((await compareFiles("prod", stack(3), stack(5))).verdict, "nothing");
-  assert.match((await compareFiles("prod", stack(3), stack(9))).reason, /^Line 1, column 33 of prod\.yaml: members: /);
+  assert.equal((await compareFiles("prod", since(stack(3)), stack(3))).verdict, "nothing");
+  assert.notEqual((await compareFiles("prod", since(stack(3)), stack(5))).verdict, "nothing");
+  assert.match(
+    (await compareFiles("prod", since(stack(3)), stack(9))).reason,
+    /^Line 1, column 33 of prod\.yaml: members: /,
+  );
 });

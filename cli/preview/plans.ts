@@ -1,17 +1,43 @@
 /** Compares what two versions of a stack file ask for, without Pulumi: neither the state nor nodes are looked at. */
-import { canonicalJson, type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
+import {
+  canonicalJson,
+  type Change,
+  clusterSpecSchema,
+  listChanges,
+  mapAt,
+  nodeConfigSchema,
+  readLocated,
+  strongestApply,
+} from "@quorumkit/schema";
 import type { PlannedNode } from "../../components/plan/plan.ts";
 import { effectOf, refuseMigrations } from "../../components/provider/node/decide.ts";
+import {
+  clusterKey,
+  isEncrypted,
+  leavesOf,
+  readStackText,
+  specKey,
+  textOf,
+} from "../../components/plan/stack-file/config.ts";
 import type { PlacedProblem } from "../../components/plan/stack-file/shared-spec.ts";
-import { isGlobal, readStack, type StackTexts, type TargetPlan } from "../stack.ts";
-import { type ClusterChange, judgeClusters, type NodeChange, type NodeOption } from "./clusters.ts";
-import { bare, type StackPreview } from "./report.ts";
+import { readStack, type StackTexts, type TargetPlan } from "../stack.ts";
+import { type Judgement, judgeClusters, listed, type NodeChange, type NodeOption } from "./clusters.ts";
+import { compareNamed } from "./engine/watched.ts";
+import { bare, doubts, type Finding, type StackPreview, summarize } from "./report.ts";
 import { describeChange } from "./values.ts";
 
-/** `before` is undefined where the stack has no file in the commit that is compared with. */
+/** What a stack is compared with. */
+export interface Baseline {
+  /** Undefined if the stack has no file in the base commit. */
+  before: StackTexts | undefined;
+  /** Other changed files that the stack may read. Only Pulumi can tell what they do. */
+  inputs: readonly string[];
+}
+
+/** Judges the changes to node options and node counts. Every other change is "not known". */
 export async function compareFiles(
   stack: string,
-  before: StackTexts | undefined,
+  { before, inputs }: Baseline,
   after: StackTexts,
 ): Promise<StackPreview> {
   const [old, now] = [await readStack(before ?? { text: "" }), await readStack(after)];
@@ -20,30 +46,47 @@ export async function compareFiles(
     warnings: now.problems.filter(({ severity }) => severity === "warning").map(describeProblem),
     unchecked: now.encrypted.map((option) => `${option}: its value is encrypted`),
   };
+  const unknown = (reason: string): StackPreview => ({ ...result, verdict: "unknown", reason });
   const errors = describeErrors(now.problems);
   if (errors !== "") return { ...result, verdict: "refused", reason: errors };
-  if (!now.hasCluster) {
-    return before?.text === after.text
-      ? result
-      : { ...result, verdict: "unknown", reason: "Its file has no cluster: the program says what it is." };
-  }
-  if (now.plan === undefined) return { ...result, verdict: "unknown", reason: "What decides is encrypted." };
-  if (old.plan === undefined) {
-    const reason =
-      before === undefined
-        ? "It has no file in the commit before."
-        : "Its file could not be read in the commit before.";
-    return { ...result, verdict: "unknown", reason: `${reason} What runs there isn't known.` };
-  }
-  if (isGlobal(now.plan.spec) && canonicalJson(old.plan.spec) !== canonicalJson(now.plan.spec)) {
-    return {
-      ...result,
-      verdict: "unknown",
-      reason: "It has no nodes: only Pulumi can say what becomes of its resources.",
-    };
-  }
-  const { warnings, ...compared } = comparePlans(old.plan, now.plan);
-  return { ...result, ...compared, warnings: [...result.warnings, ...warnings] };
+  if (before === undefined) return unknown("It has no file in the commit before. What runs there isn't known.");
+  const opaque = onlyPulumiKnows([...inputs, ...opaqueChanges(before, after)]);
+  if (!now.hasCluster && !old.hasCluster) return { ...result, ...summarize(opaque) };
+  if (!now.hasCluster) return unknown("Its file has no cluster: the program says what it is.");
+  if (now.plan === undefined) return unknown("What decides is encrypted.");
+  if (old.plan === undefined)
+    return unknown("Its file could not be read in the commit before. What runs there isn't known.");
+  const { findings, options, order, warnings } = comparePlans(old.plan, now.plan);
+  return {
+    ...result,
+    ...summarize([...findings, ...opaque]),
+    options,
+    order,
+    warnings: [...result.warnings, ...warnings],
+  };
+}
+
+function onlyPulumiKnows(names: readonly string[]): Finding[] {
+  return doubts(
+    names.length === 0 ? [] : [`Only a preview with the state can tell the effect of the change to ${listed(names)}.`],
+  );
+}
+
+/** The changed keys of a stack file that the plan does not reflect: encrypted values, overrides and other config. */
+function opaqueChanges(before: StackTexts, after: StackTexts): string[] {
+  const valuesOf = ({ text, project }: StackTexts): Map<string, string> => {
+    const { config } = readStackText(text, project);
+    const sections = Object.entries(mapAt(readLocated(text).value)).filter(
+      ([key]) => !["config", "encryptionsalt"].includes(key),
+    );
+    const keys = Object.entries(config).filter(([key]) => key !== clusterKey && key !== specKey);
+    const encrypted = leavesOf(config[clusterKey]).flatMap(({ path, leaf }) =>
+      isEncrypted(leaf) ? [[textOf(path), leaf] as const] : [],
+    );
+    return new Map([...sections, ...keys, ...encrypted].map(([key, value]) => [key, canonicalJson(value)]));
+  };
+  const { added, changed, removed } = compareNamed(valuesOf(before), valuesOf(after));
+  return [...added, ...changed, ...removed];
 }
 
 /** The errors among problems, each with its place; empty where there is none. */
@@ -57,55 +100,51 @@ function describeProblem({ file, line, column, path, message }: PlacedProblem): 
 }
 
 /** What an update would do to nodes that run as the plan before says. */
-export function comparePlans(
-  before: TargetPlan,
-  after: TargetPlan,
-): Pick<StackPreview, "verdict" | "reason" | "options" | "order" | "warnings"> {
+function comparePlans(before: TargetPlan, after: TargetPlan): Judgement {
+  const only = (finding: Finding, options: Judgement["options"] = []): Judgement => {
+    return { findings: [finding], options, order: [], warnings: [] };
+  };
   const [from, to] = [before.spec.target.kind, after.spec.target.kind];
-  if (from !== to) {
-    return {
-      verdict: "unknown",
-      reason: `target.kind changes from ${from} to ${to}.`,
-      options: [],
-      order: [],
-      warnings: [],
-    };
-  }
+  if (from !== to) return only({ verdict: "unknown", reason: `target.kind changes from ${from} to ${to}.` });
+  const leaving = before.nodes.filter((old) => !after.nodes.some(({ id }) => id === old.id));
+  const nodes = [
+    ...after.nodes.map((node) => nodeOf(node, before.nodes)),
+    ...leaving.map(({ id, role }): NodeChange => ({ id, member: role === "member", fate: "leaves", options: [] })),
+  ];
+  const judged = judgeClusters([{ name: after.name, nodes, kubernetes: to === "kubernetes" }]);
   const refusals = after.nodes.flatMap((node, index) => {
     const old = before.nodes[index];
     return old === undefined ? [] : refuseMigrations(old.config, node.config).map(({ path }) => path);
   });
-  const cluster = changeOf(before, after);
-  const { verdict, reasons, options, order, warnings } = judgeClusters([cluster]);
-  if (refusals.length === 0) return { verdict, reason: reasons.join(" "), options, order, warnings };
-  const names = [...new Set(refusals)].join(", ");
+  if (refusals.length > 0) {
+    const reason = `${[...new Set(refusals)].join(", ")} can't change in place: the data of the nodes belongs to the old value.`;
+    return only({ verdict: "refused", reason }, judged.options);
+  }
+  const changed = listChanges(clusterSpecSchema, before.spec, after.spec).map(({ path }) => path);
+  const counts = nodes.some(({ fate }) => fate === "starts" || fate === "leaves") ? ["members", "gateways"] : [];
+  const judgedOptions = [...counts, ...judged.options.map(({ option }) => option)];
+  const others = changed.filter((path) => !judgedOptions.includes(path));
   return {
-    verdict: "refused",
-    reason: `${names} can't change in place: the data of the nodes belongs to the old value.`,
-    options,
-    order: [],
-    warnings: [],
+    ...judged,
+    findings: [...judged.findings, ...dataLoss(before, leaving, changed), ...onlyPulumiKnows(others)],
   };
 }
 
-function changeOf(before: TargetPlan, after: TargetPlan): ClusterChange {
-  const leaving = before.nodes.filter((old) => !after.nodes.some(({ id }) => id === old.id));
-  const losesData = takesDataAlong(before);
-  return {
-    name: after.name,
-    nodes: [
-      ...after.nodes.map((node) => nodeOf(node, before.nodes)),
-      ...leaving.map(({ id, role }): NodeChange => {
-        return { id, member: role === "member", fate: "leaves", options: [], losesData };
-      }),
-    ],
-  };
-}
-
-/** Whether what a node has stored goes when it leaves. Kubernetes keeps the volumes of a StatefulSet that shrinks. */
-function takesDataAlong({ spec: { target } }: TargetPlan): boolean {
-  const section = { "local-cluster": target.localCluster, compose: target.compose, "single-node": target.singleNode };
-  return target.kind !== "kubernetes" && !section[target.kind].keepData;
+/** Kubernetes keeps the volumes of a StatefulSet that shrinks. Backups can have a volume of their own. */
+function dataLoss(
+  { spec: { target } }: TargetPlan,
+  leaving: readonly PlannedNode[],
+  changed: readonly string[],
+): Finding[] {
+  const { localCluster, compose, singleNode, kubernetes } = target;
+  if ({ "local-cluster": localCluster, compose, "single-node": singleNode, kubernetes }[target.kind].keepData)
+    return [];
+  const volumes = onlyPulumiKnows(changed.filter((path) => /^backup\.(?:enabled|storage)\b/.test(path)));
+  if (leaving.length === 0 || target.kind === "kubernetes") return volumes;
+  return [
+    ...volumes,
+    { verdict: "deletes-data", reason: `The data of ${listed(leaving.map(({ id }) => id))} is deleted.` },
+  ];
 }
 
 function nodeOf({ id, role, config }: PlannedNode, before: readonly PlannedNode[]): NodeChange {
@@ -118,7 +157,6 @@ function nodeOf({ id, role, config }: PlannedNode, before: readonly PlannedNode[
     member: role === "member",
     fate,
     options: changes.flatMap((change) => optionsOf(change, hot)),
-    losesData: false,
   };
 }
 

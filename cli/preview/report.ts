@@ -94,6 +94,30 @@ export function bare(stack: string, said: Pick<StackPreview, "verdict" | "reason
   };
 }
 
+/** One reason for a verdict. */
+export interface Finding {
+  verdict: Verdict;
+  reason: string;
+}
+
+/**
+ * The worst verdict, with all reasons. A refused update does nothing, so only its own reasons count. Data loss is named
+ * first, even if "not known" outranks it.
+ */
+export function summarize(findings: readonly Finding[]): Finding {
+  const verdict = worstOf(findings);
+  const rank = (finding: Finding) => (finding.verdict === "deletes-data" ? -1 : verdicts.indexOf(finding.verdict));
+  const relevant = findings
+    .filter((finding) => !["failed", "refused"].includes(verdict) || finding.verdict === verdict)
+    .toSorted((one, other) => rank(one) - rank(other));
+  return { verdict, reason: [...new Set(relevant.map(({ reason }) => reason))].filter(Boolean).join(" ") };
+}
+
+/** A finding for each reason why the outcome is not known. */
+export function doubts(reasons: readonly string[]): Finding[] {
+  return reasons.map((reason) => ({ verdict: "unknown", reason }));
+}
+
 /** The commits that a preview is of. */
 export interface Commits {
   /** What was asked for: the newest commit of the branch. Empty outside of git. */
@@ -110,6 +134,8 @@ export interface Preview {
   stacks: StackPreview[];
   /** Stacks that the changed files don't touch. */
   untouched: string[];
+  /** Stacks that have a stack file but do not exist in the Pulumi backend. They were not previewed. */
+  skipped: string[];
 }
 
 /** `same` and `differs` were seen; `unseen`: nobody could look. */

@@ -1,5 +1,6 @@
 /** What is previewed, and with what. */
 import { existsSync } from "node:fs";
+import { relative } from "node:path";
 import { isMap } from "@quorumkit/schema";
 import { findProject, listStacks, type Project } from "../../components/plan/stack-file/project.ts";
 import type { Need } from "../../toolchain/provide.mjs";
@@ -16,6 +17,21 @@ export function openProject(directory: string): Project {
   throw new Error(`there is no Pulumi project here: no Pulumi.yaml in ${directory}, nor above it`);
 }
 
+/** Names what a run previews: the project, its directory in the repository, and the stacks and key that were given. */
+export async function scopeOf({ stack = [], key }: Selection, { name = "", directory }: Project): Promise<string> {
+  const prefix = await openGit(directory).prefix();
+  const project = prefix === "" || prefix === name ? name : `${name} in ${prefix}`;
+  return [project, stack.toSorted().join(","), key].filter(Boolean).join(" ");
+}
+
+/** The options that select stacks. */
+export interface Selection {
+  stack?: readonly string[];
+  since?: string;
+  ignore?: readonly string[];
+  key?: string;
+}
+
 /** The stacks that are looked at. */
 export interface Chosen {
   git: Git;
@@ -27,15 +43,16 @@ export interface Chosen {
   meant: readonly string[];
   /** What their files name, and the change deletes. */
   missing: ReadonlyMap<string, readonly string[]>;
+  /** By stack: changed files that it may read besides its stack file and shared spec, relative to the project. */
+  inputs: ReadonlyMap<string, readonly string[]>;
+  /** Whether every stack of the project is affected, including those without a stack file. */
+  everything: boolean;
   gone: StackPreview[];
   untouched: string[];
 }
 
 /** Those that were named; else those that the change touches, or all. */
-export async function chooseStacks(
-  { stack, since }: { stack?: readonly string[]; since?: string },
-  project: Project,
-): Promise<Chosen> {
+export async function chooseStacks({ stack, since, ignore }: Selection, project: Project): Promise<Chosen> {
   const git = openGit(project.directory);
   const all = readStackFiles(stack ?? listStacks(project.directory), project.directory);
   const base = since === undefined ? "" : await git.commit(since);
@@ -43,10 +60,8 @@ export async function chooseStacks(
     throw new Error(`--since ${since}: git knows no such commit (in CI: fetch the whole history)`);
   }
   const changed = base === "" ? [] : await git.changedSince(base);
-  const touched =
-    base === "" || stack !== undefined
-      ? { stacks: all.map((file) => file.stack), gone: [] }
-      : touchedBy(changed, all, { ...project, project: project.directory });
+  const { inputs, program, ...byFiles } = touchedBy(changed, all, { ...project, project: project.directory }, ignore);
+  const touched = base === "" || stack !== undefined ? { stacks: all.map((file) => file.stack), gone: [] } : byFiles;
   return {
     git,
     head: await git.commit("HEAD"),
@@ -54,6 +69,8 @@ export async function chooseStacks(
     files: all.filter((file) => touched.stacks.includes(file.stack)),
     meant: stack ?? all.filter((file) => changed.includes(file.path)).map((file) => file.stack),
     missing: new Map(all.map((file) => [file.stack, deletedFrom(changed, file, project.directory)])),
+    inputs: new Map([...inputs].map(([name, paths]) => [name, paths.map((path) => relative(project.directory, path))])),
+    everything: stack === undefined && (base === "" || program),
     gone: touched.gone.map((former) => describeGone(former.stack, former.path, project.directory, base)),
     untouched: all.map((file) => file.stack).filter((name) => !touched.stacks.includes(name)),
   };
@@ -61,13 +78,13 @@ export async function chooseStacks(
 
 /**
  * Gets Pulumi, and the stacks that there are to look at. Neither a login nor a passphrase is made: what they would open is
- * empty.
+ * empty. `skipped` stacks have a file but do not exist in the backend; `deployed` ones have resources there.
  */
 export async function openLookout(
   { files, meant }: Pick<Chosen, "files" | "meant">,
   project: Project,
-  look: boolean,
-): Promise<{ lookout: Lookout; files: StackFile[] }> {
+  options: Pick<Lookout, "look" | "policyArgs">,
+): Promise<{ lookout: Lookout; files: StackFile[]; skipped: string[]; deployed: string[] }> {
   const [{ provideTools }, { toolEnvironment }, { needsNamedIn }, { chosenBackend, passphraseFile }] =
     await Promise.all([
       loadScript("provide.mjs"),
@@ -81,19 +98,28 @@ export async function openLookout(
     return { cli: tools.cli, env: { ...env, ...passphraseOf(env, passphraseFile(env)) }, project: project.directory };
   };
   const known = await stacksOf(await open([]));
-  const there = files.filter(({ stack }) => known?.includes(stack) !== false || meant.includes(stack));
+  const there = files.filter(({ stack }) => known?.has(stack) !== false || meant.includes(stack));
   // Plugins take long to get: only what these stacks need.
   const needs = there.flatMap(({ text }) => needsNamedIn(text));
   const pulumi = await open([...new Set(needs)].filter((need) => need === "docker" || need === "kubernetes"));
-  const lookout = { pulumi, project: project.name ?? "", backend: chosenBackend(pulumi.env), look };
-  return { lookout, files: there };
+  const lookout = { pulumi, project: project.name ?? "", backend: chosenBackend(pulumi.env), ...options };
+  // A backend that has none of the project's stacks is probably the wrong one, which must not pass as "nothing changes".
+  const previewed = there.length === 0 ? files : there;
+  return {
+    lookout,
+    files: previewed,
+    skipped: files.filter((file) => !previewed.includes(file)).map(({ stack }) => stack),
+    deployed: [...(known ?? [])].flatMap(([stack, resources]) => (resources === 0 ? [] : [stack])),
+  };
 }
 
-/** Their names in stack files; undefined where Pulumi doesn't say: then each stack says why. */
-async function stacksOf(pulumi: Pulumi): Promise<string[] | undefined> {
+/** Resource counts by stack name; undefined if Pulumi cannot list the stacks, in which case each preview reports why. */
+async function stacksOf(pulumi: Pulumi): Promise<Map<string, unknown> | undefined> {
   const listed = await askPulumi(pulumi, ["stack", "ls", "--json"]);
   if (!Array.isArray(listed)) return undefined;
-  return listed.filter(isMap).map(({ name }) => String(name).replace(/^.*\//, ""));
+  return new Map(
+    listed.filter(isMap).map(({ name, resourceCount = 0 }) => [String(name).replace(/^.*\//, ""), resourceCount]),
+  );
 }
 
 /** The one that an earlier start has made, which Pulumi doesn't find by itself. */

@@ -1,6 +1,7 @@
 /** Finds the clusters among the steps of the engine, and what becomes of each node. */
 import { type Apply, applyOrder, hidden, isMap, mapAt } from "@quorumkit/schema";
-import type { ClusterChange, NodeChange, NodeOption } from "../clusters.ts";
+import { type ClusterChange, listed, type NodeChange, type NodeOption } from "../clusters.ts";
+import { unknownValue } from "../../../components/provider/core/values.ts";
 import { changeNotes } from "../../../components/provider/node/on-change.ts";
 import { describeChange } from "../values.ts";
 import { nameOf, type Step } from "./steps.ts";
@@ -11,41 +12,51 @@ const nodeTypes = ["quorumkit:host:NodeProcess", "quorumkit:host:NodeUnit", "quo
 /** That of all members of a StatefulSet. */
 const membersType = "quorumkit:kubernetes:MembersBefore";
 
-/** Where they are, what each member is made from: another one is stopped and started. */
-const rollingTypes = ["quorumkit:cluster:LeaderLast", membersType];
+export const containerType = "docker:index/container:Container";
+const statefulSetType = "kubernetes:apps/v1:StatefulSet";
 
-/** The clusters of a stack, with all their nodes. */
-export function clustersOf(steps: readonly Step[]): ClusterChange[] {
-  const parents = [...new Set(steps.filter(carriesNodes).map(({ parent }) => parent))];
-  return parents.map((parent) => {
-    const children = steps.filter((step) => step.parent === parent);
-    const made = madeAnew(children);
-    const nodes = children.filter(({ type }) => nodeTypes.includes(type));
-    const containers = children.filter(({ type, becomes }) => type === containerType && becomes === "replace");
-    return {
-      name: clusterName(children) ?? nameOf(parent).name,
-      nodes: [
-        ...nodes.map((step) => nodeOf(step, made, nodes.length === 1 ? containers : containers.filter(isOf(step)))),
-        ...children.filter(({ type }) => type === membersType).flatMap((step) => podsOf(step, made)),
-      ],
+/** Inputs and outputs of a node that it reloads, and those that do not concern the running node. Any other restarts it. */
+const reloaded = /^(?:files|copies|configChecksum)\b/;
+const inert =
+  /^(?:config|secretConfig|onChange|keepData|startTimeout|stopTimeout|pid|owner|ownerToken|ssh(?:Port|User)|identityFile|knownHostsFile)\b/;
+
+/** The changes to the members' StatefulSet whose effect is known. */
+const predictable =
+  /^(?:metadata\.(?:labels|annotations)|spec\.template|spec\.persistentVolumeClaimRetentionPolicy\.whenDeleted)\b/;
+
+/** Nodes, and the steps that their fates account for. */
+interface Nodes {
+  nodes: NodeChange[];
+  steps: Step[];
+}
+
+/** The clusters of a stack, with all their nodes. A step that is not `explained` has to be judged separately. */
+export function clustersOf(all: readonly Step[]): { clusters: ClusterChange[]; explained: ReadonlySet<Step> } {
+  // An import changes only the state. If the resource differs from the program, a second step follows.
+  const steps = all.filter(({ becomes }) => becomes !== "import" && becomes !== "other");
+  const found = [...Map.groupBy(steps.filter(carriesNodes), ({ parent }) => parent)].map(([parent, carriers]) => {
+    const siblings = steps.filter((step) => step.parent === parent);
+    const parts = carriers.map((step) => (step.type === membersType ? podsOf(step, siblings) : nodeOf(step, siblings)));
+    const names = carriers.map((step) => mapAt(configOf(step), "cluster")["name"]);
+    const cluster: ClusterChange = {
+      name: names.find((name) => typeof name === "string") ?? nameOf(parent).name,
+      nodes: parts.flatMap(({ nodes }) => nodes),
+      kubernetes: carriers.some(({ type }) => type === membersType),
+      simultaneous: overlap(parts.filter(({ nodes }) => nodes.some(({ member }) => member))),
     };
+    return { cluster, steps: parts.flatMap((part) => part.steps) };
   });
+  return { clusters: found.map(({ cluster }) => cluster), explained: new Set(found.flatMap((each) => each.steps)) };
 }
 
 function carriesNodes({ type }: Step): boolean {
   return type === membersType || nodeTypes.includes(type);
 }
 
-export const containerType = "docker:index/container:Container";
-
-/** The container of a node has a name that ends with the node's id. */
-function isOf(node: Step): (container: Step) => boolean {
-  return ({ name }) => name.endsWith(`-${idOf(node)}`);
-}
-
-function clusterName(children: readonly Step[]): string | undefined {
-  const names = children.filter(carriesNodes).map((step) => mapAt(configOf(step), "cluster")["name"]);
-  return names.find((name) => typeof name === "string");
+/** Whether a node is deleted before a different one is recreated, as happens if they depend on a replaced resource. */
+function overlap(parts: readonly Nodes[]): boolean {
+  const gaps = parts.flatMap(({ steps }, node) => steps.flatMap(({ absent }) => (absent ? [{ ...absent, node }] : [])));
+  return gaps.some((one) => gaps.some(({ from, node }) => node !== one.node && one.from < from && from < one.to));
 }
 
 /** That of the update; of the state where there is none, or where it isn't known. */
@@ -53,80 +64,102 @@ function configOf({ new: now, old }: Step): Readonly<Record<string, unknown>> {
   return isMap(now["config"]) ? now["config"] : mapAt(old, "config");
 }
 
-/** The ids of nodes that are made from something else than before. */
-function madeAnew(children: readonly Step[]): ReadonlySet<string> {
-  const steps = children.filter(({ type, becomes }) => rollingTypes.includes(type) && becomes !== "create");
-  return new Set(
-    steps.flatMap((step) => {
-      const before = rollsOf(step.old);
-      return [...rollsOf(step.new)]
-        .filter(([id, rolls]) => before.has(id) && before.get(id) !== rolls)
-        .map(([id]) => id);
-    }),
+/** A process, a systemd unit, or a config file with its container. */
+function nodeOf(step: Step, siblings: readonly Step[]): Nodes {
+  // Resource names, unlike inputs, are never secret.
+  const base = step.name.replace(/-config$/, "");
+  const container = siblings.find(
+    ({ type, name, becomes }) =>
+      type === containerType &&
+      [base, `${base}-container`].includes(name) &&
+      (becomes === "delete") === (step.becomes === "delete"),
   );
-}
-
-/** By the ids of nodes. Those of a StatefulSet are all made from the same. */
-function rollsOf({ nodes, rolls }: Step["old"]): Map<string, unknown> {
-  const listed = Array.isArray(nodes) ? nodes.filter(isMap) : [];
-  return new Map(listed.map((node) => [String(node["id"]), node["rolls"] ?? rolls]));
-}
-
-function idOf(step: Step): string {
-  const { id } = mapAt(configOf(step), "node");
-  return typeof id === "string" ? id : step.name;
-}
-
-/** `containers` are those of the node that are replaced. */
-function nodeOf(step: Step, made: ReadonlySet<string>, containers: readonly Step[]): NodeChange {
-  const id = idOf(step);
+  const { id, role } = mapAt(configOf(step), "node");
   const options = optionsOf(step);
-  const anew = made.has(id) || containers.length > 0;
-  const image = containers.some(({ changes }) => changes.some(({ path }) => path === "image"));
-  return {
-    id,
-    member: mapAt(configOf(step), "node")["role"] !== "gateway",
-    fate: fateOf(step, options, anew),
+  const node: NodeChange = {
+    id: typeof id === "string" ? id : step.name,
+    member: role !== "gateway",
     options,
-    cause: image ? "the image is another" : causeOf(step, anew && options.length === 0),
-    losesData: step.becomes === "delete" && step.old["keepData"] === false,
+    ...fateOf(step, container, options),
   };
+  return { nodes: [node], steps: container === undefined ? [step] : [step, container] };
 }
 
-/** Why a node restarts beside its options. */
-function causeOf({ changes }: Step, made: boolean): string | undefined {
-  if (changes.some(({ path }) => /^runtime/.test(path))) return "the runtime is another release";
-  return made ? "what it is made from changes" : undefined;
+function fateOf(
+  step: Step,
+  container: Step | undefined,
+  options: readonly NodeOption[],
+): Pick<NodeChange, "fate" | "cause"> {
+  const runner = container ?? step;
+  if (step.becomes === "delete") return { fate: runner.retained ? "unmanaged" : "leaves" };
+  if (runner.becomes === "replace" && runner.retained) {
+    return { fate: "unknown", cause: "it is replaced, but retainOnDelete leaves the old one running" };
+  }
+  if (step.becomes === "create" && (container === undefined || container.becomes === "create"))
+    return { fate: "starts" };
+  const paths = step.changes.map(({ path }) => path);
+  if (step.becomes === "update" && (paths.length === 0 || hasUnknownConfig(step, options))) return unknownConfig;
+  if (container?.changes.some(({ path }) => path === "image")) return { fate: "restarts", cause: "the image changes" };
+  if (paths.some((path) => path.startsWith("runtime")))
+    return { fate: "restarts", cause: "the runtime version changes" };
+  if (options.some(({ apply }) => apply !== "hot")) return { fate: "restarts" };
+  if ([step.becomes, container?.becomes].includes("replace"))
+    return { fate: "restarts", cause: "its resource is replaced" };
+  const others = step.changes.filter(({ path }) => !reloaded.test(path) && !inert.test(path));
+  const inputs = others.filter(({ input }) => input).map(({ path }) => path);
+  if (others.length > 0)
+    return { fate: "restarts", cause: inputs.length === 0 ? undefined : `${listed(inputs)} will change` };
+  return { fate: options.length > 0 || paths.some((path) => reloaded.test(path)) ? "reloads" : "stays" };
 }
 
-function fateOf({ becomes, changes }: Step, options: readonly NodeOption[], made: boolean): NodeChange["fate"] {
-  if (becomes === "create") return "starts";
-  if (becomes === "delete") return "leaves";
-  const stopped = changes.some(
-    ({ path, input }) => !input && !["configChecksum", "files", "pid", "owner", "ownerToken"].includes(path),
-  );
-  if (made || stopped || becomes === "replace" || options.some(({ apply }) => apply !== "hot")) return "restarts";
-  const read = changes.some(({ path }) => /^(?:files|copies|configChecksum)\b/.test(path));
-  return options.length > 0 || read ? "reloads" : "stays";
+const unknownConfig = { fate: "unknown", cause: "its config is known only during the update" } as const;
+
+/** The provider lists no options if a part of the config is unknown. */
+function hasUnknownConfig({ changes, new: now }: Step, options: readonly NodeOption[]): boolean {
+  const isWhole = ({ path }: Step["changes"][number]) => path === "config" || path === "secretConfig";
+  return options.length === 0 && (changes.some(isWhole) || now["config"] === unknownValue);
 }
 
 /** The members of a StatefulSet: its resource has the config of the first one. */
-function podsOf(step: Step, made: ReadonlySet<string>): NodeChange[] {
-  const [before, after] = [rollsOf(step.old), rollsOf(step.new)];
+function podsOf(step: Step, siblings: readonly Step[]): Nodes {
+  const [before, after] = [idsIn(step.old), step.becomes === "delete" ? [] : idsIn(step.new)];
+  if (before === undefined || after === undefined) {
+    const fate = step.becomes === "same" ? { fate: "stays" as const } : unknownConfig;
+    return { nodes: [{ id: step.name, member: true, options: [], ...fate }], steps: [step] };
+  }
+  const set = siblings.find(
+    ({ type, name }) => type === statefulSetType && name === step.name.replace(/before$/, "nodes"),
+  );
+  const paths = set?.changes.map(({ path }) => path) ?? [];
   const options = optionsOf(step);
-  return [...new Set([...before.keys(), ...after.keys()])].map((id): NodeChange => {
-    const stays = before.has(id) && after.has(id) && step.becomes !== "delete";
-    const restarts = made.has(id) || step.becomes === "replace";
-    const fate = restarts ? "restarts" : options.length > 0 ? "reloads" : "stays";
+  // `rolls` is a secret, so only the provider can compare it.
+  const rolls =
+    step.changes.some(({ path }) => path === "rolls") || paths.some((path) => path.startsWith("spec.template"));
+  const fateOfPod = (id: string): Pick<NodeChange, "fate" | "cause"> => {
+    if (!after.includes(id))
+      return { fate: step.becomes === "delete" && set?.retained === true ? "unmanaged" : "leaves" };
+    if (!before.includes(id)) return { fate: "starts" };
+    if (hasUnknownConfig(step, options)) return unknownConfig;
+    if (!rolls) return { fate: options.length > 0 ? "reloads" : "stays" };
     return {
-      id,
-      member: true,
-      fate: stays ? fate : after.has(id) && step.becomes !== "delete" ? "starts" : "leaves",
-      options: stays ? options : [],
-      cause: causeOf(step, made.has(id) && options.length === 0),
-      losesData: false,
+      fate: "restarts",
+      cause: options.some(({ apply }) => apply !== "hot") ? undefined : "the pod template changes",
     };
+  };
+  const nodes = [...new Set([...before, ...after])].map((id): NodeChange => {
+    return { id, member: true, options: before.includes(id) && after.includes(id) ? options : [], ...fateOfPod(id) };
   });
+  const isPredictable = (path: string) =>
+    predictable.test(path) || (path === "spec.replicas" && before.length !== after.length);
+  const follows =
+    set?.becomes === "update" ? paths.length > 0 && paths.every(isPredictable) : set?.becomes === step.becomes;
+  return { nodes, steps: step.becomes === "replace" ? [] : [step, ...(set !== undefined && follows ? [set] : [])] };
+}
+
+/** Undefined if the list is secret or unknown. */
+function idsIn({ nodes = [] }: Step["old"]): string[] | undefined {
+  const ids = Array.isArray(nodes) ? nodes.map((node) => mapAt(node)["id"]) : [undefined];
+  return ids.every((id) => typeof id === "string") ? ids : undefined;
 }
 
 /** The options that the provider has found to change: it knows those that are secret, too. */

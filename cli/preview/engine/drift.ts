@@ -25,7 +25,7 @@ export function findDifferences(events: readonly EngineEvent[], stack: string, a
           ...said,
           what: describe(step, notes),
           right: "hand",
-          remedy: `\`pulumi up --stack ${stack}\` sets it back; to keep it, write it into the stack file.`,
+          remedy: `\`pulumi up --refresh --stack ${stack}\` reverts it; to keep it, write it into the stack file.`,
         };
       }
       if (applied.before || step.changes.some(({ input }) => !input)) {
@@ -46,7 +46,8 @@ export function findDifferences(events: readonly EngineEvent[], stack: string, a
 }
 
 /** What stands around nodes, and changes because they do. */
-function follows({ type }: Step): boolean {
+function follows({ type, changes }: Step): boolean {
+  if (type === "quorumkit:kubernetes:DriftRepair") return changes.every(({ input }) => input);
   return [
     "quorumkit:cluster:LeaderLast",
     "quorumkit:cluster:ClusterMembers",

@@ -36,6 +36,24 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
     "refused",
     "it can't change",
   ],
+  [
+    "protected resources",
+    {
+      events: [
+        said(
+          "error",
+          `Preview failed: resource "${node}" cannot be deleted\nbecause it is protected. To unprotect`,
+          node,
+        ),
+        said(
+          "error",
+          `unable to replace resource "${volume}" as part of replacing "${node}" as it is currently marked for protection.`,
+        ),
+      ],
+    },
+    "refused",
+    /^The change deletes or replaces protected resources: a and data\./,
+  ],
   ["a policy", { events: [policy] }, "refused", "house-rules forbids it: no-public-port of a"],
   [
     "no Docker",

@@ -1,8 +1,9 @@
 /** Says in the kit's own words why a preview failed: what others say may quote values of users. Pure. */
 import { unseenMark } from "../../../components/plan/kubernetes-names.ts";
+import { listed } from "../clusters.ts";
 import type { Verdict } from "../report.ts";
 import type { EngineRun } from "./pulumi.ts";
-import { isOurs, kindOf, nameOf } from "./steps.ts";
+import { describeStep, isOurs, nameOf } from "./steps.ts";
 
 /** Why there is no result. */
 export interface Failure {
@@ -69,7 +70,7 @@ export function explainFailure({ events, complaint, code }: EngineRun, stack: st
         ]
       : [],
   );
-  const refused = [...refusals, ...new Set(policies)];
+  const refused = [...refusals, ...new Set(policies), ...protectedIn(errors)];
   if (refused.length > 0) return { verdict: "refused", reason: refused.join("\n") };
   const away = unreachable.find(([pattern]) => errors.some(({ message }) => pattern.test(message.trim())));
   if (away !== undefined) return { verdict: "unknown", reason: away[1], unreachable: true };
@@ -84,9 +85,22 @@ export function explainFailure({ events, complaint, code }: EngineRun, stack: st
   };
 }
 
+/** The engine has one message for a deletion, and one for a replacement. Both quote the URN. */
+function protectedIn(errors: readonly { message: string }[]): string[] {
+  const pattern =
+    /resource "(urn:.+?)"(?: cannot be deleted\s+because it is protected|.*\s+as it is currently marked for protection)/;
+  const names = new Set(
+    errors.flatMap(({ message }) => pattern.exec(message)?.[1] ?? []).map((urn) => nameOf(urn).name),
+  );
+  if (names.size === 0) return [];
+  return [
+    `The change deletes or replaces protected resources: ${listed([...names].sort())}. Set \`protect: false\` and run \`pulumi up\` first.`,
+  ];
+}
+
 function placeOf(urn: string): string {
   const { type, name } = nameOf(urn);
-  return type === "" || type === "pulumi:pulumi:Stack" ? "The program" : `${kindOf(type)} ${name}`;
+  return type === "" || type === "pulumi:pulumi:Stack" ? "The program" : describeStep({ type, name });
 }
 
 /** What the kit itself has against the inputs. Its texts hide secrets. */

@@ -5,7 +5,7 @@ import { refusalNote } from "../../../components/provider/core/handler.ts";
 import { unknownValue } from "../../../components/provider/core/values.ts";
 import type { Verdict } from "../report.ts";
 import { judgeEvents } from "./judge.ts";
-import { said, step, urnOf } from "./testing/events.ts";
+import { said, secret, step, urnOf } from "./testing/events.ts";
 
 const cluster = "quorumkit:local-cluster:LocalCluster";
 const node = `${cluster}$quorumkit:host:NodeProcess`;
@@ -28,49 +28,237 @@ function nodes(port: number): EngineEvent[] {
   );
 }
 
+const retained = { retainOnDelete: true };
+const compose = "quorumkit:compose:ComposeCluster";
 const volume = {
   op: "delete",
-  types: "quorumkit:compose:ComposeCluster$docker:index/volume:Volume",
-  name: "a-data",
+  types: `${compose}$docker:index/volume:Volume`,
+  name: "shop-a-data",
+  old: { name: "a-data" },
+};
+const database = { types: "aws:rds/instance:Instance", name: "orders", old: {}, new: {} };
+const disposable = { types: node, name: "d", old: { ...config("d"), keepData: false, dataDirectory: "/srv/d" } };
+
+/** The events of a delete-before-replace. */
+const replacement = (resource: Omit<Parameters<typeof step>[0], "op">) =>
+  ["delete-replaced", "replace", "create-replacement"].map((op) => step({ new: {}, ...resource, op }));
+
+/** Nodes in containers; `events` gives the events of each container. */
+function containers(ids: string[], events: (id: string) => EngineEvent[], inputs = config): EngineEvent[] {
+  const file = (id: string) => ({ types: `${compose}$quorumkit:host:NodeConfigFile`, name: `shop-${id}-config` });
+  return ids.flatMap((id) => [step({ op: "same", ...file(id), old: inputs(id), new: inputs(id) }), ...events(id)]);
+}
+const container = (name: string) => ({
+  types: `${compose}$docker:index/container:Container`,
+  name: `shop-${name}`,
   old: {},
-};
-const claims = { spec: { persistentVolumeClaimRetentionPolicy: { whenDeleted: "Delete" } } };
+});
+const newImage = (id: string) => replacement({ ...container(id), diff: { image: true } });
+
+const onKubernetes = (type: string, name: string) => ({
+  types: `quorumkit:kubernetes:KubernetesCluster$${type}`,
+  name: `shop-${name}`,
+});
 const set = {
-  op: "delete",
-  types: "quorumkit:kubernetes:KubernetesCluster$kubernetes:apps/v1:StatefulSet",
-  name: "shop",
+  ...onKubernetes("kubernetes:apps/v1:StatefulSet", "nodes"),
+  old: { spec: secret() },
+  new: { spec: secret() },
 };
+
+/** The members of a deployed Kubernetes stack, where `rolls` is a secret. */
+function members(op: string, onChange: Record<string, string> = {}, diff: Record<string, boolean> = {}): EngineEvent {
+  const inputs = { ...config("a"), nodes: [{ id: "a" }, { id: "b" }, { id: "c" }] };
+  const resource = onKubernetes("quorumkit:kubernetes:MembersBefore", "before");
+  return step({
+    op,
+    ...resource,
+    old: { ...inputs, rolls: secret() },
+    new: { ...inputs, rolls: secret(), onChange },
+    diff,
+  });
+}
 
 const cases: [string, EngineEvent[], Verdict, RegExp][] = [
   ["nothing", nodes(8080), "nothing", /^$/],
   ["another port", nodes(9090), "rolls-nodes", /a, b and c restart one at a time.*api\.port changes/],
-  ["a volume that goes", [...nodes(8080), step(volume)], "deletes-data", /docker:Volume a-data is deleted/],
-  ["a volume that is kept", [...nodes(8080), step({ ...volume, retained: true })], "hot", /Nodes stay as they are/],
-  ["volumes that go with their set", [step({ ...set, old: claims })], "deletes-data", /StatefulSet shop/],
+  ["a deleted volume", [step(volume)], "deletes-data", /^This data is deleted: Docker volume a-data\.$/],
+  ["a retained volume", [step({ ...volume, was: retained })], "hot", /^Only supporting resources/],
   [
-    "somebody else's database",
-    [step({ op: "replace", types: "aws:rds/instance:Instance", name: "orders", old: {} })],
+    "a retained volume that is replaced",
+    replacement({ ...volume, was: retained }),
     "unknown",
-    /aws:Instance orders is replaced/,
+    /replaced with empty ones/,
+  ],
+  ["a pending deletion of a volume", [step({ ...volume, op: "delete-replaced" })], "deletes-data", /a-data/],
+  [
+    "a pending deletion beside a replacement of the same name",
+    [step({ ...volume, op: "replace", was: { ...retained, id: "new" } }), step({ ...volume, op: "delete-replaced" })],
+    "unknown",
+    /^This data is deleted: Docker volume a-data\. /,
   ],
   [
-    "what the engine does only since later",
-    [step({ op: "teleport", types: node, name: "a" })],
+    "a deletion that is left to another resource",
+    [step({ ...volume, was: { deletedWith: urnOf("a:b:C", "host") } })],
     "unknown",
-    /doesn't know what Pulumi does to quorumkit:NodeProcess a/,
+    /deleted with host/,
   ],
   [
-    "the load balancer",
+    "a node without keep_data that leaves",
+    [...nodes(8080), step({ op: "delete", ...disposable })],
+    "deletes-data",
+    /\/srv\/d/,
+  ],
+  [
+    "a node without keep_data that is replaced",
+    [...nodes(8080), ...replacement(disposable)],
+    "deletes-data",
+    /\/srv\/d/,
+  ],
+  [
+    "a retained node without keep_data",
+    [step({ op: "delete", ...disposable, was: retained })],
+    "hot",
+    /^d is only removed from the state, and keeps running unmanaged\.$/,
+  ],
+  [
+    "a retained node that is replaced",
+    replacement({ ...disposable, was: retained }),
+    "unknown",
+    /leaves the old one running/,
+  ],
+  [
+    "a volume that loses retainOnDelete",
+    [step({ ...volume, op: "same", new: {}, was: retained })],
+    "hot",
+    /`retainOnDelete` is removed from docker:Volume shop-a-data/,
+  ],
+  [
+    "a resource with a hook",
+    [step({ ...container("grafana"), op: "delete", was: { resourceHooks: { BeforeDelete: ["wipe"] } } })],
+    "unknown",
+    /hooks, which can run any code: docker:Container shop-grafana/,
+  ],
+  [
+    "a node whose secret config is unknown",
+    [step({ op: "update", types: node, name: "a", old: config("a"), new: config("a"), diff: { secretConfig: true } })],
+    "unknown",
+    /^The effect on a is not known: its config is known only during the update/,
+  ],
+  [
+    "a changed systemd unit",
     [
       step({
-        op: "replace",
-        types: "quorumkit:compose:ComposeCluster$docker:index/container:Container",
-        name: "shop-load-balancer",
-        old: {},
+        op: "update",
+        types: `${cluster}$quorumkit:host:NodeUnit`,
+        old: config("a"),
+        new: config("a"),
+        diff: { memoryMax: true },
       }),
     ],
     "interrupts-writes",
-    /refused for some seconds/,
+    /memoryMax will change/,
+  ],
+  ["a new image", containers(["a", "b", "c"], newImage), "rolls-nodes", /the image changes/],
+  [
+    "a new image with secret configs",
+    containers(["a", "b", "c"], newImage, () => ({ config: secret() }) as never),
+    "rolls-nodes",
+    /the image changes/,
+  ],
+  [
+    "containers that are all deleted first",
+    [
+      ...["a", "b", "c"].map((id) => step({ op: "delete-replaced", ...container(id) })),
+      ...containers(["a", "b", "c"], (id) => replacement(container(id)).slice(1)),
+    ],
+    "interrupts-writes",
+    /a, b and c are stopped at the same time/,
+  ],
+  [
+    "a node that loses its container",
+    containers(["a"], (id) => [step({ op: "delete", ...container(id) })]),
+    "unknown",
+    /docker:Container shop-a/,
+  ],
+  [
+    "Grafana beside a single node",
+    containers(["a"], () => replacement(container("grafana"))),
+    "hot",
+    /^Only supporting/,
+  ],
+  ["the load balancer", replacement(container("load-balancer")), "interrupts-writes", /cannot reach the cluster/],
+  [
+    "the kit's EKS cluster",
+    [
+      step({
+        op: "update",
+        types: "quorumkit:aws:EksCluster$aws:eks/nodeGroup:NodeGroup",
+        name: "shop-a",
+        old: {},
+        new: {},
+      }),
+    ],
+    "unknown",
+    /aws:NodeGroup shop-a/,
+  ],
+  [
+    "a user's database beneath a cluster",
+    [step({ ...database, op: "update", types: `${cluster}$${database.types}` })],
+    "unknown",
+    /not the kit's/,
+  ],
+  ["a user's component", [step({ op: "delete", types: "shop:index:Component", old: {} })], "nothing", /^$/],
+  ["Kubernetes: no change", [members("same"), step({ op: "same", ...set })], "nothing", /^$/],
+  [
+    "Kubernetes: a hot option",
+    [members("update", { "monitoring.log_level": "hot" })],
+    "hot",
+    /reload monitoring\.log_level/,
+  ],
+  ["Kubernetes: new pods", [members("update", {}, { rolls: true })], "rolls-nodes", /the pod template changes/],
+  [
+    "Kubernetes: a transform of the pod template",
+    [members("same"), step({ op: "update", ...set, diff: { "spec.template.spec.priority": true } })],
+    "rolls-nodes",
+    /the pod template changes/,
+  ],
+  [
+    "Kubernetes: a transform of the replicas",
+    [members("same"), step({ op: "update", ...set, diff: { "spec.replicas": true } })],
+    "unknown",
+    /StatefulSet shop-nodes/,
+  ],
+  [
+    "Kubernetes: a new API port",
+    [members("update", { "api.port": "rolling" }, { rolls: true })],
+    "interrupts-writes",
+    /network policies apply api\.port/,
+  ],
+  [
+    "Kubernetes: new gateway pods",
+    [step({ op: "update", ...set, name: "shop-gateways", diff: { "spec.template.spec.priority": true } })],
+    "rolls-nodes",
+    /^Gateways restart/,
+  ],
+  [
+    "Kubernetes: a new type of the public Service",
+    [
+      step({
+        op: "update",
+        ...onKubernetes("kubernetes:core/v1:Service", "public"),
+        old: {},
+        new: {},
+        diff: { "spec.type": true },
+      }),
+    ],
+    "unknown",
+    /Service shop-public/,
+  ],
+  [
+    "Kubernetes: a deleted StatefulSet with an unreadable spec",
+    [members("delete"), step({ op: "delete", ...set })],
+    "unknown",
+    /may delete data/,
   ],
   [
     "what an update would refuse",
@@ -101,6 +289,62 @@ for (const [name, events, verdict, reason] of cases) {
     assert.match(judged.reason, reason);
   });
 }
+
+/** Every operation of the engine on a resource that is not the kit's, in the sequences that the engine emits. */
+const external = { external: true };
+const operations: [string, Verdict, Record<string, unknown>?][] = [
+  ["same", "nothing"],
+  ["create", "unknown"],
+  ["update", "unknown"],
+  ["delete", "unknown"],
+  ["delete", "hot", retained],
+  ["create-replacement replace delete-replaced", "unknown"],
+  ["delete-replaced", "unknown"],
+  ["delete-replaced remove-pending-replace", "unknown"],
+  ["remove-pending-replace", "nothing"],
+  ["read", "nothing", external],
+  ["read", "hot"],
+  ["read-replacement replace delete-replaced", "unknown"],
+  ["discard", "nothing", external],
+  ["create-replacement replace discard-replaced", "unknown", external],
+  ["import same", "hot"],
+  ["import-replacement replace delete-replaced", "unknown"],
+  ["extend-parameterize refresh diff same", "nothing"],
+  ["teleport", "unknown"],
+  ["constructor", "unknown"],
+];
+
+for (const [ops, verdict, was] of operations) {
+  test(`${ops}${was === undefined ? "" : ` (${Object.keys(was).join()})`}: ${verdict}`, () => {
+    const events = ops.split(" ").map((op) => step({ op, ...database, ...(was && { was }) }));
+    assert.equal(judgeEvents(events, false).verdict, verdict);
+  });
+}
+
+test("the state shows whether a StatefulSet with a secret spec takes its volumes along", () => {
+  const judge = (events: EngineEvent[], policy: object) => {
+    const spec = secret({ volumeClaimTemplates: [{}], persistentVolumeClaimRetentionPolicy: policy });
+    const type = "kubernetes:apps/v1:StatefulSet";
+    return judgeEvents(events, false, [
+      { urn: urnOf(set.types, set.name), id: "id", type, custom: true, inputs: { spec } },
+    ]).verdict;
+  };
+  const deletion = [members("delete"), step({ op: "delete", ...set })];
+  assert.equal(judge(deletion, { whenDeleted: "Delete" }), "deletes-data");
+  assert.equal(judge(deletion, { whenDeleted: "Retain" }), "interrupts-writes");
+  const scaling = [step({ op: "update", ...set, name: "shop-nodes", diff: { "spec.replicas": true } })];
+  const reasonOf = (whenScaled: string) => {
+    const inputs = { spec: secret({ persistentVolumeClaimRetentionPolicy: { whenScaled } }) };
+    return judgeEvents(scaling, false, [{ urn: urnOf(set.types, set.name), id: "id", type: "", inputs }]).reason;
+  };
+  assert.match(reasonOf("Delete"), /^This data is deleted: the volumes of the pods/);
+  assert.doesNotMatch(reasonOf("Retain"), /deleted/);
+});
+
+test("a refresh before a step does not count as a further member", () => {
+  const refresh = step({ op: "refresh", types: node, name: "a", old: config("a"), new: config("a") });
+  assert.equal(judgeEvents([refresh, refresh, ...nodes(9090).slice(0, 1)], false).verdict, "interrupts-writes");
+});
 
 test("parts of a replacement count once", () => {
   const types = "docker:index/container:Container";

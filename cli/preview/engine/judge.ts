@@ -4,50 +4,47 @@ import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { refusalNote } from "../../../components/provider/core/handler.ts";
 import { pullNote } from "../../../components/provider/docker/docker-host.ts";
 import { unknownValue } from "../../../components/provider/core/values.ts";
+import type { StateResource } from "../../../toolchain/deletion.mjs";
 import { judgeClusters, listed } from "../clusters.ts";
-import { type OptionChange, type StackPreview, type Verdict, verdicts } from "../report.ts";
+import { doubts, type Finding, type OptionChange, type StackPreview, summarize } from "../report.ts";
 import { clustersOf, containerType } from "./clusters-of.ts";
-import { countResources, isOurs, isReal, kindOf, nameOf, type Step, stepsOf } from "./steps.ts";
+import { effectsOf } from "./effects.ts";
+import { countResources, describeStep, isOurs, isReal, nameOf, type Step, stepsOf } from "./steps.ts";
 import { watchedBy } from "./watched.ts";
 
 /** What there is to say of a stack whose events are complete. */
 export type Foreseen = Omit<StackPreview, "stack" | "basis">;
 
-interface Finding {
-  verdict: Verdict;
-  reason: string;
-}
-
-/** Judges them. `looked`: the provider has looked at nodes. */
-export function judgeEvents(events: readonly EngineEvent[], looked: boolean): Foreseen {
-  const steps = stepsOf(events);
+/** Judges them. `looked`: the provider has looked at nodes. `state` shows which data a deletion takes. */
+export function judgeEvents(
+  events: readonly EngineEvent[],
+  looked: boolean,
+  state?: readonly StateResource[],
+): Foreseen {
+  const steps = stepsOf(events, state);
   const notes = notesOf(events);
-  const clusters = judgeClusters(clustersOf(steps));
+  const { clusters, explained } = clustersOf(steps);
+  const nodes = judgeClusters(clusters);
   const unknown = unknownOptions(steps);
-  const changing = steps.filter((step) => isReal(step) && step.becomes !== "same");
+  const changing = steps.filter((step) => step.becomes === "other" || (isReal(step) && step.becomes !== "same"));
   const findings: Finding[] = [
     ...notes.refusals.map((reason): Finding => ({
       verdict: "refused",
       reason: `As it is now: ${reason.replace(/\.$/, "")}.`,
     })),
-    ...strangeSteps(steps),
-    ...(unknown.length === 0 ? [] : [{ verdict: "unknown" as const, reason: describeUnknown(unknown) }]),
-    ...lostData(changing),
-    ...gapsOf(changing),
-    ...clusters.reasons.map((reason) => ({ verdict: clusters.verdict, reason })),
+    ...doubts(unknown.length === 0 ? [] : [describeUnknown(unknown)]),
+    ...nodes.findings,
+    ...effectsOf(changing, explained),
+    ...lostProtection(steps),
   ];
-  findings.sort((one, other) => verdicts.indexOf(one.verdict) - verdicts.indexOf(other.verdict));
-  const refusals = findings.filter((finding) => finding.verdict === "refused");
-  const verdict = findings[0]?.verdict ?? (changing.length > 0 ? "hot" : "nothing");
-  const around = changing.length > 0 ? "Nodes stay as they are; what stands around them changes." : "";
+  const supporting: Finding = { verdict: "hot", reason: "Only supporting resources change, and no node restarts." };
   return {
-    verdict,
-    reason: (refusals.length > 0 ? refusals : findings).map(({ reason }) => reason).join(" ") || around,
-    options: [...unknown, ...clusters.options],
+    ...summarize(findings.length === 0 && changing.length > 0 ? [supporting] : findings),
+    options: [...unknown, ...nodes.options],
     resources: countResources(steps),
-    order: clusters.order,
+    order: nodes.order,
     ...watchedBy(steps),
-    warnings: [...notes.warnings, ...clusters.warnings, ...driftNotes(steps, notes.infos)],
+    warnings: [...notes.warnings, ...nodes.warnings, ...driftNotes(steps, notes.infos)],
     unchecked: looked || changing.length === 0 ? notes.unchecked : uncheckedByState(steps),
   };
 }
@@ -84,11 +81,7 @@ export function notesOf(events: readonly EngineEvent[]) {
 function describeForeign(urn: string): string {
   if (urn === "" || nameOf(urn).type === "pulumi:pulumi:Stack")
     return "The program warns of something: `pulumi preview` shows it.";
-  return `${describe(nameOf(urn))} warns of something: \`pulumi preview\` shows it.`;
-}
-
-function describe({ type, name }: Pick<Step, "type" | "name">): string {
-  return `${kindOf(type)} ${name}`;
+  return `${describeStep(nameOf(urn))} warns of something: \`pulumi preview\` shows it.`;
 }
 
 /** What was found of resources that aren't as recorded, and change for no other reason. */
@@ -101,56 +94,12 @@ function driftNotes(steps: readonly Step[], infos: readonly { urn: string; text:
   );
 }
 
-/** What nobody can judge: operations of a newer engine, and other people's resources that go. */
-function strangeSteps(steps: readonly Step[]): Finding[] {
-  const strange = steps.filter(({ becomes }) => becomes === "other").map(describe);
-  const going = steps
-    .filter((step) => isReal(step) && !isOurs(step) && !step.retained && !holdsData(step))
-    .filter(({ becomes }) => becomes === "delete" || becomes === "replace");
-  return [
-    ...(strange.length === 0
-      ? []
-      : [{ verdict: "unknown" as const, reason: `This release doesn't know what Pulumi does to ${listed(strange)}.` }]),
-    ...going.map((step): Finding => {
-      const what = step.becomes === "delete" ? "deleted" : "replaced";
-      return { verdict: "unknown", reason: `${describe(step)} is ${what}, and whether data goes with it isn't known.` };
-    }),
-  ];
-}
-
-const volumes = [
-  "docker:index/volume:Volume",
-  "kubernetes:core/v1:PersistentVolumeClaim",
-  "kubernetes:core/v1:PersistentVolume",
-  "kubernetes:core/v1:Namespace",
-];
-
-function holdsData({ type, old }: Step): boolean {
-  if (type !== "kubernetes:apps/v1:StatefulSet") return volumes.includes(type);
-  const policy = isMap(old["spec"]) ? old["spec"]["persistentVolumeClaimRetentionPolicy"] : undefined;
-  return isMap(policy) && policy["whenDeleted"] === "Delete";
-}
-
-function lostData(changing: readonly Step[]): Finding[] {
-  const lost = changing.filter(
-    (step) => ["delete", "replace"].includes(step.becomes) && !step.retained && holdsData(step),
-  );
-  if (lost.length === 0) return [];
-  return [{ verdict: "deletes-data", reason: `What is stored in ${listed(lost.map(describe))} is deleted.` }];
-}
-
-/** A container is gone before the next one is there; those of nodes are judged with their cluster. */
-function gapsOf(changing: readonly Step[]): Finding[] {
-  const balancer = changing.find(
-    ({ type, name, becomes }) => type === containerType && name.endsWith("-load-balancer") && becomes === "replace",
-  );
-  if (balancer === undefined) return [];
-  return [
-    {
-      verdict: "interrupts-writes",
-      reason: "The load balancer is replaced: who comes through it is refused for some seconds.",
-    },
-  ];
+/** Such a change does nothing now, but a later update or destroy can then delete the resource. */
+function lostProtection(steps: readonly Step[]): Finding[] {
+  const names = steps.filter((step) => isReal(step) && step.unprotected).map(describeStep);
+  return names.length === 0
+    ? []
+    : [{ verdict: "hot", reason: `\`protect\` or \`retainOnDelete\` is removed from ${listed(names)}.` }];
 }
 
 /** Options of clusters that are there already, with values that only the update finds out. */

@@ -42,36 +42,38 @@ export function quietEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
 export async function previewStack(
   { cli, env, project }: Pulumi,
   stack: string,
-  { look, refresh = false }: { look: boolean; refresh?: boolean },
+  { look, refresh = false, policyArgs = [] }: { look: boolean; refresh?: boolean; policyArgs?: readonly string[] },
 ): Promise<EngineRun> {
   // The log of events has secrets in it.
   const folder = await mkdtemp(join(tmpdir(), "quorumkit-preview-"));
   const log = join(folder, "events");
   try {
     const command = ["preview", "--stack", stack, "--non-interactive", "--color", "never", "--event-log", log];
-    const { code, stderr } = await capture(cli, [...command, `--refresh=${refresh}`], {
+    const { code, stderr } = await capture(cli, [...command, `--refresh=${refresh}`, ...policyArgs], {
       cwd: project,
       // Without it Pulumi doesn't know the flag for the log.
       env: { ...env, PULUMI_DEBUG_COMMANDS: "true", ...(look ? {} : { [byStateVariable]: "true" }) },
     });
-    const events = existsSync(log) ? readEvents(readFileSync(log, "utf8")) : [];
-    const complete = code === 0 && events.some(({ summaryEvent }) => summaryEvent !== undefined);
+    const { events, intact } = readEvents(existsSync(log) ? readFileSync(log, "utf8") : "");
+    const complete = code === 0 && intact && events.some(({ summaryEvent }) => summaryEvent !== undefined);
     return { complete, code, events, complaint: stderr.trim() };
   } finally {
     await rm(folder, { recursive: true });
   }
 }
 
-/** Without the debug messages, in which secrets stand. The last line may be cut off. */
-export function readEvents(log: string): EngineEvent[] {
-  return log.split("\n").flatMap((line) => {
-    if (line === "" || line.includes('"severity":"debug"')) return [];
+/** Drops debug diagnostics, which contain secrets. The log is not `intact` if a line is corrupted: it may have been a step. */
+export function readEvents(log: string): { events: EngineEvent[]; intact: boolean } {
+  const lines = log.split("\n").filter((line) => line !== "");
+  const parsed = lines.flatMap((line) => {
     try {
       return [JSON.parse(line) as EngineEvent];
     } catch {
       return [];
     }
   });
+  const events = parsed.filter(({ diagnosticEvent }) => String(diagnosticEvent?.severity) !== "debug");
+  return { events, intact: parsed.length === lines.length };
 }
 
 /** The output of a command of Pulumi that only reads, as JSON; undefined where it failed. */

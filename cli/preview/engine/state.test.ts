@@ -4,12 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
 import { findLocks, readState } from "./state.ts";
-import { urnOf } from "./testing/events.ts";
-
-const secret = (text: string) => ({
-  "4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270",
-  plaintext: JSON.stringify({ token: text }),
-});
+import { secret, urnOf } from "./testing/events.ts";
 
 /** Stands in for Pulumi: it prints a state, and the config with its secrets open. */
 function pulumiWith(folder: string, deployment: object, config: object) {
@@ -28,9 +23,20 @@ test("secrets of the state and of the stack file are known, so that no text show
     "shop:size": { value: "12345678" },
     "shop:db": { objectValue: { url: "postgres://", key: "in-the-file" } },
   };
-  const pulumi = pulumiWith(folderFor(t), { resources: [{ outputs: { made: secret("in-the-state") } }] }, config);
+  const pulumi = pulumiWith(
+    folderFor(t),
+    { resources: [{ outputs: { made: secret({ token: "in-the-state" }) } }] },
+    config,
+  );
   const file = "config:\n  shop:size: 12345678\n  shop:db: { url: postgres://, key: { secure: v1:abc } }\n";
   assert.deepEqual((await readState(pulumi, "prod", file)).secrets, ["in-the-state", "in-the-file"]);
+});
+
+test("names and labels in a secret object are not secrets if the state also has them in plain text", async (t) => {
+  const spec = secret({ labels: { "managed-by": "quorumkit" }, password: "in-the-spec" });
+  const resources = [{ type: "quorumkit:kubernetes:MembersBefore", inputs: { spec, token: secret("kubernetes") } }];
+  const { secrets } = await readState(pulumiWith(folderFor(t), { resources }, {}), "prod", "");
+  assert.deepEqual(secrets, ["kubernetes", "in-the-spec"]);
 });
 
 test("nodes whose files aren't here run elsewhere", async (t) => {
@@ -44,8 +50,8 @@ test("nodes whose files aren't here run elsewhere", async (t) => {
 test("an update that ended in the middle is named", async (t) => {
   const resource = { urn: urnOf("quorumkit:local-cluster:LocalCluster$quorumkit:host:NodeProcess", "a") };
   const pulumi = pulumiWith(folderFor(t), { pending_operations: [{ type: "creating", resource }] }, {});
-  const { warnings } = await readState(pulumi, "prod", "");
-  assert.deepEqual(warnings, [
+  const { problems } = await readState(pulumi, "prod", "");
+  assert.deepEqual(problems, [
     "An update ended in the middle of creating quorumkit:NodeProcess a: look at it, then run `pulumi up`.",
   ]);
 });

@@ -5,13 +5,17 @@ import { fileURLToPath } from "node:url";
 import { isMap } from "@quorumkit/schema";
 import { hasEncrypted, isEncrypted, readStackText } from "../../../components/plan/stack-file/config.ts";
 import { secretSignature, signatureKey, textsIn } from "../../../components/provider/core/values.ts";
+import type { StateResource } from "../../../toolchain/deletion.mjs";
 import { askPulumi, type Pulumi } from "./pulumi.ts";
 import { kindOf, nameOf } from "./steps.ts";
 
 export interface RecordedState {
   /** Whether it has processes of another machine: nobody can look at them from here. */
   elsewhere: boolean;
-  warnings: string[];
+  /** With their secrets decrypted, so no value may go into a report. Undefined if the state could not be read. */
+  resources: readonly StateResource[] | undefined;
+  /** Operations that an interrupted update left pending. */
+  problems: string[];
   /** In clear text. */
   secrets: string[];
 }
@@ -29,7 +33,8 @@ export async function readState(pulumi: Pulumi, stack: string, file: string, pro
     : [];
   return {
     elsewhere: runsElsewhere(deployment),
-    warnings: unfinishedIn(deployment),
+    resources: isMap(exported) ? ((deployment["resources"] ?? []) as StateResource[]) : undefined,
+    problems: unfinishedIn(deployment),
     secrets: [...new Set([...secretsIn(deployment), ...decryptedIn(given, Object.fromEntries(values))])],
   };
 }
@@ -53,11 +58,22 @@ function unfinishedIn(deployment: Readonly<Record<string, unknown>>): string[] {
   });
 }
 
-function secretsIn(value: unknown): string[] {
-  if (Array.isArray(value)) return value.flatMap(secretsIn);
-  if (!isMap(value)) return [];
-  if (value[signatureKey] !== secretSignature) return Object.values(value).flatMap(secretsIn);
-  return typeof value["plaintext"] === "string" ? textsIn(JSON.parse(value["plaintext"])) : [];
+/**
+ * Pulumi marks a whole object as secret if one part of it is, such as the spec of a StatefulSet. A string in such an
+ * object does not count as a secret if the state also has it in plain text, as it has names and labels.
+ */
+function secretsIn(deployment: unknown): string[] {
+  const secrets: unknown[] = [];
+  const plain = JSON.stringify(deployment, (_key, value: unknown) => {
+    // It repeats other resources as JSON strings, which would make every part of them a secret.
+    if (isMap(value) && value["type"] === "quorumkit:kubernetes:DriftRepair") return undefined;
+    if (!isMap(value) || value[signatureKey] !== secretSignature) return value;
+    if (typeof value["plaintext"] === "string") secrets.push(JSON.parse(value["plaintext"]));
+    return undefined;
+  });
+  const isPublic = (text: string): boolean => plain.includes(JSON.stringify(text).slice(1, -1));
+  const nested = new Set(secrets.filter((secret) => typeof secret !== "string").flatMap(textsIn));
+  return [...secrets.filter((secret) => typeof secret === "string"), ...[...nested].filter((text) => !isPublic(text))];
 }
 
 /** The values of config that are encrypted in its file. */

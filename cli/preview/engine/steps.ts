@@ -1,11 +1,12 @@
 /** The events of the engine as steps: what becomes of each resource. */
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
+import type { StateResource } from "../../../toolchain/deletion.mjs";
 import type { ResourceCount } from "../report.ts";
 
 type Metadata = NonNullable<EngineEvent["resourcePreEvent"]>["metadata"];
 
 /** `other`: the engine does something that this release of the kit doesn't know. */
-export type Becomes = "same" | "create" | "update" | "replace" | "delete" | "other";
+export type Becomes = "same" | "create" | "import" | "update" | "replace" | "delete" | "other";
 
 /** One resource. */
 export interface Step {
@@ -17,58 +18,97 @@ export interface Step {
   /** Its name in the program. */
   name: string;
   becomes: Becomes;
+  /** False for a component. */
+  custom: boolean;
   /** What the state has, and what it will have. Secrets aren't in there. */
   old: Properties;
   new: Properties;
+  /** Its entry in the state, with decrypted secrets if the state was given. No value of it may go into a report. */
+  recorded: StateResource | undefined;
   /** Paths of properties that differ. `input` is false where the world isn't as recorded. */
   changes: readonly { path: string; input: boolean }[];
-  /** Whether it isn't really deleted when it goes. */
+  /** Whether a deletion only removes it from the state. */
   retained: boolean;
+  /** Whether it loses `protect` or `retainOnDelete`. */
+  unprotected: boolean;
+  /** For delete-before-replace: the positions of the deletion and of the creation among the events. */
+  absent?: { from: number; to: number };
 }
 
 type Properties = Readonly<Record<string, unknown>>;
 
-const operations: Readonly<Record<string, Becomes | "part">> = {
+/** Every step operation of the engine (`pkg/resource/deploy/step.go` in Pulumi 3.259). Null has no effect of its own. */
+const operations: Readonly<Record<string, Becomes | null>> = {
   same: "same",
-  read: "same",
-  refresh: "same",
   create: "create",
-  import: "create",
   update: "update",
-  replace: "replace",
   delete: "delete",
+  replace: "replace",
+  import: "import",
+  // Unless it is part of a replacement, this deletes what an interrupted update left, or a dependent that is not recreated.
+  "delete-replaced": "delete",
+  // These always come with a `replace`.
+  "create-replacement": null,
+  "read-replacement": null,
+  "import-replacement": null,
+  // Resources that are only read.
+  read: "same",
   discard: "same",
-  // A replacement is told of once, and then part by part.
-  "create-replacement": "part",
-  "delete-replaced": "part",
-  "read-replacement": "part",
-  "import-replacement": "part",
-  "discard-replaced": "part",
-  "remove-pending-replace": "part",
+  "discard-replaced": null,
+  // The resource is already gone, or an earlier step deletes it.
+  "remove-pending-replace": null,
+  // Preparations for a step that follows.
+  refresh: null,
+  diff: null,
+  "extend-parameterize": null,
 };
 
 /** The steps, in the order in which they are taken. */
-export function stepsOf(events: readonly EngineEvent[]): Step[] {
-  return events.flatMap(({ resourcePreEvent }) => {
-    const metadata = resourcePreEvent?.metadata;
-    const becomes = metadata && (operations[metadata.op] ?? "other");
-    return metadata === undefined || becomes === undefined || becomes === "part" ? [] : [stepOf(metadata, becomes)];
+export function stepsOf(events: readonly EngineEvent[], state: readonly StateResource[] = []): Step[] {
+  const all = events.flatMap(({ resourcePreEvent }) => resourcePreEvent?.metadata ?? []);
+  // A deleted child still names its parent by the URN that an alias has replaced.
+  const renamed = new Map(all.flatMap(({ urn, old }) => (old ? [[old.urn, urn] as const] : [])));
+  const positionOf = (op: string, { old }: Metadata) =>
+    all.findIndex((other) => other.op === op && other.old?.urn === old?.urn && other.old?.id === old?.id);
+  return all.flatMap((metadata, position) => {
+    const becomes = becomesOf(metadata);
+    if (becomes === null || (metadata.op === "delete-replaced" && positionOf("replace", metadata) >= 0)) return [];
+    const step = stepOf(metadata, becomes, state);
+    const deletion = becomes === "replace" ? positionOf("delete-replaced", metadata) : -1;
+    const absent = deletion >= 0 && deletion < position && { absent: { from: deletion, to: position } };
+    return [{ ...step, parent: renamed.get(step.parent) ?? step.parent, ...absent }];
   });
 }
 
-function stepOf(metadata: Metadata, becomes: Becomes): Step {
-  const { urn, detailedDiff, diffs } = metadata;
+function becomesOf({ op, old }: Metadata): Becomes | null {
+  // A managed resource that is now only read leaves Pulumi's management; in the opposite case there is nothing to delete.
+  if (op === "read" && old && !isExternal(old)) return "delete";
+  if (op === "replace" && old && isExternal(old)) return "create";
+  return Object.hasOwn(operations, op) ? (operations[op] ?? null) : "other";
+}
+
+function isExternal(resource: object): boolean {
+  return "external" in resource && resource.external === true;
+}
+
+function stepOf(metadata: Metadata, becomes: Becomes, state: readonly StateResource[]): Step {
+  const { op, urn, detailedDiff, diffs } = metadata;
   const [old, now] = [metadata.old ?? undefined, metadata.new ?? undefined];
   const detailed = Object.entries(detailedDiff ?? {}).map(([path, { inputDiff }]) => ({ path, input: inputDiff }));
+  const loses = (option: "protect" | "retainOnDelete") =>
+    old?.[option] === true && now !== undefined && now[option] !== true;
   return {
     urn,
     parent: (now ?? old)?.parent ?? "",
     ...nameOf(urn),
     becomes,
+    custom: (now ?? old)?.custom === true || old?.custom === true,
     old: old?.inputs ?? {},
     new: now?.inputs ?? {},
+    recorded: old && (state.find((resource) => resource.urn === old.urn && (resource.id ?? "") === old.id) ?? old),
     changes: detailed.length > 0 ? detailed : (diffs ?? []).map((path) => ({ path, input: true })),
-    retained: old?.retainOnDelete === true,
+    retained: old?.retainOnDelete === true || op === "read",
+    unprotected: loses("protect") || loses("retainOnDelete"),
   };
 }
 
@@ -83,9 +123,19 @@ export function isOurs({ urn }: Pick<Step, "urn">): boolean {
   return /(?:^|\$)quorumkit:/.test(urn.split("::")[2] ?? "");
 }
 
-/** Groupings and connections, which do nothing by themselves. */
-export function isReal({ type }: Pick<Step, "type">): boolean {
-  return !type.startsWith("pulumi:") && !/^quorumkit:[\w-]+:(?:\w+Cluster|SingleNode)$/.test(type);
+/** False for components and providers: what a change to them does shows in the steps of their resources. */
+export function isReal({ type, custom }: Pick<Step, "type" | "custom">): boolean {
+  return custom && !type.startsWith("pulumi:");
+}
+
+/** Whether the step deletes the resource that exists now, or removes it from the state. */
+export function isRemoval({ becomes }: Pick<Step, "becomes">): boolean {
+  return becomes === "delete" || becomes === "replace";
+}
+
+/** `docker:Container shop-grafana`. */
+export function describeStep({ type, name }: Pick<Step, "type" | "name">): string {
+  return `${kindOf(type)} ${name}`;
 }
 
 /** What changes, by kind. */
@@ -95,7 +145,7 @@ export function countResources(steps: readonly Step[]): ResourceCount[] {
     if (becomes === "same" || becomes === "other") continue;
     const kind = kindOf(type);
     const count = counts.get(kind) ?? { kind, create: 0, update: 0, replace: 0, delete: 0 };
-    count[becomes]++;
+    count[becomes === "import" ? "create" : becomes]++;
     counts.set(kind, count);
   }
   return [...counts.values()].sort((one, other) => one.kind.localeCompare(other.kind));

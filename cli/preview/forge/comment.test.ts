@@ -2,11 +2,12 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
-import { type Job, startForge } from "../../../test/support/stand-ins/forge.ts";
+import { accounts, type Job, startForge } from "../../../test/support/stand-ins/forge.ts";
 import { openForge } from "./index.ts";
 
 const names = ["github", "gitlab"] as const;
 const verdict = { text: "**orders: hot**", title: "orders: hot", ok: true };
+const red = { text: "**orders: failed**", title: "orders: failed", ok: false };
 
 /** Opens jobs of one project, whose clock moves only while they wait. */
 async function start(t: TestContext) {
@@ -14,8 +15,8 @@ async function start(t: TestContext) {
   t.after(() => running[Symbol.asyncDispose]());
   const folder = folderFor(t);
   const clock = { time: 0, waits: [] as number[] };
-  const open = (name: (typeof names)[number], job?: Job) =>
-    openForge(name, {
+  const open = (name: (typeof names)[number], job?: Job, scope = "shop") =>
+    openForge(name, scope, {
       env: running.job(name, folder, job),
       now: () => clock.time,
       wait: (milliseconds) => {
@@ -24,8 +25,8 @@ async function start(t: TestContext) {
         return Promise.resolve();
       },
     });
-  /** Without the marker. */
-  const texts = () => running.forge.comments.map(({ text }) => text.split("\n").slice(2).join("\n"));
+  /** Without the marker and the key. */
+  const texts = () => running.forge.comments.map(({ text }) => text.split("\n").slice(2, -2).join("\n"));
   return { ...running, clock, open, texts };
 }
 
@@ -47,10 +48,12 @@ for (const name of names) {
     const next = open(name, { run: 2, head: "d".repeat(40) });
     await next.begin();
     assert.match(String(texts()), /^\*\*Previewing dddddddddddd\*\*/);
-    await next.finish({ text: "**orders: failed**", title: "orders: failed", ok: false });
+    await next.finish(red);
     assert.deepEqual(texts(), ["**orders: failed**"]);
     assert.deepEqual(
-      forge.statuses.map(({ state, description }) => `${state}: ${description}`),
+      forge.statuses
+        .filter((status) => status.name.startsWith("quorumkit preview: shop"))
+        .map(({ state, description }) => `${state}: ${description}`),
       [
         ...["pending: previewing", "success: orders: hot", "pending: previewing"],
         `${name === "github" ? "failure" : "failed"}: orders: failed`,
@@ -129,7 +132,7 @@ for (const name of names) {
     await job.finish(verdict);
     assert.deepEqual(forge.comments.slice(0, 251), before);
     assert.deepEqual(
-      forge.comments.slice(251).map(({ id, text }) => [id, text.split("\n").at(-1)]),
+      forge.comments.slice(251).map(({ id, text }) => [id, text.split("\n").at(-3)]),
       [[own.id, verdict.text]],
     );
   });
@@ -163,7 +166,7 @@ for (const name of names) {
     assert.deepEqual([await fork.begin(), await fork.finish(verdict)], Array(2).fill({ written: false, reason }));
     const env = { ...jobOf(name, folderFor(t), { fork: true }), GITHUB_TOKEN: "", QUORUMKIT_GITLAB_TOKEN: "" };
     const surroundings = { env, now: () => 0, wait: () => Promise.resolve() };
-    assert.equal(openForge(name, surroundings).trusted, false);
+    assert.equal(openForge(name, "shop", surroundings).trusted, false);
     assert.deepEqual(forge.writes, []);
   });
 
@@ -177,7 +180,7 @@ for (const name of names) {
     assert.equal(forge.comments.length, 0);
     const token = "a-secret-of-the-tests";
     const env = { ...jobOf(name, folderFor(t)), GITHUB_TOKEN: token, QUORUMKIT_GITLAB_TOKEN: token };
-    const refused = await openForge(name, { env, now: () => 0, wait: () => Promise.resolve() }).begin();
+    const refused = await openForge(name, "shop", { env, now: () => 0, wait: () => Promise.resolve() }).begin();
     assert.match(refused.written ? "" : refused.reason, /answered 401 .*: Bad credentials: \(hidden\)/);
   });
 
@@ -185,9 +188,73 @@ for (const name of names) {
     const { forge, open } = await start(t);
     const outcome = await open(name, { nightly: true }).finish(verdict);
     assert.match(outcome.written ? "" : outcome.reason, /pull_request|merge_request_event/);
-    assert.deepEqual([forge.comments.length, forge.statuses.length], [0, 1]);
+    assert.deepEqual([forge.comments.length, forge.statuses.at(-1)?.state], [0, "success"]);
+  });
+
+  for (const [what, job, scope] of [
+    ["project", {}, "billing"],
+    ["workflow", { workflow: "other", run: 2 }, "shop"],
+  ] as const) {
+    test(`${name}: a green preview of another ${what} leaves a red one as it is`, async (t) => {
+      const { forge, open, texts } = await start(t);
+      await open(name).finish(red);
+      const other = open(name, job, scope);
+      await other.begin();
+      await other.finish(verdict);
+      assert.deepEqual(texts(), [red.text, verdict.text]);
+      assert.match(forge.comments[1]?.text ?? "", new RegExp(`Preview of \`${scope} \\(\\S+\\)\`\\.$`));
+      assert.deepEqual(
+        [...forge.latestStatuses().values()].map(({ state }) => state),
+        name === "github" ? ["failure", "failure", "success"] : ["failed", "success"],
+      );
+    });
+  }
+
+  test(`${name}: a comment without a key is adopted only if it is of an older commit`, async (t) => {
+    const { forge, open } = await start(t);
+    const text = `<!-- quorumkit preview commit=${"a".repeat(40)} run=1.1 text=x -->\n\nred`;
+    forge.comments.push({ id: 1, author: accounts[`${name}-token`], text });
+    await open(name, { run: 2 }).finish(verdict);
+    assert.deepEqual([forge.comments.length, forge.comments[0]?.text], [2, text]);
+    await open(name, { run: 3, head: "d".repeat(40) }).finish(verdict);
+    assert.equal(forge.comments.length, 1);
+  });
+
+  test(`${name}: long keys that differ only at the end have their own statuses`, async (t) => {
+    const { forge, open } = await start(t);
+    for (const end of ["a", "b"]) await open(name, {}, `${"x".repeat(300)}${end}`).finish(verdict);
+    assert.equal([...forge.latestStatuses().keys()].filter((key) => key.includes("xxx")).length, 2);
   });
 }
+
+test("GitHub: the required status is the worst of all previews of the commit", async (t) => {
+  const { forge, open } = await start(t);
+  const required = () => {
+    const { state, description } = forge.latestStatuses().get("quorumkit preview") ?? {};
+    return `${state}: ${description}`;
+  };
+  const [orders, billing] = [open("github", {}, "orders"), open("github", {}, "billing")];
+  await orders.begin();
+  await billing.finish(verdict);
+  assert.equal(required(), "pending: orders (preview.yml/preview): previewing");
+  await orders.finish(red);
+  await billing.finish(verdict);
+  assert.equal(required(), "failure: orders (preview.yml/preview): orders: failed");
+  await open("github", { attempt: 2 }, "orders").finish(verdict);
+  assert.equal(required(), "success: all 2 previews passed");
+});
+
+test("GitHub: a preview that fails between another one's read and write keeps the required status red", async (t) => {
+  const { forge, open } = await start(t);
+  forge.faults.push({
+    call: /^GET .*statuses$/,
+    meanwhile: async () => {
+      await open("github", {}, "orders").finish(red);
+    },
+  });
+  await open("github", {}, "billing").finish(verdict);
+  assert.equal(forge.latestStatuses().get("quorumkit preview")?.state, "failure");
+});
 
 test("GitLab carries out no value, in no block", async (t) => {
   const { forge, open } = await start(t);

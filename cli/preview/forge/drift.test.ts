@@ -11,20 +11,22 @@ for (const name of ["github", "gitlab"] as const) {
     const folder = folderFor(t);
     forge.issues.push({ id: 1, author: "ada", title: "<!-- quorumkit drift -->", text: "mine" });
     let run = 0;
-    const report = async (text: string | undefined) => {
+    const report = async (text: string | undefined, scope = "shop") => {
       const env = running.job(name, folder, { nightly: true, run: ++run });
-      const job = openForge(name, { env, now: () => 0, wait: () => Promise.resolve() });
+      const job = openForge(name, scope, { env, now: () => 0, wait: () => Promise.resolve() });
       const { written } = await job.reportDrift({ title: `Drift ${run}`, text });
       const own = forge.issues.filter(({ author }) => author !== "ada");
-      return [written, ...own.map(({ title, text, closed }) => [title, text.split("\n").at(-1), closed === true])];
+      return [written, ...own.map(({ title, text, closed }) => [title, text.split("\n").at(-3), closed === true])];
     };
     assert.deepEqual(await report(undefined), [true]);
     forge.faults.push({ call: /^POST .*issues$/, status: 500, saves: true });
-    assert.deepEqual(await report("one"), [true, ["Drift 2", "one", false]]);
-    assert.deepEqual(await report("two"), [true, ["Drift 3", "two", false]]);
+    assert.deepEqual(await report("one"), [true, ["shop: Drift 2", "one", false]]);
+    assert.deepEqual(await report("two"), [true, ["shop: Drift 3", "two", false]]);
     // The answer to the first try is an error, and nothing was done.
     forge.faults.push({ call: /^(PATCH|PUT) /, status: 500 });
-    assert.deepEqual(await report(undefined), [true, ["Drift 3", "two", true]]);
-    assert.deepEqual(await report("new"), [true, ["Drift 3", "two", true], ["Drift 5", "new", false]]);
+    assert.deepEqual(await report(undefined), [true, ["shop: Drift 3", "two", true]]);
+    assert.deepEqual(await report("new"), [true, ["shop: Drift 3", "two", true], ["shop: Drift 5", "new", false]]);
+    // Another project has no drift, which must not close this project's issue.
+    assert.deepEqual((await report(undefined, "billing")).at(-1), ["shop: Drift 5", "new", false]);
   });
 }

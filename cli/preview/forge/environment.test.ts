@@ -13,7 +13,7 @@ test("each missing variable is named", async (t) => {
   const lacking = (name: "github" | "gitlab", changed: NodeJS.ProcessEnv): string => {
     const env = { ...running.job(name, folder), ...changed };
     try {
-      openForge(name, { env, now: () => 0, wait: () => Promise.resolve() });
+      openForge(name, "shop", { env, now: () => 0, wait: () => Promise.resolve() });
       return "nothing";
     } catch (error) {
       return (error as Error).message;

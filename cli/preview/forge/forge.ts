@@ -14,9 +14,9 @@ export interface Forge {
   trusted: boolean;
   /** "Previewing COMMIT" takes the place of an older verdict; the commit status is pending. */
   begin(): Promise<Written>;
-  /** Writes the one comment anew, and the commit status. */
+  /** Updates the comment and the commit status of this preview. */
   finish(result: { text: string; title: string; ok: boolean }): Promise<Written>;
-  /** The one issue about drift: opened, edited, and closed when it is over (`text` undefined). */
+  /** Opens or updates the drift issue of this preview, and closes it if `text` is undefined. */
   reportDrift(report: { title: string; text: string | undefined }): Promise<Written>;
 }
 
@@ -56,18 +56,29 @@ export interface Run {
 
 export type State = "pending" | "success" | "failure";
 
+/** A commit status. */
+export interface Status {
+  name: string;
+  state: State;
+  description: string;
+  url: string;
+}
+
 /** What differs between GitHub and GitLab. */
 export interface Platform extends Pick<Forge, "limit" | "commits" | "trusted"> {
   run: Run;
+  /** Identifies the CI job across runs: `preview.yml/preview`. Empty if the environment does not name it. */
+  job: string;
   /** Why there is nowhere to comment: the job is of no pull request. */
   comments: Shelf | string;
   issues: Shelf;
-  /** `url` is where the status leads to. */
-  setStatus: (state: State, description: string, url: string) => Promise<void>;
+  setStatus: (status: Status) => Promise<void>;
+  /**
+   * The latest status of each name on the head commit. Undefined on GitLab, where the pipeline already combines its
+   * statuses.
+   */
+  listStatuses?: () => Promise<Status[]>;
 }
-
-/** The name of the commit status, which branch rules require. */
-export const statusName = "quorumkit preview";
 
 /** A variable of the job; `where` says how it gets there. */
 export function variable(env: NodeJS.ProcessEnv, name: string, where: string): string {

@@ -7,7 +7,7 @@ import {
   numberOf,
   type Platform,
   type Shelf,
-  statusName,
+  type Status,
   type Surroundings,
   tokenOf,
   variable,
@@ -29,6 +29,14 @@ interface Item {
   html_url: string;
   user: { login: string } | null;
   pull_request?: object;
+}
+
+/** A commit status, as the API has it. */
+interface StatusItem {
+  context?: string;
+  state: string;
+  description: string | null;
+  target_url: string | null;
 }
 
 const given = "GitHub sets it in each step of a workflow; elsewhere leave `--comment github` away";
@@ -73,15 +81,35 @@ export function openGithub(surroundings: Surroundings): Platform {
       attempt: numberOf(env, "GITHUB_RUN_ATTEMPT", given),
       url: `${variable(env, "GITHUB_SERVER_URL", given)}/${repository}/actions/runs/${id}`,
     },
+    job: jobOf(env),
     comments:
       pull === undefined
         ? "this run is of no pull request: start the workflow by `on: pull_request`"
         : openComments(api, place, pull.number),
     issues: openIssues(api, place),
-    setStatus: async (state, description, target_url) => {
-      const status = { state, context: statusName, description: shorten(description), target_url };
+    setStatus: async ({ name, state, description, url }) => {
+      const status = { state, context: name, description: shorten(description), target_url: url };
       await api.ask("POST", `${place}/statuses/${commits.head}`, status);
     },
+    listStatuses: async () => {
+      const newestFirst = (await api.readAll(`${place}/commits/${commits.head}/statuses`)) as StatusItem[];
+      return [...new Map(newestFirst.toReversed().map((item) => [item.context, statusOf(item)])).values()];
+    },
+  };
+}
+
+/** The workflow is identified by its file, because workflow names need not be unique. */
+function jobOf(env: NodeJS.ProcessEnv): string {
+  const workflow = /([^/]+\.ya?ml)@/.exec(env["GITHUB_WORKFLOW_REF"] ?? "")?.[1] ?? env["GITHUB_WORKFLOW"];
+  return [workflow, env["GITHUB_JOB"]].filter(Boolean).join("/");
+}
+
+function statusOf({ context = "", state, description, target_url }: StatusItem): Status {
+  return {
+    name: context,
+    state: state === "success" || state === "pending" ? state : "failure",
+    description: description ?? "",
+    url: target_url ?? "",
   };
 }
 

@@ -6,7 +6,6 @@ import {
   numberOf,
   type Platform,
   type Shelf,
-  statusName,
   type Surroundings,
   tokenOf,
   variable,
@@ -62,16 +61,17 @@ export function openGitlab(surroundings: Surroundings): Platform {
     },
     trusted,
     run: { number: pipeline, attempt: 1, url: `${home}/-/pipelines/${pipeline}` },
+    job: env["CI_JOB_NAME"] ?? "",
     comments: pull
       ? openNotes(api, `${place}/merge_requests/${pull}/notes`, `${home}/-/merge_requests/${pull}`)
       : 'CI_MERGE_REQUEST_IID is missing: give the job `rules: [{ if: $CI_PIPELINE_SOURCE == "merge_request_event" }]`',
     issues: openIssues(api, place),
-    setStatus: async (state, description, target_url) => {
+    setStatus: async ({ name, state, description, url }) => {
       const status = {
         state: state === "failure" ? "failed" : state,
-        name: statusName,
+        name,
         description: description.slice(0, 255),
-        target_url,
+        target_url: url,
         // Else it may go to another pipeline of the same commit.
         pipeline_id: pipeline,
       };

@@ -1,6 +1,6 @@
 /** Keeps one text among those of other people: found by its marker, written anew, never over that of a newer run. */
 import type { Entry, Platform, Shelf, Surroundings, Written } from "./forge.ts";
-import { compareRuns, markerFor, type Marker, type Purpose, readMarker, writeMarker } from "./marker.ts";
+import { compareRuns, digestOf, type Marker, type Purpose, readMarker, writeMarker } from "./marker.ts";
 
 /** What was asked for longer ago than this, in ms, another run may have changed since. */
 const fresh = 5000;
@@ -10,15 +10,16 @@ export const overtaken: Written = { written: false, reason: "a newer run has wri
 
 /** Undefined as `text`: it is over, and nothing is to be there. */
 export async function keep(
-  { purpose, title, text }: { purpose: Purpose; title: string; text: string | undefined },
+  { key, purpose, title, text }: { key: string; purpose: Purpose; title: string; text: string | undefined },
   shelf: Shelf,
   { commits, run }: Pick<Platform, "commits" | "run">,
   now: Surroundings["now"],
 ): Promise<Written> {
-  const marker = markerFor(purpose, commits.head, run, text ?? "");
+  const { number, attempt } = run;
+  const marker = { key: digestOf(key), purpose, commit: commits.head, number, attempt, digest: digestOf(text ?? "") };
   // Each round looks first: a text may have been saved though the answer was an error, or deleted by somebody.
   for (;;) {
-    const [kept, ...others] = await find(shelf, purpose, now);
+    const [kept, ...others] = await find(shelf, marker, now);
     // Runs that began at the same time have each written one.
     for (const { id } of others) await shelf.remove(id);
     if (kept !== undefined && compareRuns(kept.marker, marker) > 0) return overtaken;
@@ -38,7 +39,7 @@ export async function keep(
 type Marked = Entry & { marker: Marker };
 
 /** That of the newest run first. */
-async function find(shelf: Shelf, purpose: Purpose, now: Surroundings["now"]): Promise<Marked[]> {
+async function find(shelf: Shelf, own: Marker, now: Surroundings["now"]): Promise<Marked[]> {
   let entries: Entry[] = [];
   for (let look = 0; look < 3; look++) {
     const asked = now();
@@ -48,7 +49,12 @@ async function find(shelf: Shelf, purpose: Purpose, now: Surroundings["now"]): P
   return entries
     .flatMap((entry) => {
       const marker = readMarker(entry.text);
-      return marker?.purpose === purpose ? [{ ...entry, marker }] : [];
+      return marker !== undefined && isOwn(marker, own) ? [{ ...entry, marker }] : [];
     })
     .sort((one, other) => compareRuns(other.marker, one.marker) || one.id - other.id);
+}
+
+/** A text without a key is adopted only if it is outdated: for this commit, it may be another project's verdict. */
+function isOwn({ key, purpose, commit }: Marker, own: Marker): boolean {
+  return purpose === own.purpose && (key === own.key || (key === "" && commit !== own.commit));
 }

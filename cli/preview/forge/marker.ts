@@ -5,6 +5,8 @@ import type { Run } from "./forge.ts";
 export type Purpose = "preview" | "drift";
 
 export interface Marker extends Pick<Run, "number" | "attempt"> {
+  /** Digest of the preview's key. Empty in markers of releases that had one comment per pull request. */
+  key: string;
   purpose: Purpose;
   /** The head commit. */
   commit: string;
@@ -12,25 +14,26 @@ export interface Marker extends Pick<Run, "number" | "attempt"> {
   digest: string;
 }
 
-/** Marks a text. */
-export function markerFor(purpose: Purpose, commit: string, { number, attempt }: Run, text: string): Marker {
-  const digest = createHash("sha256").update(text).digest("hex").slice(0, 12);
-  return { purpose, commit, number, attempt, digest };
+/** A short hash that is safe in an HTML comment. */
+export function digestOf(text: string): string {
+  return createHash("sha256").update(text).digest("hex").slice(0, 12);
 }
 
-export function writeMarker({ purpose, commit, number, attempt, digest }: Marker): string {
-  return `<!-- quorumkit ${purpose} commit=${commit} run=${number}.${attempt} text=${digest} -->`;
+/** The key precedes the purpose, so that a release without keys does not take the comment for its own and delete it. */
+export function writeMarker({ key, purpose, commit, number, attempt, digest }: Marker): string {
+  return `<!-- quorumkit key=${key} ${purpose} commit=${commit} run=${number}.${attempt} text=${digest} -->`;
 }
 
 /** Of the first line alone: further down stand values of users, who may write markers too. */
 export function readMarker(text: string): Marker | undefined {
-  const [, purpose, rest = ""] = /^<!-- quorumkit (preview|drift)\b([^\r\n]*)-->/.exec(text) ?? [];
+  const [, key = "", purpose, rest = ""] =
+    /^<!-- quorumkit (?:key=(\w+) )?(preview|drift)\b([^\r\n]*)-->/.exec(text) ?? [];
   if (purpose === undefined) return undefined;
   const field = (name: string): string => new RegExp(` ${name}=(\\S+)`).exec(rest)?.[1] ?? "";
   const [number = 0, attempt = 0] = field("run")
     .split(".")
     .map((part) => Number(part) || 0);
-  return { purpose: purpose as Purpose, commit: field("commit"), number, attempt, digest: field("text") };
+  return { key, purpose: purpose as Purpose, commit: field("commit"), number, attempt, digest: field("text") };
 }
 
 /** Below 0 where the first run is the older one. */

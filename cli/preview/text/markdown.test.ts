@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { linesOf } from "./escape.ts";
-import { driftMarkdown, previewMarkdown, withheldMarkdown } from "./markdown.ts";
+import { driftMarkdown, previewMarkdown } from "./markdown.ts";
 import { readMarkdown } from "./testing/read-markdown.ts";
 import { driftOf, previewOf, stackOf, stackPreview } from "./testing/stacks.ts";
 
@@ -82,7 +82,7 @@ test("what stays as it is takes one line", () => {
   const one = previewMarkdown(previewOf([quiet]), { limit });
   assert.equal(one, "**dev: nothing changes**, by the state alone: nodes were not looked at.");
   const none = previewMarkdown(previewOf([], { untouched: ["dev", "prod"] }), { limit });
-  assert.equal(none, "**nothing changes**.\n\n`dev`, `prod`: not touched by the changed files.");
+  assert.equal(none, "**no stack was previewed**.\n\n`dev`, `prod`: not touched by the changed files.");
 });
 
 test("a stack that stays as it is has its name beside its warnings", () => {
@@ -162,7 +162,6 @@ const writers: [string, (text: string) => string][] = [
       return previewMarkdown(previewOf(stacks, { commits: { head: text, base: text } }), { limit });
     },
   ],
-  ["verdicts alone", (text) => withheldMarkdown(previewOf([stackOf(text), stackOf(text)]))],
   [
     "drift",
     (text) => {
@@ -221,16 +220,6 @@ test("a text ends after any piece, with all blocks closed", () => {
     assert.deepEqual(readMarkdown(text).unclosed, []);
     assert.match(text, /Left out from here on/);
   }
-});
-
-test("after a secret was found only verdicts are there", () => {
-  const text = withheldMarkdown(previewOf([rolling, hot, quiet]));
-  assert.match(
-    text,
-    /^\*\*prod-eu: rolls nodes\*\*, by the state alone: .*\n\nThe details were held back, since a secret/,
-  );
-  assert.match(text, /\n- \*\*prod-eu: rolls nodes\*\*\.\n- \*\*staging: hot\*\*\.\n\n`dev`: nothing changes\.$/);
-  assert.doesNotMatch(text, /api\.port|8443|backup|NodeDown/);
 });
 
 test("an issue about drift says what differs, who is right and when somebody looked", () => {

@@ -55,16 +55,6 @@ export function brokenOff(commits: Commits): { title: string; text: string } {
   return { title: titles.failed, text };
 }
 
-/** The verdicts alone, after a secret was found in the text. */
-export function withheldMarkdown(preview: Preview): string {
-  const stacks = inOrder(preview.stacks);
-  const held =
-    "The details were held back, since a secret was found in them: it also stands somewhere as plain text, such as in a label or a URL. " +
-    "Make it a secret there too (`pulumi config set --secret`), and the next preview has them.";
-  const verdicts = stacks.length === 1 ? [] : stacks.filter((stack) => !isQuiet(stack)).map(verdictItem(stacks));
-  return [topOf(stacks), ...paragraph(held), ...list("", verdicts), endOf(preview)].join("");
-}
-
 /** The text of an issue about stacks that aren't as recorded. */
 export function driftMarkdown(drift: Drift, { limit, at }: { limit: number; at: Date }): string {
   const of = (answer: StackDrift["answer"]) => drift.stacks.filter((stack) => stack.answer === answer);
@@ -91,7 +81,7 @@ function topOf(stacks: readonly StackPreview[]): string {
 }
 
 /** What stays as it is, in one line, and the commits. */
-function endOf({ stacks, untouched, commits }: Preview): string {
+function endOf({ stacks, untouched, skipped, commits }: Preview): string {
   const common = commonBasis(stacks);
   const quiet = stacks.length === 1 ? [] : stacks.filter(isQuiet);
   const parts = [...new Set(quiet.map((stack) => verdictOf(stack, common)))].map((verdict) => {
@@ -100,6 +90,8 @@ function endOf({ stacks, untouched, commits }: Preview): string {
   });
   const others = listNames(untouched, fewNames, codeName);
   if (others !== "") parts.push(`${others}: not touched by the changed files.`);
+  if (skipped.length > 0)
+    parts.push(`${listNames(skipped, fewNames, codeName)}: not in the backend, so not previewed.`);
   return [...paragraph(parts.join(" ")), ...paragraph(describeCommits(commits, named))].join("");
 }
 

@@ -39,13 +39,14 @@ const noStack = "There is no stack: `pulumi stack init NAME` makes one.";
 const show: Show = (text) => visible(text);
 
 /** What a preview says, the worst stack first. */
-export function previewText({ stacks, untouched }: Preview, style: Style): string {
+export function previewText({ stacks, untouched, skipped }: Preview, style: Style): string {
   const title = (stack: StackPreview) =>
     `${style("bold", show(stack.stack))}: ${style(colours[stack.verdict], verdictOf(stack, undefined))}`;
   const ordered = inOrder(stacks);
   const rest = [
     ...ordered.filter(isQuiet).map(title),
     ...(untouched.length === 0 ? [] : [`Not touched by the changed files: ${listNames(untouched, fewNames, show)}`]),
+    ...(skipped.length === 0 ? [] : [`Not in the backend, so not previewed: ${listNames(skipped, fewNames, show)}`]),
   ];
   return join([
     ...ordered.filter((stack) => !isQuiet(stack)).map((stack) => [title(stack), ...detailsOf(stack, style)]),

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { previewMarkdown } from "./markdown.ts";
-import { findSecret } from "./secrets.ts";
-import { previewOf, stackPreview } from "./testing/stacks.ts";
+import { findSecret, maskPreview } from "./secrets.ts";
+import { previewOf, stackOf, stackPreview } from "./testing/stacks.ts";
 
 const secret = fc.string({ unit: "grapheme", minLength: 8, maxLength: 100 }).filter((text) => /\S{8}/.test(text));
 const around = fc.string({ maxLength: 10 });
@@ -26,7 +26,7 @@ test("a secret is found as it is, as JSON, in base64 at any place, and in a URL"
   );
 });
 
-test("a secret is found in a comment, whatever Markdown did to it", () => {
+test("a secret is found in a comment, whatever Markdown did to it, and not after masking", () => {
   fc.assert(
     fc.property(secret, (text) => {
       const option = { option: "labels", before: "{}", after: JSON.stringify({ key: text }), effect: "", nodes: [] };
@@ -36,11 +36,22 @@ test("a secret is found in a comment, whatever Markdown did to it", () => {
         { reason: text },
         { order: [`It is ${text}.`] },
       ]) {
-        const comment = previewMarkdown(previewOf([stackPreview({ verdict: "hot", ...part })]), { limit: 60_000 });
-        assert.ok(findSecret(comment, [text]), comment);
+        const stack = stackPreview({ verdict: "hot", ...part });
+        const [plain = "", masked = ""] = [stack, maskPreview(stack, [text])].map((each) =>
+          previewMarkdown(previewOf([each]), { limit: 60_000 }),
+        );
+        assert.ok(findSecret(plain, [text]), plain);
+        assert.ok(!findSecret(masked, [text]), masked);
       }
     }),
   );
+});
+
+test("a secret that is an ordinary word masks only that word", () => {
+  const masked = maskPreview(stackOf("the production cluster"), ["production"]);
+  assert.deepEqual([masked.reason, masked.order[0], masked.options[0]?.after], Array(3).fill("the [secret] cluster"));
+  const encoded = stackPreview({ reason: "fine", warnings: [Buffer.from("production").toString("base64")] });
+  assert.deepEqual(maskPreview(encoded, ["production"]), { ...encoded, warnings: ["(hidden)"] });
 });
 
 test("part of a long secret is enough, and short ones are no secrets", () => {

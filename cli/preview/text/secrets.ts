@@ -1,10 +1,52 @@
-/** Whether a secret got into what is about to be published. */
+/** Masks secrets in a report before it is rendered. */
+import { hidden } from "@quorumkit/schema";
+import type { StackDrift, StackPreview } from "../report.ts";
 import { visible } from "./escape.ts";
 
 /** Shorter ones, such as `admin` or `true`, are found in texts that have nothing to do with them. */
 const shortest = 8;
 /** Long ones are looked for in pieces: a table shows a part of a long value. */
 const pieceLength = 32;
+
+/** Masks the fields that can contain user values. Verdicts, resource kinds and effects are the kit's own words. */
+export function maskPreview(preview: StackPreview, secrets: readonly string[]): StackPreview {
+  const mask = (text: string): string => maskSecrets(text, secrets);
+  const maskNames = ({ added, changed, removed }: StackPreview["alerts"]): StackPreview["alerts"] => {
+    return { added: added.map(mask), changed: changed.map(mask), removed: removed.map(mask) };
+  };
+  return {
+    ...preview,
+    reason: mask(preview.reason),
+    options: preview.options.map(({ option, before, after, effect, nodes }) => {
+      return { option: mask(option), before: mask(before), after: mask(after), effect, nodes: nodes.map(mask) };
+    }),
+    order: preview.order.map(mask),
+    alerts: maskNames(preview.alerts),
+    dashboards: maskNames(preview.dashboards),
+    warnings: preview.warnings.map(mask),
+    unchecked: preview.unchecked.map(mask),
+  };
+}
+
+/** The same for a drift report. */
+export function maskDrift(drift: StackDrift, secrets: readonly string[]): StackDrift {
+  const mask = (text: string): string => maskSecrets(text, secrets);
+  const differences = drift.differences.map((each) => ({
+    ...each,
+    resource: mask(each.resource),
+    what: mask(each.what),
+  }));
+  return { ...drift, reason: mask(drift.reason), differences };
+}
+
+/** Replaces each secret with `[secret]`, as Pulumi does. If an encoded or partial one remains, the whole string is hidden. */
+function maskSecrets(text: string, secrets: readonly string[]): string {
+  const masked = secrets
+    .filter((secret) => secret.length >= shortest)
+    .toSorted((one, other) => other.length - one.length)
+    .reduce((rest, secret) => rest.replaceAll(secret, "[secret]"), text);
+  return findSecret(masked, secrets) ? hidden : masked;
+}
 
 /** Whether one of the secrets is in a finished text: as it is, as a JSON string, in base64 or URL-encoded. */
 export function findSecret(text: string, secrets: readonly string[]): boolean {

@@ -34,6 +34,7 @@ export const whoIsRight: Readonly<Record<Difference["right"], string>> = {
 export function headline({ stacks }: { stacks: readonly StackPreview[] }, show: Show = short): string {
   const worst = worstOf(stacks);
   const names = stacks.filter(({ verdict }) => verdict === worst).map(({ stack }) => stack);
+  if (stacks.length === 0) return "no stack was previewed";
   if (worst === "nothing" && names.length !== 1) return "nothing changes";
   return `${listNames(names, 1, show)}: ${titles[worst]}`;
 }

@@ -45,6 +45,8 @@ export interface Job {
   sender?: string;
   /** Nightly jobs belong to no pull request. */
   nightly?: boolean;
+  /** File name of the workflow on GitHub, job name on GitLab. Default: `preview`. */
+  workflow?: string;
 }
 
 /** By token. */
@@ -61,7 +63,7 @@ interface Reply {
 }
 interface Route {
   call: RegExp;
-  work: (request: { id: number; body: Body; author: string }) => Reply;
+  work: (request: { id: number; commit: string; body: Body; author: string }) => Reply;
 }
 
 const repository = "/repos/acme/shop";
@@ -71,7 +73,8 @@ const missing: Reply = { status: 404, body: { message: "Not Found" } };
 export class StandInForge {
   readonly comments: Item[] = [];
   readonly issues: Item[] = [];
-  readonly statuses: { state: string; description: string; url: string }[] = [];
+  /** Oldest first. */
+  readonly statuses: { name: string; commit: string; state: string; description: string; url: string }[] = [];
   /** Lines that GitLab has carried out. */
   readonly carriedOut: string[] = [];
   /** Calls that weren't reads. */
@@ -90,14 +93,26 @@ export class StandInForge {
     ...this.#shelf(this.issues, `${project}/issues`, `${project}/issues`, showOnGitlab),
     route("POST /graphql", ({ author }) => ({ status: 200, body: { data: { viewer: { login: author } } } })),
     route("GET /user", ({ author }) => ({ status: 200, body: { id: numberOf(author) } })),
-    route(`POST ${repository}/statuses/\\w+`, ({ body }) => this.#setStatus(body, 140)),
-    route(`POST ${project}/statuses/\\w+`, ({ body }) => {
-      const again = body["state"] === "pending" && this.statuses.at(-1)?.state === "pending";
+    route(`POST ${repository}/statuses/\\w+`, ({ commit, body }) => this.#setStatus(commit, body, 140)),
+    route(`GET ${repository}/commits/\\w+/statuses`, ({ commit }) => ({
+      status: 200,
+      body: this.statuses
+        .filter((status) => status.commit === commit)
+        .map(({ name, state, description, url }) => ({ context: name, state, description, target_url: url }))
+        .toReversed(),
+    })),
+    route(`POST ${project}/statuses/\\w+`, ({ commit, body }) => {
+      const again = body["state"] === "pending" && this.latestStatuses().get(body["name"] ?? "")?.state === "pending";
       const message = "Cannot transition status via :enqueue from :pending";
-      return again ? { status: 400, body: { message } } : this.#setStatus(body, 255);
+      return again ? { status: 400, body: { message } } : this.#setStatus(commit, body, 255);
     }),
   ];
   #lastId = 100;
+
+  /** By name. */
+  latestStatuses(): Map<string, StandInForge["statuses"][number]> {
+    return new Map(this.statuses.map((status) => [status.name, status]));
+  }
 
   /** Carries a call out. */
   answer(call: string, body: Body, token: string): Reply {
@@ -107,7 +122,8 @@ export class StandInForge {
       return { status: 403, body: { message: "Resource not accessible by integration" } };
     }
     const found = this.#routes.find((each) => each.call.test(call));
-    return found?.work({ id: Number(/\d+$/.exec(call)?.[0]), body, author }) ?? missing;
+    const commit = /\b[\da-f]{40}\b/.exec(call)?.[0] ?? "";
+    return found?.work({ id: Number(/\d+$/.exec(call)?.[0]), commit, body, author }) ?? missing;
   }
 
   /** The calls on comments or issues, which are alike. */
@@ -138,9 +154,11 @@ export class StandInForge {
     ];
   }
 
-  #setStatus({ state = "", description = "", target_url: url = "" }: Body, limit: number): Reply {
+  #setStatus(commit: string, body: Body, limit: number): Reply {
+    const { context, name = context ?? "", state = "", description = "", target_url: url = "" } = body;
+    if (name.length > 255) return { status: 422, body: { message: "name is too long" } };
     if (description.length > limit) return { status: 422, body: { message: "description is too long" } };
-    this.statuses.push({ state, description, url });
+    this.statuses.push({ name, commit, state, description, url });
     return { status: 201, body: {} };
   }
 
@@ -245,6 +263,8 @@ function githubJob(url: string, folder: string, { token = "github-token", head =
     GITHUB_REPOSITORY: "acme/shop",
     GITHUB_EVENT_PATH: event,
     GITHUB_SHA: "c".repeat(40),
+    GITHUB_WORKFLOW_REF: `acme/shop/.github/workflows/${job.workflow ?? "preview"}.yml@refs/pull/7/merge`,
+    GITHUB_JOB: "preview",
     GITHUB_RUN_ID: String(job.run ?? 1),
     GITHUB_RUN_NUMBER: String(job.run ?? 1),
     GITHUB_RUN_ATTEMPT: String(job.attempt ?? 1),
@@ -266,6 +286,7 @@ function gitlabJob(url: string, { token = "gitlab-token", head = commits.head, .
     CI_API_V4_URL: url,
     CI_PROJECT_ID: "42",
     CI_PROJECT_URL: "https://gitlab.test/acme/shop",
+    CI_JOB_NAME: job.workflow ?? "preview",
     CI_PIPELINE_ID: String(job.run ?? 1),
     CI_COMMIT_SHA: "c".repeat(40),
     QUORUMKIT_GITLAB_TOKEN: token,

@@ -1,5 +1,6 @@
 /** Events as the engine writes them, for tests. */
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
+import { secretSignature, signatureKey } from "../../../../components/provider/core/values.ts";
 
 /** URN of a resource of `prod`. Types of parents stand before its own: `quorumkit:compose:ComposeCluster$docker:…`. */
 export function urnOf(types: string, name: string): string {
@@ -14,26 +15,32 @@ interface Step {
   new?: Record<string, unknown>;
   /** Paths of properties, and whether inputs differ. */
   diff?: Record<string, boolean>;
-  retained?: boolean;
+  /** Fields of the old state, such as `id`, `retainOnDelete` and `external`. */
+  was?: Record<string, unknown>;
   /** Another event than that before the step. */
   event?: "resourcePreEvent" | "resOutputsEvent";
 }
 
-export function step({ op, types, name = "it", old, diff = {}, retained, event = "resourcePreEvent", ...now }: Step) {
+/** A resource with parent types is a child of the component `shop`. */
+export function step({ op, types, name = "it", old, diff = {}, was, event = "resourcePreEvent", ...now }: Step) {
   const urn = urnOf(types, name);
-  const state = (inputs: Record<string, unknown> | undefined) =>
-    inputs && {
-      urn,
-      parent: urnOf("quorumkit:local-cluster:LocalCluster", "cluster"),
-      inputs,
-      retainOnDelete: retained,
-    };
+  const [type = "", ...parents] = types.split("$").toReversed();
+  const parent = parents.length === 0 ? "" : urnOf(parents.toReversed().join("$"), "shop");
+  const custom = !/(?:Cluster|Component)$/.test(type);
+  const state = (inputs: Record<string, unknown> | undefined, more?: object) =>
+    inputs && { urn, type, parent, custom, id: "id", inputs, ...more };
   const detailedDiff = Object.fromEntries(
     Object.entries(diff).map(([path, inputDiff]) => [path, { diffKind: "update", inputDiff }]),
   );
   return {
-    [event]: { metadata: { op, urn, old: state(old), new: state(now.new), detailedDiff } },
+    [event]: { metadata: { op, urn, old: state(old, was), new: state(now.new), detailedDiff } },
   } as unknown as EngineEvent;
+}
+
+/** A secret as events have it, or with its value as `pulumi stack export --show-secrets` has it. */
+export function secret(value?: unknown): Record<string, string> {
+  const content = value === undefined ? { ciphertext: "[secret]" } : { plaintext: JSON.stringify(value) };
+  return { [signatureKey]: secretSignature, ...content };
 }
 
 export function said(severity: string, message: string, urn = urnOf("pulumi:pulumi:Stack", "infra-prod")): EngineEvent {

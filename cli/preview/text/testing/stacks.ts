@@ -22,7 +22,7 @@ export function stackPreview(given: Partial<StackPreview> = {}): StackPreview {
 }
 
 export function previewOf(stacks: StackPreview[], given: Partial<Preview> = {}): Preview {
-  return { version: 1, commits: { head: "", base: "" }, stacks, untouched: [], ...given };
+  return { version: 1, commits: { head: "", base: "" }, stacks, untouched: [], skipped: [], ...given };
 }
 
 /** One that has this text in all its places. */

@@ -1,0 +1,19 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { judgeEvents } from "./judge.ts";
+import { step } from "./testing/events.ts";
+
+test("the deletion of every resource that the kit's clusters have is judged by a rule", () => {
+  const list = readFileSync(join(import.meta.dirname, "../../../toolchain/resource-list/resources.txt"), "utf8");
+  const clusters = list.split(/\n\n/).map((block) => [...block.matchAll(/^\s*orders(-\S+)\s+(\S+)$/gm)]);
+  assert.ok(clusters.flat().length > 100);
+  for (const resources of clusters) {
+    const events = resources.map(([, suffix, types = ""]) =>
+      step({ op: "delete", types, name: `shop${suffix}`, old: {} }),
+    );
+    const { verdict, reason } = judgeEvents(events, false);
+    assert.notEqual(verdict, "unknown", reason);
+  }
+});

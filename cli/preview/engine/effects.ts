@@ -1,0 +1,154 @@
+/** What steps do besides changing nodes. A step is harmless only if a rule here says so. Pure. */
+import { mapAt } from "@quorumkit/schema";
+import { assessDeletion, isOwned, workloadTypes } from "../../../toolchain/deletion.mjs";
+import { readProperty, storedData } from "../../../toolchain/stored-data.mjs";
+import { listed } from "../clusters.ts";
+import { doubts, type Finding, type Verdict } from "../report.ts";
+import { describeStep, isRemoval, kindOf, type Step } from "./steps.ts";
+
+/** A verdict, and the sentence that introduces the resources. */
+type Effect = readonly [Verdict, string];
+
+/** The findings for the steps that change something. The fates of nodes already account for the `explained` ones. */
+export function effectsOf(changing: readonly Step[], explained: ReadonlySet<Step>): Finding[] {
+  const effects = changing.flatMap((step) => {
+    const effect = hookEffect(step) ?? (explained.has(step) ? undefined : effectOf(step));
+    return effect === undefined ? [] : [{ verdict: effect[0], sentence: effect[1], resource: describeStep(step) }];
+  });
+  const findings = [...Map.groupBy(effects, ({ sentence }) => sentence)].map(([sentence, group]): Finding => {
+    return {
+      verdict: group[0]?.verdict ?? "unknown",
+      reason: `${sentence}: ${listed(group.map(({ resource }) => resource))}.`,
+    };
+  });
+  return [...dataLoss(changing), ...findings];
+}
+
+/** The same rules as for `quorumkit stop`. The preview may run on a different host than the nodes. */
+function dataLoss(changing: readonly Step[]): Finding[] {
+  const removed = changing.filter(isRemoval).flatMap(({ recorded, retained }) => {
+    return recorded === undefined ? [] : [{ ...recorded, retainOnDelete: retained }];
+  });
+  const { deleted, unknown } = assessDeletion(removed, () => true);
+  const locations = [...deleted.map(({ location }) => location), ...changing.filter(deletesClaims).map(describeClaims)];
+  const loss: Finding = { verdict: "deletes-data", reason: `This data is deleted: ${listed(locations)}.` };
+  return [...(locations.length > 0 ? [loss] : []), ...doubts(unknown)];
+}
+
+/** The kit keeps the volumes of pods that a scale-down removes, but an override can change that. */
+function deletesClaims({ old, new: now, recorded, changes }: Step): boolean {
+  // If the spec is a secret, the direction of the scaling is not visible.
+  const [before = Infinity, after = 0] = [old, now].map(
+    (inputs) => mapAt(inputs, "spec")["replicas"] as number | undefined,
+  );
+  const shrinks = changes.some(({ path }) => path === "spec.replicas") && after < before;
+  return (
+    shrinks &&
+    readProperty(recorded?.inputs, ["spec", "persistentVolumeClaimRetentionPolicy", "whenScaled"]).value === "Delete"
+  );
+}
+
+function describeClaims(step: Step): string {
+  return `the volumes of the pods that ${describeStep(step)} removes`;
+}
+
+function hookEffect({ recorded }: Step): Effect | undefined {
+  const hooks = Object.values(mapAt(recorded, "resourceHooks")).flat();
+  return hooks.length > 0 ? ["unknown", "These resources have hooks, which can run any code"] : undefined;
+}
+
+const unpredictable: Effect = ["unknown", "The effect of the change to these resources is not known"];
+
+function effectOf(step: Step): Effect | undefined {
+  const { becomes, retained, recorded } = step;
+  if (becomes === "other") return ["unknown", "This release does not know the operation that Pulumi plans for"];
+  if (becomes === "import") return ["hot", "These resources are imported into the state"];
+  const holdsData = recorded !== undefined && storedData(recorded)?.length !== 0;
+  if (becomes === "delete" && retained) {
+    return isOwned(step) && !workloadTypes.test(step.type)
+      ? undefined
+      : ["hot", "These resources are only removed from the state, and remain unmanaged"];
+  }
+  if (!isOwned(step))
+    return ["unknown", "These resources are not the kit's, so the effect of their change is not known"];
+  if (becomes === "create") return undefined;
+  if (becomes === "replace" && retained && holdsData) {
+    return ["unknown", "These resources are replaced with empty ones, and their data stays behind"];
+  }
+  const rule = rules.find(({ kinds, names }) => kinds.includes(kindOf(step.type)) && names?.test(step.name) !== false);
+  if (rule === undefined) return unpredictable;
+  return isRemoval(step) ? rule.removal : rule.update?.(step.changes.map(({ path }) => path));
+}
+
+/** The effects of changing a resource of the kit. The first matching rule applies, and an effect that it omits is harmless. */
+interface Rule {
+  kinds: readonly string[];
+  names?: RegExp;
+  update?: (paths: readonly string[]) => Effect | undefined;
+  /** Of a deletion or replacement. Data loss is found separately. */
+  removal?: Effect;
+}
+
+/** An update that is harmless only if all changed paths match. */
+function only(harmless: RegExp): NonNullable<Rule["update"]> {
+  return (paths) => (paths.length > 0 && paths.every((path) => harmless.test(path)) ? undefined : unpredictable);
+}
+
+const kindsOf = (provider: string, kinds: string): string[] => kinds.split(" ").map((kind) => `${provider}:${kind}`);
+const outage: Effect = [
+  "interrupts-writes",
+  "Clients cannot reach the cluster while these resources are deleted or replaced",
+];
+const failedRequests: Effect = ["restarts-nodes", "Requests fail while these resources are deleted or replaced"];
+
+const rules: readonly Rule[] = [
+  {
+    // Checks, credentials and config. If a change to them affects nodes, the steps of the nodes show it.
+    kinds: [
+      ...kindsOf(
+        "quorumkit",
+        "BootstrapCheck ClusterCertificates ClusterMembers ClusterPlace ClusterPreflight DockerHost",
+      ),
+      ...kindsOf("quorumkit", "FixedOptions LeaderLast MembersReady NodeReady RandomToken"),
+      ...kindsOf("quorumkit", "ServiceAddress ServiceFiles ServiceReady"),
+      ...kindsOf(
+        "kubernetes",
+        "Certificate ConfigMap CronJob HorizontalPodAutoscaler NetworkPolicy PodDisruptionBudget",
+      ),
+      ...kindsOf("kubernetes", "PodMonitor PrometheusRule Secret ServiceAccount ServiceMonitor VerticalPodAutoscaler"),
+      ...kindsOf("kubernetes", "ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding"),
+      "docker:RemoteImage",
+    ],
+  },
+  // Reverting a manual change can do whatever that change did.
+  { kinds: ["quorumkit:DriftRepair"], update: only(/^(?:objects|connection)\b/) },
+  {
+    kinds: ["docker:Container", ...kindsOf("kubernetes", "StatefulSet Service")],
+    names: /-(?:prometheus|alertmanager|grafana|node-exporter|nginx-exporter)(?:-service)?$/,
+  },
+  {
+    kinds: ["docker:Volume", ...kindsOf("kubernetes", "Namespace PersistentVolumeClaim")],
+    update: only(/^(?:metadata\.(?:labels|annotations)|spec\.resources)\b/),
+  },
+  { kinds: ["docker:Container", "kubernetes:Deployment"], names: /-load-balancer$/, removal: outage },
+  { kinds: ["docker:Container"], names: /-ollama$/, removal: failedRequests },
+  { kinds: ["docker:Network"], update: () => unpredictable, removal: outage },
+  {
+    kinds: ["kubernetes:StatefulSet"],
+    names: /-gateways$/,
+    update: (paths) =>
+      paths.some((path) => path.startsWith("spec.template"))
+        ? ["rolls-nodes", "Gateways restart one at a time"]
+        : only(/^(?:metadata|spec\.replicas|spec\.persistentVolumeClaimRetentionPolicy)\b/)(paths),
+    removal: failedRequests,
+  },
+  { kinds: ["kubernetes:StatefulSet"], names: /-nodes$/, update: () => unpredictable, removal: outage },
+  // An annotation can make a cloud provider recreate its load balancer with a different address.
+  {
+    kinds: kindsOf("kubernetes", "Service Ingress"),
+    names: /-(?:public|ingress|voter-\d+)$/,
+    update: only(/^metadata\.(?:labels\b|annotations\["pulumi\.com\/)/),
+    removal: outage,
+  },
+  { kinds: ["kubernetes:Service"], update: only(/^(?:metadata|spec\.ports)\b/), removal: outage },
+];
