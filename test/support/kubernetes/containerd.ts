@@ -74,6 +74,12 @@ export async function importImages(machine: Machine, file: string): Promise<void
   await machine.run(["ctr", "--address", containerdSocket, "--namespace", "k8s.io", "images", "import", file]);
 }
 
+/** Gives an image a second name, as if it were a new release. */
+export async function tagImage(machine: Machine, image: string, name: string): Promise<void> {
+  const qualified = [image, name].map((each) => (/^[^/]+\.[^/]+\//.test(each) ? each : `docker.io/${each}`));
+  await machine.run(["ctr", "--address", containerdSocket, "--namespace", "k8s.io", "images", "tag", ...qualified]);
+}
+
 function configText(data: string, networks: string): string {
   return `version = 2
 root = "${data}"
