@@ -1091,7 +1091,7 @@ export interface InferenceArgs {
 export interface InferenceBackendsItemArgs {
   /** Name of the model server on this node. A change is applied: hot. Since 0.1.0. */
   name: Input<string>;
-  /** Where it is reached. On a loopback address it is reached through its node; any other address is called by every node itself. A change is applied: hot. Since 0.1.0. */
+  /** Where it is reached. A path is a prefix of every request. On a loopback address it is reached through its node; any other address is called by every node itself. A change is applied: hot. Since 0.1.0. */
   url: Input<string>;
   /** Share of the requests it gets. Default: 1. Range: 1 to 100. A change is applied: hot. Since 0.1.0. */
   weight?: Input<number>;

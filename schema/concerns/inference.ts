@@ -26,7 +26,7 @@ const backend = section(
     name: option(dnsLabel(), { description: "Name of the model server on this node.", example: "local", ...kit }),
     url: option(httpUrl(), {
       description:
-        "Where it is reached. On a loopback address it is reached through its node; any other address is called by every node itself.",
+        "Where it is reached. A path is a prefix of every request. On a loopback address it is reached through its node; any other address is called by every node itself.",
       example: "http://127.0.0.1:11434",
       ...kit,
     }),

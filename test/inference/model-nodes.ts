@@ -10,6 +10,8 @@ import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime
 import { addressOf, runTestPeer, testToken, type TestPeer } from "../../node-runtime/p2p/test-support.ts";
 import type { Store } from "../../node-runtime/store/store.ts";
 import { ClusterFleet, type LiveFleet } from "../../node-runtime/workloads/inference/fleet/fleet.ts";
+import { jsonFetcher } from "../../node-runtime/workloads/inference/fleet/ask.ts";
+import { BackendClient } from "../../node-runtime/workloads/inference/proxy/backend-client.ts";
 import { createModelKeeping, type ModelKeeping } from "../../node-runtime/workloads/inference/models/index.ts";
 import { inferenceSettings } from "../../node-runtime/workloads/inference/settings.ts";
 import { startOllama, type RunningOllama } from "../support/ollama/ollama.ts";
@@ -58,18 +60,20 @@ export async function startModelNode(
       if (route.config?.peers === true) admitSignedRequests(route, gate);
     });
     let url = "";
+    const client = new BackendClient({
+      authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
+      tls: () => Promise.resolve({ minVersion: "TLSv1.2" }),
+    });
     const fleet = new ClusterFleet({
       ...{ nodeId, store, metrics, log, now: Date.now },
       settings: () => settings,
       nodeUrl: () => url,
+      fetchJson: jsonFetcher(client),
     });
     const keeping = createModelKeeping({
       ...{ nodeId, dataDirectory: directory, fleet, store, metrics, log, now: Date.now },
       settings: () => settings,
-      peers: {
-        authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
-        tls: () => Promise.resolve({ minVersion: "TLSv1.2" }),
-      },
+      client,
       p2p: () => peer.p2p,
       p2pEnabled: () => true,
       retryMilliseconds: parseDuration("200ms"),
@@ -83,6 +87,7 @@ export async function startModelNode(
     const end = async (): Promise<void> => {
       await keeping.stop();
       await fleet.stop();
+      await client.close();
       await app.close();
     };
     return {

@@ -3,36 +3,41 @@ import { p2pRuns, parseSize } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
-import { registerInferenceApi, type InferenceApi } from "./api/index.ts";
+import { registerInferenceApi } from "./api/index.ts";
+import { jsonFetcher } from "./fleet/ask.ts";
 import { ClusterFleet } from "./fleet/fleet.ts";
 import { checkInference, describeInference, healingOf, type HealthParts } from "./health.ts";
 import { InferenceMetrics, registerServerMetrics } from "./metrics.ts";
 import { ModelServer } from "./model-server/model-server.ts";
 import { createModelKeeping } from "./models/index.ts";
 import { knock } from "./proxy/attempt.ts";
+import { BackendClient } from "./proxy/backend-client.ts";
 import { Figures, followRequests } from "./figures.ts";
 import { inferenceRoutes } from "./routes.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
 import { inferenceSettings, nodeUrlOf } from "./settings.ts";
-import type { Backend } from "./types.ts";
 
 export function createInferenceWorkload(context: WorkloadContext): Workload {
   const { nodeId, config, store, metrics, log, peers, quotas, now, p2p } = context;
   const dataDirectory = config().storage.dataDir;
   const settings = liveSettings(config, inferenceSettings);
-  const apis: InferenceApi[] = [];
+  const client = new BackendClient(peers);
   const fleet = new ClusterFleet({
     ...{ nodeId, settings, store, metrics, log, now },
     nodeUrl: () => nodeUrlOf(config()),
-    probeThroughNode: (backend, signal) => probe(apis[0], backend, signal),
+    fetchJson: jsonFetcher(client),
+    probeThroughNode: (backend, signal) => knock(client, backend, signal),
+  });
+  fleet.onChange(() => {
+    client.retain(fleet.list());
   });
   const scheduler = new RequestScheduler({ fleet, settings, metrics, now });
   const requests = new InferenceMetrics(metrics, () => settings().genAiMetrics);
   const figures = new Figures(now);
   followRequests(figures, requests);
   const keeping = createModelKeeping({
-    ...{ nodeId, dataDirectory, settings, fleet, store, peers, p2p, metrics, log, now },
-    p2pEnabled: () => p2pRuns(config()),
+    ...{ nodeId, dataDirectory, settings, fleet, store, client, p2p, metrics, log, now },
+    p2pEnabled: () => peers !== undefined && p2pRuns(config()),
   });
   const restarted = registerServerMetrics(metrics);
   const modelServer = settings().modelServer.managed
@@ -67,31 +72,23 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
       scheduler.stop();
       await keeping.stop();
       await fleet.stop();
-      await Promise.all(apis.map((api) => api.stop()));
+      await client.close();
       await modelServer?.stop();
     },
     routes: (app: FastifyInstance) => {
       inferenceRoutes(app, { fleet, scheduler, figures, wantedCopies: (model) => keeping.wanted().get(model) ?? 0 });
       keeping.routes(app);
-      apis.push(
-        registerInferenceApi(app, {
-          ...{ nodeId, scheduler, fleet, settings, metrics: requests, quotas, peers, log, now },
-          largestBlobBytes: () => parseSize(config().storage.maxSize),
-          enter: (name, runner) => fleet.enter(name, runner),
-          onLoad: (backend, load) => fleet.find(backend)?.reportLoad(load),
-          forget: (model) => keeping.forget(model),
-          remember: (model) => keeping.remember(model),
-        }),
-      );
+      registerInferenceApi(app, {
+        ...{ nodeId, scheduler, fleet, settings, metrics: requests, quotas, client, log, now },
+        largestBlobBytes: () => parseSize(config().storage.maxSize),
+        enter: (name, runner) => fleet.enter(name, runner),
+        onLoad: (backend, load) => fleet.find(backend)?.reportLoad(load),
+        forget: (model) => keeping.forget(model),
+        remember: (model) => keeping.remember(model),
+      });
     },
     healing: healingOf(nodeId, fleet, modelServer),
     health: () => Promise.resolve(checkInference(health)),
     activity: () => Promise.resolve(describeInference(health)),
   };
-}
-
-/** Asks a backend by way of its node whether it is there. */
-async function probe(api: InferenceApi | undefined, backend: Backend, signal: AbortSignal): Promise<void> {
-  if (api === undefined) throw new Error("the API of this node is not up yet");
-  await knock(api.client, backend, signal);
 }

@@ -18,10 +18,11 @@ import { Metrics } from "../../metrics/metrics.ts";
 import { recordingLog } from "../../node/test-support.ts";
 import type { Store } from "../../store/store.ts";
 import type { PeerWays } from "../workload.ts";
-import { registerInferenceApi, type InferenceApi } from "./api/index.ts";
+import { registerInferenceApi } from "./api/index.ts";
 import { catalogOf } from "./fleet/catalog.ts";
 import { modelKey, withTag } from "./model-name.ts";
 import { InferenceMetrics } from "./metrics.ts";
+import { BackendClient } from "./proxy/backend-client.ts";
 import { NoBackendError, UnknownModelError } from "./scheduling/errors.ts";
 import { liveSettings } from "../live-settings.ts";
 import { inferenceSettings } from "./settings.ts";
@@ -216,7 +217,6 @@ export interface GatewayOptions {
 export interface Gateway {
   url: string;
   app: FastifyInstance;
-  api: InferenceApi;
   fleet: TestFleet;
   scheduler: TestScheduler;
   metrics: Metrics;
@@ -279,10 +279,11 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   const left: Outcome[] = [];
   const kept: string[] = [];
   let entered = 0;
-  const api = registerInferenceApi(app, {
+  const client = new BackendClient(signer === undefined ? undefined : peerWays(signer));
+  registerInferenceApi(app, {
     ...{ nodeId, scheduler, fleet, metrics: requests, quotas, log, now },
     settings: liveSettings(() => config, inferenceSettings),
-    peers: signer === undefined ? undefined : peerWays(signer),
+    client,
     largestBlobBytes: () => 1_000_000,
     enter: () => {
       if (entered >= places) return undefined;
@@ -305,11 +306,11 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   });
   const url = await app.listen({ port: 0, host: "127.0.0.1" });
   test.after(async () => {
-    await api.stop();
+    await client.close();
     app.server.closeAllConnections();
     await app.close();
   });
-  return { url, app, api, fleet, scheduler, metrics, requests, quotas, records, loads, left, kept, serving };
+  return { url, app, fleet, scheduler, metrics, requests, quotas, records, loads, left, kept, serving };
 }
 
 function readConfig(wire: Record<string, unknown>): NodeConfig {

@@ -2,10 +2,9 @@
 import type { FastifyInstance } from "fastify";
 import type { Logger } from "pino";
 import type { Quotas } from "../../../http/access/quotas.ts";
-import type { PeerWays } from "../../workload.ts";
 import type { LiveFleet } from "../fleet/fleet.ts";
 import type { InferenceMetrics } from "../metrics.ts";
-import { BackendClient, Pools } from "../proxy/backend-client.ts";
+import type { BackendClient } from "../proxy/backend-client.ts";
 import type { RelayParts } from "../proxy/request.ts";
 import { Watch } from "../proxy/watch.ts";
 import type { InferenceSettings } from "../settings.ts";
@@ -21,8 +20,7 @@ export interface InferenceApiParts {
   settings: () => InferenceSettings;
   metrics: InferenceMetrics;
   quotas: Pick<Quotas, "hasLeft" | "spend" | "resetsAt">;
-  /** Undefined for a node without a join token. */
-  peers: PeerWays | undefined;
+  client: BackendClient;
   log: Logger;
   /** Milliseconds since the epoch. */
   now: () => number;
@@ -40,28 +38,18 @@ export interface InferenceApiParts {
 
 /** What the routes work with. */
 export interface ApiParts extends InferenceApiParts {
-  client: BackendClient;
   relay: RelayParts;
 }
 
-/** The API, and what it holds. */
-export interface InferenceApi {
-  /** Sends requests to backends, for other parts of the workload. */
-  readonly client: BackendClient;
-  /** Ends every connection to backends. */
-  stop: () => Promise<void>;
-}
-
-/** Adds the routes. Connections to backends that are no longer in the fleet are let go of. */
-export function registerInferenceApi(app: FastifyInstance, given: InferenceApiParts): InferenceApi {
-  const { peers, fleet, settings, scheduler, metrics, quotas, log, onLoad } = given;
-  const pools = new Pools(peers?.tls);
-  const client = new BackendClient(pools, peers);
+/** Adds the routes. */
+export function registerInferenceApi(app: FastifyInstance, given: InferenceApiParts): void {
+  const { client, fleet, settings, scheduler, metrics, quotas, log, onLoad } = given;
   const watch = new Watch();
   const relay = { scheduler, fleet, client, settings, metrics, watch, quotas, log, onLoad };
-  const parts: ApiParts = { ...given, client, relay };
-  const forget = fleet.onChange(() => {
-    pools.retain(new Set(fleet.list().flatMap(({ url, nodeUrl }) => [url, nodeUrl])));
+  const parts: ApiParts = { ...given, relay };
+  app.addHook("onClose", (_app, done) => {
+    watch.stop();
+    done();
   });
   void app.register(ollamaRoutes(parts));
   void app.register((scope) => openAiRoutes(scope, parts));
@@ -71,12 +59,4 @@ export function registerInferenceApi(app: FastifyInstance, given: InferenceApiPa
       done();
     });
   }
-  return {
-    client,
-    stop: async () => {
-      forget();
-      watch.stop();
-      await pools.close();
-    },
-  };
 }

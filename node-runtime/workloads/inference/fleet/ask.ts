@@ -1,16 +1,16 @@
 /** The questions about its health and models that a model server is asked. */
-import { Agent, request } from "undici";
 import { z } from "zod";
 import { connectionReason, readLimited } from "../../../common/calls.ts";
 import { modelKey, withTag } from "../model-name.ts";
+import type { BackendClient } from "../proxy/backend-client.ts";
 import type { ModelCopy } from "../types.ts";
 import type { LiveBackend } from "./live-backend.ts";
 
 /** An answer is small; a larger one comes from something else. */
 const maximumAnswerBytes = 16 * 1024 * 1024;
 
-/** GET of a URL. @throws where there is no answer with status 200 and JSON in it */
-export type FetchJson = (url: string, signal: AbortSignal) => Promise<unknown>;
+/** GET of a path of the backend at `url`. @throws where there is no answer with status 200 and JSON in it */
+export type FetchJson = (url: string, path: string, signal: AbortSignal) => Promise<unknown>;
 
 /** What a model server says of itself. */
 interface BackendAnswer {
@@ -54,7 +54,7 @@ const processesAnswer = z.object({
 /** Asks for version, models, and which of them are loaded. @throws WrongAnswerError; what `fetchJson` throws */
 export async function askBackend(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<BackendAnswer> {
   const ask = async <Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.output<Schema>> => {
-    const answer = schema.safeParse(await fetchJson(pathOf(url, path), signal));
+    const answer = schema.safeParse(await fetchJson(url, path, signal));
     if (!answer.success) throw new WrongAnswerError(`${path} is not answered as Ollama does`);
     return answer.data;
   };
@@ -84,33 +84,25 @@ export async function askBackend(fetchJson: FetchJson, url: string, signal: Abor
 
 /** Asks only whether it is there. @throws as {@link askBackend} */
 export async function askVersion(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<void> {
-  const answer = versionAnswer.safeParse(await fetchJson(pathOf(url, "/api/version"), signal));
+  const answer = versionAnswer.safeParse(await fetchJson(url, "/api/version", signal));
   if (!answer.success) throw new WrongAnswerError("/api/version is not answered as Ollama does");
 }
 
-/**
- * Health questions over connections of their own, new each time: those of requests may all be busy, and one that was kept
- * may have been closed without harm. `close` ends them.
- */
-export function healthClient(): { fetchJson: FetchJson; close: () => Promise<void> } {
-  const agent = new Agent({ pipelining: 0 });
-  return {
-    fetchJson: async (url, signal) => {
-      const { statusCode, body } = await request(url, { dispatcher: agent, signal });
-      const text = await readLimited(
-        body as AsyncIterable<Buffer>,
-        maximumAnswerBytes,
-        () => new WrongAnswerError("its answer is larger than any Ollama's"),
-      );
-      const { pathname } = new URL(url);
-      if (statusCode !== 200) throw new WrongAnswerError(`${pathname} is answered with ${statusCode}`);
-      try {
-        return JSON.parse(text) as unknown;
-      } catch {
-        throw new WrongAnswerError(`${pathname} is answered with something else than JSON`);
-      }
-    },
-    close: () => agent.destroy(),
+/** Sends health checks through the backend client. */
+export function jsonFetcher(client: BackendClient): FetchJson {
+  return async (url, path, signal) => {
+    const { statusCode, body } = await client.request(url, { method: "GET", path, signal });
+    const text = await readLimited(
+      body as AsyncIterable<Buffer>,
+      maximumAnswerBytes,
+      () => new WrongAnswerError("its answer is larger than any Ollama's"),
+    );
+    if (statusCode !== 200) throw new WrongAnswerError(`${path} is answered with ${statusCode}`);
+    try {
+      return JSON.parse(text) as unknown;
+    } catch {
+      throw new WrongAnswerError(`${path} is answered with something else than JSON`);
+    }
   };
 }
 
@@ -119,10 +111,6 @@ export function reasonOf(error: unknown, timedOut: boolean): string {
   if (timedOut) return "it did not answer in time";
   if (error instanceof WrongAnswerError) return error.message;
   return connectionReason(error) ?? "it can't be reached";
-}
-
-function pathOf(url: string, path: string): string {
-  return `${url.replace(/\/+$/, "")}${path}`;
 }
 
 // Asks backends whose breakers are open whether they are back, as soon as the breakers let them.

@@ -154,9 +154,9 @@ describe("fleets on one store", () => {
 
   it("take a server that several nodes announce for one", async (test) => {
     const store = await openTestStore(test);
-    const fetchJson = (url: string) =>
+    const fetchJson = (_url: string, path: string) =>
       Promise.resolve(
-        url.endsWith("/api/version") ? { version: "1" } : { models: url.endsWith("ps") ? [] : [tagOf("m:1")] },
+        path === "/api/version" ? { version: "1" } : { models: path === "/api/ps" ? [] : [tagOf("m:1")] },
       );
     const shared = settingsWith("http://gpu.example:11434/");
     const { fleet: one } = makeFleet(test, store, { nodeId: "node-1", settings: shared, fetchJson });
@@ -275,9 +275,9 @@ describe("a fleet", () => {
 
   it("takes all that it reaches through a node for doubtful when the node can't be reached, until it answers", async (test) => {
     const store = await openTestStore(test);
-    const fetchJson = (url: string) =>
+    const fetchJson = (_url: string, path: string) =>
       Promise.resolve(
-        url.endsWith("/api/version") ? { version: "1" } : { models: url.endsWith("ps") ? [] : [tagOf("m:1")] },
+        path === "/api/version" ? { version: "1" } : { models: path === "/api/ps" ? [] : [tagOf("m:1")] },
       );
     const backends = ["a", "b"].map((name, index) => ({ name, url: `http://127.0.0.1:${1_000 + index}` }));
     const there = testSettings({ backends });

@@ -7,7 +7,7 @@ import { modelKey } from "../model-name.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, Backend, BackendId, Fleet, ModelCopy, Outcome, Runner } from "../types.ts";
 import { Announcer } from "./announcer.ts";
-import { askBackend, askVersion, type FetchJson, healthClient, Probes } from "./ask.ts";
+import { askBackend, askVersion, type FetchJson, Probes } from "./ask.ts";
 import { type CatalogEntry, catalogOf } from "./catalog.ts";
 import { Directory, Drains, mergeBackends } from "./directory.ts";
 import { registerFleetMetrics } from "../metrics.ts";
@@ -36,8 +36,7 @@ export interface FleetOptions {
   metrics: Metrics;
   log: Pick<Logger, "info" | "warn">;
   now: () => number;
-  /** Default: undici, with connections of its own. */
-  fetchJson?: FetchJson;
+  fetchJson: FetchJson;
   /**
    * Asks a backend through its node; rejects where there is no answer. Without it the probe of a half-open breaker is a
    * request of a client.
@@ -83,8 +82,6 @@ export class ClusterFleet implements LiveFleet {
   readonly #drains: Drains;
   readonly #probes: Probes;
   readonly #events: BackendEvents;
-  readonly #fetchJson: FetchJson;
-  readonly #client: ReturnType<typeof healthClient> | undefined;
   readonly #changeListeners = new Set<() => void>();
   readonly #roomListeners = new Set<(backend: LiveBackend) => void>();
   /** By key; also those that have left the list a while ago. */
@@ -101,8 +98,6 @@ export class ClusterFleet implements LiveFleet {
   constructor(options: FleetOptions) {
     this.#options = options;
     const { nodeId, settings, nodeUrl, store, metrics, log, now, fetchJson } = options;
-    this.#client = fetchJson === undefined ? healthClient() : undefined;
-    this.#fetchJson = fetchJson ?? this.#client?.fetchJson ?? (() => Promise.reject(new Error("no client")));
     const rebuild = () => {
       this.#rebuild();
     };
@@ -116,7 +111,7 @@ export class ClusterFleet implements LiveFleet {
       rebuild();
     };
     this.#own = new OwnBackends({
-      ...{ nodeId, settings, nodeUrl, fetchJson: this.#fetchJson },
+      ...{ nodeId, settings, nodeUrl, fetchJson },
       onChange: () => {
         this.#rebuild();
         this.#announcer.refresh();
@@ -242,7 +237,6 @@ export class ClusterFleet implements LiveFleet {
     // Without a quorum it can't be said; then the lease ends by itself.
     await Promise.race([this.#announcer.withdraw(), delay(withdrawMilliseconds, undefined, { ref: false })]);
     await Promise.all([this.#own.stop(), this.#directory.stop(), this.#drains.stop()]);
-    await this.#client?.close();
   }
 
   #followConfig(): void {
@@ -280,7 +274,7 @@ export class ClusterFleet implements LiveFleet {
   async #askDirectly(backend: LiveBackend): Promise<void> {
     const limit = AbortSignal.timeout(loadingMilliseconds);
     // Whether it is well is for its node and its breaker to say.
-    const answer = await askBackend(this.#fetchJson, backend.url, limit).catch(() => undefined);
+    const answer = await askBackend(this.#options.fetchJson, backend.url, limit).catch(() => undefined);
     if (answer === undefined) return;
     const loaded = new Map(answer.models.map((copy) => [copy.name, copy.loaded]));
     const models = backend.models.map((copy) => ({ ...copy, loaded: loaded.get(copy.name) ?? null }));
@@ -340,7 +334,7 @@ export class ClusterFleet implements LiveFleet {
   async #probe(backend: LiveBackend, signal: AbortSignal): Promise<boolean> {
     if (backend.local) return (await this.#own.ask(backend.name)) === true;
     const limited = AbortSignal.any([signal, AbortSignal.timeout(probeMilliseconds)]);
-    if (backend.via === "direct") await askVersion(this.#fetchJson, backend.url, limited);
+    if (backend.via === "direct") await askVersion(this.#options.fetchJson, backend.url, limited);
     else await this.#options.probeThroughNode?.(backend, limited);
     return true;
   }

@@ -14,7 +14,8 @@ import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import type { Store } from "../../../store/store.ts";
 import { inferenceSettings, type InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, ModelCopy, Runner } from "../types.ts";
-import type { FetchJson } from "./ask.ts";
+import { BackendClient } from "../proxy/backend-client.ts";
+import { type FetchJson, jsonFetcher } from "./ask.ts";
 import { ClusterFleet, type FleetOptions, type LiveFleet } from "./fleet.ts";
 import { LiveBackend, type BackendEvents } from "./live-backend.ts";
 
@@ -179,14 +180,16 @@ export function makeFleet(
 ): { fleet: LiveFleet; metrics: Metrics; stop: () => Promise<void> } {
   const metrics = new Metrics("ollama_");
   const { nodeId, probeThroughNode, ...rest } = options;
+  const client = new BackendClient(undefined);
   const fleet = new ClusterFleet({
     now: Date.now,
+    fetchJson: jsonFetcher(client),
     ...{ nodeId, store, metrics, nodeUrl: () => `http://${nodeId}:8080`, log: pino({ level: "silent" }) },
     ...rest,
     ...(probeThroughNode === undefined ? {} : { probeThroughNode }),
   });
   let stopped: Promise<void> | undefined;
-  const stop = () => (stopped ??= fleet.stop());
+  const stop = () => (stopped ??= fleet.stop().then(() => client.close()));
   test.after(stop);
   return { fleet, metrics, stop };
 }

@@ -3,7 +3,7 @@ import { lstat, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/pr
 import { dirname, join } from "node:path";
 import { z } from "zod";
 import type { P2pView } from "../../../p2p/view.ts";
-import type { PeerWays } from "../../workload.ts";
+import type { BackendClient } from "../proxy/backend-client.ts";
 import { hasBlob, type Layer, layersOf, placeBlob, placeManifest, removeLink } from "./files.ts";
 import { askManifest, type FoundManifest } from "./offers.ts";
 import { freeBytes, reservedBytes } from "./room.ts";
@@ -72,7 +72,7 @@ interface CopyRequest {
 }
 
 interface CopyDeps {
-  peers: PeerWays;
+  client: BackendClient;
   p2p: () => Pick<P2pView, "fetchBlock">;
   /** Where peer-to-peer puts blocks: `<data_dir>/blocks`. */
   blocksDirectory: string;
@@ -118,7 +118,7 @@ export async function copyByBlocks(request: CopyRequest, deps: CopyDeps, signal:
 /** From the first source that has it. The blocks may come from any of those that were asked, this one first. */
 async function manifestFrom(
   { model, digest, sources }: CopyRequest,
-  { peers }: CopyDeps,
+  { client }: CopyDeps,
   signal: AbortSignal,
 ): Promise<FoundManifest & { providers: readonly string[] }> {
   const failures: string[] = [];
@@ -127,7 +127,7 @@ async function manifestFrom(
   for (const { nodeId, nodeUrl } of sources) {
     try {
       // Whoever is asked has its blobs as blocks from then on.
-      const manifest = await askManifest(peers, { nodeUrl, model, digest }, signal);
+      const manifest = await askManifest(client, { nodeUrl, model, digest }, signal);
       found ??= manifest;
       providers.push(nodeId);
     } catch (error) {

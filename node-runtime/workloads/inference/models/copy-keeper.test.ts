@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { recordingLog, temporaryDirectory } from "../../../node/test-support.ts";
 import { openTestStore } from "../../tasks/test-support.ts";
+import { BackendClient } from "../proxy/backend-client.ts";
 import type { ModelCopy } from "../types.ts";
 import { BlockOffers } from "./offers.ts";
 import { CopyKeeper } from "./copy-keeper.ts";
@@ -74,9 +75,9 @@ async function prepare(t: TestContext, answer: (asked: Asked) => { status?: numb
     ...{ fleet, blocksDirectory, tombstones, room, offers, log },
     settings: () => testSettings(),
     own: () => own,
-    peers: undefined,
+    client: new BackendClient(undefined),
     p2p: () => ({ fetchBlock: () => Promise.reject(new Error("no blocks in this test")) }),
-    p2pEnabled: () => true,
+    p2pEnabled: () => false,
     metrics: {
       transferred: (way, outcome) => {
         outcomes.push(`${way} ${outcome}`);

@@ -4,14 +4,14 @@
  */
 import type { Logger } from "pino";
 import type { P2pView } from "../../../p2p/view.ts";
-import type { PeerWays } from "../../workload.ts";
+import type { BackendClient } from "../proxy/backend-client.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Backend, BackendId, Fleet } from "../types.ts";
 import type { BlockOffers } from "./offers.ts";
 import { clearIncoming, copyByBlocks } from "./copy-by-blocks.ts";
 import { FleetLoop, type OwnBackend, RetryTable } from "./fleet-watch.ts";
 import type { CopyMetrics } from "../metrics.ts";
-import { deleteModel, pullModel } from "./ollama-client.ts";
+import { ModelOperations } from "./operations.ts";
 import { planCopies, type CopyNeed, type CopyPlan } from "./plan.ts";
 import type { Room } from "./room.ts";
 import type { Tombstones } from "./tombstones.ts";
@@ -20,10 +20,9 @@ export interface CopyKeeperOptions {
   settings: () => InferenceSettings;
   own: () => readonly OwnBackend[];
   fleet: Fleet;
-  /** Undefined for a node without others: nothing comes by blocks. */
-  peers: PeerWays | undefined;
+  client: BackendClient;
   p2p: () => Pick<P2pView, "fetchBlock">;
-  /** Whether peer-to-peer is on: `p2p.enabled`. Off: nothing comes by blocks. */
+  /** Whether models can be copied by blocks: `p2p.enabled` is set, and the node has a join token. */
   p2pEnabled: () => boolean;
   blocksDirectory: string;
   tombstones: Tombstones;
@@ -51,6 +50,7 @@ class OtherVersionError extends Error {}
 export class CopyKeeper {
   readonly #options: CopyKeeperOptions;
   readonly #log: Logger;
+  readonly #operations: ModelOperations;
   readonly #retries: RetryTable;
   /** Since when backends don't answer. */
   readonly #silentSince = new Map<BackendId, number>();
@@ -61,6 +61,7 @@ export class CopyKeeper {
   constructor(options: CopyKeeperOptions) {
     this.#options = options;
     this.#log = options.log;
+    this.#operations = new ModelOperations(options.client);
     this.#retries = new RetryTable(options.now);
     const onError = (error: unknown): void => {
       this.#log.warn({ reason: (error as Error).message }, "copies of models can't be looked after now; tried again");
@@ -119,8 +120,8 @@ export class CopyKeeper {
   }
 
   #plan(): CopyPlan {
-    const { settings, own, fleet, room, tombstones, peers, p2pEnabled } = this.#options;
-    const byBlocks = peers !== undefined && p2pEnabled();
+    const { settings, own, fleet, room, tombstones, p2pEnabled } = this.#options;
+    const byBlocks = p2pEnabled();
     const { redundancy, pulls } = settings();
     const backends = fleet.list();
     this.#noteSilent(backends);
@@ -166,12 +167,11 @@ export class CopyKeeper {
     { sources, modelsDirectory }: CopyNeed["way"] & { kind: "blocks" },
     signal: AbortSignal,
   ): Promise<void> {
-    const { peers, p2p, blocksDirectory, metrics } = this.#options;
-    if (peers === undefined) throw new Error("this node has no join token, so it can't ask others");
+    const { client, p2p, blocksDirectory, metrics } = this.#options;
     await copyByBlocks(
       { model, digest, sources, modelsDirectory },
       {
-        peers,
+        client,
         p2p,
         blocksDirectory,
         isWanted: () => this.#plan().needs.some((other) => other.model === model && other.digest === digest),
@@ -187,12 +187,16 @@ export class CopyKeeper {
   async #pull({ backend, model, digest }: CopyNeed, signal: AbortSignal): Promise<void> {
     const { fleet, tombstones, now } = this.#options;
     const begin = now();
-    await pullModel(backend.url, model, signal);
+    await this.#operations.pull(backend.url, model, signal);
     await fleet.refresh(backend.name);
     const pulled = fleet.find(backend.id)?.models.find(({ name }) => name === model);
     const deleted = tombstones.deletedSince(model, begin);
     if (!deleted && (pulled === undefined || pulled.digest === digest)) return;
-    await deleteModel(backend.url, model, AbortSignal.any([signal, AbortSignal.timeout(deleteMilliseconds)]));
+    await this.#operations.delete(
+      backend.url,
+      model,
+      AbortSignal.any([signal, AbortSignal.timeout(deleteMilliseconds)]),
+    );
     if (deleted) throw new Error("it was deleted meanwhile");
     throw new OtherVersionError(
       `its registry has another version (${pulled?.digest ?? "none"}) than the cluster (${digest}); pull it through the gateway to have the new one everywhere`,
@@ -202,7 +206,11 @@ export class CopyKeeper {
   async #delete({ backend, model }: CopyPlan["deletions"][number], signal: AbortSignal): Promise<void> {
     const { fleet } = this.#options;
     try {
-      await deleteModel(backend.url, model, AbortSignal.any([signal, AbortSignal.timeout(deleteMilliseconds)]));
+      await this.#operations.delete(
+        backend.url,
+        model,
+        AbortSignal.any([signal, AbortSignal.timeout(deleteMilliseconds)]),
+      );
       this.#log.info({ model, backend: backend.id }, "a copy of a model that was deleted is removed");
     } catch (error) {
       this.#log.warn(

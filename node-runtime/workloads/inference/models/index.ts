@@ -5,13 +5,14 @@ import type { Metrics } from "../../../metrics/metrics.ts";
 import { blockDirectoryOf } from "../../../p2p/settings.ts";
 import type { P2pView } from "../../../p2p/view.ts";
 import type { Store } from "../../../store/store.ts";
-import type { PeerWays } from "../../workload.ts";
+import type { BackendClient } from "../proxy/backend-client.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Fleet } from "../types.ts";
 import { BlockOffers } from "./offers.ts";
 import { CopyKeeper, type CopyKeeperOptions } from "./copy-keeper.ts";
 import { registerCopyMetrics } from "../metrics.ts";
 import { ownBackends } from "./fleet-watch.ts";
+import { ModelOperations } from "./operations.ts";
 import { Preloader } from "./preloader.ts";
 import { Room } from "./room.ts";
 import { Tombstones } from "./tombstones.ts";
@@ -26,9 +27,9 @@ export interface ModelKeepingOptions extends Pick<
   settings: () => InferenceSettings;
   fleet: Fleet;
   store: Store;
-  peers: PeerWays | undefined;
+  client: BackendClient;
   p2p: () => Pick<P2pView, "fetchBlock">;
-  /** `p2p.enabled`. */
+  /** `p2p.enabled` is set, and the node has a join token. */
   p2pEnabled: () => boolean;
   metrics: Metrics;
   log: Logger;
@@ -53,7 +54,7 @@ export interface ModelKeeping {
 }
 
 export function createModelKeeping(options: ModelKeepingOptions): ModelKeeping {
-  const { nodeId, dataDirectory, settings, fleet, store, peers, p2p, p2pEnabled, log, now } = options;
+  const { nodeId, dataDirectory, settings, fleet, store, client, p2p, p2pEnabled, log, now } = options;
   const { awaitMilliseconds, retryMilliseconds, pauseMilliseconds } = options;
   const own = () => ownBackends(nodeId, settings());
   const blocksDirectory = blockDirectoryOf({ dataDir: dataDirectory });
@@ -69,14 +70,16 @@ export function createModelKeeping(options: ModelKeepingOptions): ModelKeeping {
   const offers = new BlockOffers({ own, blocksDirectory });
   const metrics = registerCopyMetrics(options.metrics, () => keeper.wanted);
   const keeper = new CopyKeeper({
-    ...{ settings, own, fleet, peers, p2p, p2pEnabled, blocksDirectory, tombstones, room, offers, log, now },
+    ...{ settings, own, fleet, client, p2p, p2pEnabled, blocksDirectory, tombstones, room, offers, log, now },
     metrics,
     ...(awaitMilliseconds === undefined ? {} : { awaitMilliseconds }),
     ...(retryMilliseconds === undefined ? {} : { retryMilliseconds }),
     ...(pauseMilliseconds === undefined ? {} : { pauseMilliseconds }),
   });
+  const operations = new ModelOperations(client);
   const preloader = new Preloader({
     ...{ settings, own, fleet, log, now },
+    load: (...request) => operations.load(...request),
     ...(pauseMilliseconds === undefined ? {} : { pauseMilliseconds }),
   });
   return {

@@ -6,13 +6,12 @@ import { lstat, mkdir, readdir, readFile, rename, rm, stat, symlink } from "node
 import { join } from "node:path";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { Agent, request } from "undici";
 import { z } from "zod";
+import { readLimited } from "../../../common/calls.ts";
 import { exists } from "../../../common/files.ts";
-import { digestOf } from "../../../cluster/peer-auth/signer.ts";
 import { ApiProblem, problemAnswers } from "../../../http/problem.ts";
-import type { PeerWays } from "../../workload.ts";
 import { withTag } from "../model-name.ts";
+import type { BackendClient } from "../proxy/backend-client.ts";
 import type { OwnBackend } from "./fleet-watch.ts";
 import { blobFile, layersOf, manifestDigest, ManifestError, manifestFile } from "./files.ts";
 
@@ -134,50 +133,18 @@ const limitBytes = 1024 ** 2;
  * @throws Error where it can't be reached, refuses, or has another manifest
  */
 export async function askManifest(
-  peers: PeerWays,
+  client: BackendClient,
   { nodeUrl, model, digest }: { nodeUrl: string; model: string; digest: string },
   signal: AbortSignal,
 ): Promise<FoundManifest> {
   const path = `${manifestPath}?${new URLSearchParams({ model, digest }).toString()}`;
-  const authorization = await peers.authorize({ method: "GET", path, bodyDigest: digestOf("") });
-  const dispatcher = await agentFor(nodeUrl, peers);
-  try {
-    const { statusCode, body } = await request(new URL(path, nodeUrl), {
-      dispatcher,
-      headers: { authorization },
-      signal: AbortSignal.any([signal, AbortSignal.timeout(limitMilliseconds)]),
-    });
-    const text = await readText(body);
-    if (statusCode !== 200) throw new Error(`${nodeUrl} answered ${statusCode}: ${text.slice(0, 300)}`);
-    const answer = manifestAnswer.parse(JSON.parse(text));
-    const bytes = Buffer.from(answer.manifest, "utf8");
-    const found = manifestDigest(bytes);
-    if (found !== digest) throw new Error(`${nodeUrl} sent a manifest with digest ${found} for ${digest}`);
-    return { bytes, modifiedAt: new Date(answer.modified_at) };
-  } finally {
-    await dispatcher.close();
-  }
-}
-
-async function agentFor(nodeUrl: string, peers: PeerWays): Promise<Agent> {
-  if (!nodeUrl.startsWith("https:")) return new Agent();
-  const { ca, cert, key, minVersion } = await peers.tls();
-  return new Agent({
-    connect: {
-      minVersion,
-      ...(ca === undefined ? {} : { ca: [...ca] }),
-      ...(cert === undefined || key === undefined ? {} : { cert, key }),
-    },
-  });
-}
-
-async function readText(body: AsyncIterable<Buffer>): Promise<string> {
-  const parts: Buffer[] = [];
-  let length = 0;
-  for await (const part of body) {
-    length += part.length;
-    if (length > limitBytes) throw new Error("the answer is larger than any manifest");
-    parts.push(part);
-  }
-  return Buffer.concat(parts).toString("utf8");
+  const limited = AbortSignal.any([signal, AbortSignal.timeout(limitMilliseconds)]);
+  const { statusCode, body } = await client.getFromNode(nodeUrl, path, limited);
+  const text = await readLimited(body, limitBytes, () => new Error("the answer is larger than any manifest"));
+  if (statusCode !== 200) throw new Error(`${nodeUrl} answered ${statusCode}: ${text.slice(0, 300)}`);
+  const answer = manifestAnswer.parse(JSON.parse(text));
+  const bytes = Buffer.from(answer.manifest, "utf8");
+  const found = manifestDigest(bytes);
+  if (found !== digest) throw new Error(`${nodeUrl} sent a manifest with digest ${found} for ${digest}`);
+  return { bytes, modifiedAt: new Date(answer.modified_at) };
 }

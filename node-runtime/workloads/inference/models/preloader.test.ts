@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { recordingLog } from "../../../node/test-support.ts";
 import type { ModelCopy } from "../types.ts";
-import type { KeepAlive } from "./ollama-client.ts";
+import type { KeepAlive } from "./operations.ts";
 import { Preloader } from "./preloader.ts";
 import { backendOf, copyOf, TestFleet, testSettings } from "./test-support.ts";
 

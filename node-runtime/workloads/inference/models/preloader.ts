@@ -11,7 +11,7 @@ import { modelKey } from "../model-name.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Fleet, ModelCopy } from "../types.ts";
 import { FleetLoop, type OwnBackend } from "./fleet-watch.ts";
-import { loadModel, type KeepAlive } from "./ollama-client.ts";
+import type { KeepAlive, ModelOperations } from "./operations.ts";
 
 interface PreloaderOptions {
   settings: () => Pick<InferenceSettings, "preload" | "keepAlive" | "healthCheckInterval">;
@@ -20,8 +20,7 @@ interface PreloaderOptions {
   log: Logger;
   /** Milliseconds since the epoch. */
   now: () => number;
-  /** Replaced in tests. */
-  load?: (url: string, model: string, keepAlive: KeepAlive, signal: AbortSignal) => Promise<void>;
+  load: ModelOperations["load"];
   pauseMilliseconds?: number;
 }
 
@@ -99,7 +98,7 @@ export class Preloader {
   }
 
   async #load({ id, url }: OwnBackend, model: string, keepAlive: KeepAlive, signal: AbortSignal): Promise<void> {
-    await (this.#options.load ?? loadModel)(url, model, keepAlive, signal);
+    await this.#options.load(url, model, keepAlive, signal);
     const key = `${id}\0${model}`;
     if (keepAlive === "forever") this.#kept.add(key);
     else this.#kept.delete(key);

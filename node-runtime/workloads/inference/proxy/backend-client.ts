@@ -1,9 +1,12 @@
-/** Sends requests to backends: straight to those that every node reaches, the others by way of their node. */
+/**
+ * The only HTTP client for backends and for the nodes that own them. It keeps the path prefix of a backend's URL, and owns
+ * the connection pools and their TLS settings.
+ */
 import type { IncomingHttpHeaders } from "node:http";
 import { Readable } from "node:stream";
 import { type Dispatcher, Pool } from "undici";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
-import { digestInTurns } from "../../../cluster/peer-auth/signer.ts";
+import { digestInTurns, digestOf } from "../../../cluster/peer-auth/signer.ts";
 import type { PeerWays } from "../../workload.ts";
 import type { Backend } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
@@ -13,7 +16,10 @@ import { loadHeader } from "./failure.ts";
 
 /** Where requests for a URL go. */
 interface Destination {
+  /** Keep-alive connections, for proxied requests. */
   pool: Pool;
+  /** A new connection for each of the node's own requests, so that a stale connection cannot fail a health check. */
+  control: Pool;
   /** Comes before the path of every request; empty for a URL without a path. */
   basePath: string;
 }
@@ -29,7 +35,7 @@ interface SecureDestination extends Destination {
   checkedAt: number;
 }
 
-export class Pools {
+class Pools {
   readonly #plain = new Map<string, Destination>();
   readonly #secure = new Map<string, SecureDestination>();
   readonly #tls: (() => Promise<PeerTls>) | undefined;
@@ -60,17 +66,17 @@ export class Pools {
   /** Lets go of what is none of these any more; requests that run are finished. */
   retain(urls: ReadonlySet<string>): void {
     for (const destinations of [this.#plain, this.#secure]) {
-      for (const [url, { pool }] of destinations) {
+      for (const [url, destination] of destinations) {
         if (urls.has(url)) continue;
         destinations.delete(url);
-        closeLater(pool);
+        closeLater(destination);
       }
     }
   }
 
   /** Ends every connection, with whatever runs on it. */
   async close(): Promise<void> {
-    const pools = [...this.#plain.values(), ...this.#secure.values()].map(({ pool }) => pool);
+    const pools = [...this.#plain.values(), ...this.#secure.values()].flatMap(({ pool, control }) => [pool, control]);
     this.#plain.clear();
     this.#secure.clear();
     await Promise.all(pools.map((pool) => pool.destroy()));
@@ -83,7 +89,7 @@ export class Pools {
       known.checkedAt = performance.now();
       return known;
     }
-    if (known !== undefined) closeLater(known.pool);
+    if (known !== undefined) closeLater(known);
     const made = { ...destinationOf(url, tls), tls, checkedAt: performance.now() };
     this.#secure.set(url, made);
     return made;
@@ -93,21 +99,22 @@ export class Pools {
 function destinationOf(url: string, tls?: PeerTls): Destination {
   const { origin, pathname } = new URL(url);
   const { ca, ...rest } = tls ?? {};
+  const shared = { allowH2: false, connect: { ...rest, ...(ca === undefined ? {} : { ca: [...ca] }) } };
   const pool = new Pool(origin, {
-    allowH2: false,
+    ...shared,
     // One look a second over all requests is cheaper than timers for each of them (see watch.ts).
     headersTimeout: 0,
     bodyTimeout: 0,
     keepAliveTimeout: idleMilliseconds,
     connectTimeout: connectMilliseconds,
-    connect: { ...rest, ...(ca === undefined ? {} : { ca: [...ca] }) },
   });
-  return { pool, basePath: pathname.replace(/\/+$/, "") };
+  const control = new Pool(origin, { ...shared, pipelining: 0 });
+  return { pool, control, basePath: pathname.replace(/\/+$/, "") };
 }
 
 /** A pool that can't be closed has no connection left to lose. */
-function closeLater(pool: Pool): void {
-  pool.close().catch(() => undefined);
+function closeLater({ pool, control }: Destination): void {
+  for (const each of [pool, control]) each.close().catch(() => undefined);
 }
 
 function isSame(left: PeerTls, right: PeerTls): boolean {
@@ -153,13 +160,49 @@ class NoWayError extends Error {
   override readonly name = "NoWayError";
 }
 
+/** A request that the node sends on its own behalf, such as a health check or an automatic pull. */
+export interface ControlRequest {
+  method: "GET" | "POST" | "DELETE";
+  /** Appended to the path of the URL. */
+  path: string;
+  json?: object;
+  signal: AbortSignal;
+}
+
 export class BackendClient {
   readonly #pools: Pools;
   readonly #peers: PeerWays | undefined;
 
-  constructor(pools: Pools, peers: PeerWays | undefined) {
-    this.#pools = pools;
+  /** @param peers undefined for a node without a join token */
+  constructor(peers: PeerWays | undefined) {
+    this.#pools = new Pools(peers?.tls);
     this.#peers = peers;
+  }
+
+  /** Calls a backend directly. The caller must consume the body. @throws undici's errors */
+  request(url: string, { method, path, json, signal }: ControlRequest): Promise<Dispatcher.ResponseData> {
+    const { control, basePath } = this.#pools.direct(url);
+    const content =
+      json === undefined ? {} : { headers: { "content-type": "application/json" }, body: JSON.stringify(json) };
+    return control.request({ method, path: basePath + path, signal, ...content });
+  }
+
+  /** Sends a signed GET to another node's API. The caller must consume the body. @throws undici's errors */
+  async getFromNode(nodeUrl: string, path: string, signal: AbortSignal): Promise<Dispatcher.ResponseData> {
+    if (this.#peers === undefined) throw new NoWayError(`this node has no join token, so it cannot call ${nodeUrl}`);
+    const authorization = await this.#peers.authorize({ method: "GET", path, bodyDigest: digestOf("") });
+    const { control, basePath } = await this.#pools.peer(nodeUrl);
+    return control.request({ method: "GET", path: basePath + path, signal, headers: { authorization } });
+  }
+
+  /** Closes the pools of all other backends and nodes once their requests have finished. */
+  retain(backends: readonly Backend[]): void {
+    this.#pools.retain(new Set(backends.flatMap(({ url, nodeUrl }) => [url, nodeUrl])));
+  }
+
+  /** Closes all connections and aborts their requests. */
+  close(): Promise<void> {
+    return this.#pools.close();
   }
 
   /** Whether requests for a backend go through its node, where it is wished or there is no other way. */

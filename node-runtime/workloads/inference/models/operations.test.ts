@@ -3,9 +3,12 @@ import { createServer } from "node:http";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
-import { deleteModel, loadModel, pullModel } from "./ollama-client.ts";
+import { BackendClient } from "../proxy/backend-client.ts";
+import { startStandIn } from "../test-support.ts";
+import { ModelOperations } from "./operations.ts";
 
 const never = new AbortController().signal;
+const operations = new ModelOperations(new BackendClient(undefined));
 
 /** Answers each path with a status and a text. @returns its URL, and what was asked */
 async function serve(t: TestContext, answers: Record<string, [number, string]>) {
@@ -30,7 +33,7 @@ test("a model that only embeds is loaded by an embedding of nothing", async (t) 
     "/api/generate": [400, '{"error":"\\"m\\" does not support generate"}'],
     "/api/embed": [200, "{}"],
   });
-  await loadModel(url, "m", "forever", never);
+  await operations.load(url, "m", "forever", never);
   assert.deepEqual(asked, [
     'POST /api/generate {"model":"m","keep_alive":-1,"stream":false}',
     'POST /api/embed {"model":"m","keep_alive":-1,"stream":false,"input":""}',
@@ -39,7 +42,7 @@ test("a model that only embeds is loaded by an embedding of nothing", async (t) 
 
 test("how long a model stays is said in seconds", async (t) => {
   const { url, asked } = await serve(t, { "/api/generate": [200, "{}"] });
-  await loadModel(url, "m", 300, never);
+  await operations.load(url, "m", 300, never);
   assert.deepEqual(asked, ['POST /api/generate {"model":"m","keep_alive":"300s","stream":false}']);
 });
 
@@ -49,7 +52,19 @@ test("errors are Ollama's own, whether they come at once or later", async (t) =>
     "/api/generate": [500, '{"error":"model requires more memory"}'],
     "/api/delete": [404, '{"error":"model not found"}'],
   });
-  await assert.rejects(pullModel(url, "m", never), { name: "OllamaError", message: /file does not exist/ });
-  await assert.rejects(loadModel(url, "m", 1, never), { status: 500, message: "model requires more memory" });
-  await deleteModel(url, "m", never);
+  await assert.rejects(operations.pull(url, "m", never), { name: "OllamaError", message: /file does not exist/ });
+  await assert.rejects(operations.load(url, "m", 1, never), { status: 500, message: "model requires more memory" });
+  await operations.delete(url, "m", never);
+});
+
+test("a pull fails if its stream ends without a success record", async (t) => {
+  const { url } = await serve(t, { "/api/pull": [200, '{"status":"pulling manifest"}\n'] });
+  await assert.rejects(operations.pull(url, "m", never), { message: "the pull ended without a success record" });
+});
+
+test("a pull fails if its connection is closed mid-stream", async (t) => {
+  const { url } = await startStandIn(t, (_request, response) => {
+    response.write('{"status":"pulling manifest"}\n', () => response.destroy());
+  });
+  await assert.rejects(operations.pull(url, "m", never), { name: "HTTPParserError" });
 });
