@@ -42,3 +42,8 @@ export function parseJson(text: string): unknown {
     return undefined;
   }
 }
+
+/** Appends a path to a configured URL. `new URL(path, base)` would drop the URL's own path, and so call a different server. */
+export function appendPath(base: string, path: string): string {
+  return base.replace(/\/+$/, "") + path;
+}

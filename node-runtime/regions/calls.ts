@@ -2,7 +2,7 @@
 import { rootCertificates } from "node:tls";
 import { Agent, request } from "undici";
 import type { z } from "zod";
-import { connectionReason, parseJson } from "../common/calls.ts";
+import { appendPath, connectionReason, parseJson } from "../common/calls.ts";
 
 /** `status` is undefined where nobody answered. */
 export class CallError extends Error {
@@ -71,7 +71,7 @@ export class Calls {
   }
 
   async #send({ url, path, token, method = "GET", ...call }: Call<unknown>, signal: AbortSignal | undefined) {
-    const sent = request(url.replace(/\/+$/, "") + path, {
+    const sent = request(appendPath(url, path), {
       ...{ method, dispatcher: this.#agent, signal: signal ?? null, highWaterMark: 1024 * 1024 },
       ...{ headersTimeout: call.timeoutMilliseconds, bodyTimeout: call.timeoutMilliseconds },
       headers: {

@@ -44,6 +44,12 @@ test("standby: each record has a check that asks its own region whether it is th
   assert.equal(await valueOf(result.address), "https://orders.example.com");
 });
 
+test("the health check and the address keep the path of an endpoint", async () => {
+  const { of, result } = await make({ regions: [{ ...west, endpoint: "https://west.example.com/orders/" }] });
+  assert.equal(of("r-west-check").inputs["resourcePath"], "/orders/api/v1/regions/primary");
+  assert.equal(await valueOf(result.address), "https://orders.example.com/orders");
+});
+
 test("stretched: checks ask whether a region can answer reads, where and as often as is said", async () => {
   const regions = [{ ...west, endpoint: "http://west.example.com:8080" }];
   const { of, result } = await make({

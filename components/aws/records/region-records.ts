@@ -66,7 +66,7 @@ export class RegionRecords extends pulumi.ComponentResource {
         fqdn: hostname,
         port: port === "" ? (secure ? 443 : 80) : Number(port),
         enableSni: secure,
-        resourcePath: mode === "standby" ? regionChecks.primary : regionChecks.readable,
+        resourcePath: pathPrefix(endpoint) + (mode === "standby" ? regionChecks.primary : regionChecks.readable),
         requestInterval: secondsOf(checkInterval),
         failureThreshold,
         tags: { ...tags, Name: `${host} in ${which}` },
@@ -85,7 +85,7 @@ export class RegionRecords extends pulumi.ComponentResource {
 
     const address = new URL(regions[0]?.endpoint ?? "");
     address.hostname = host;
-    this.address = onceMade(records, address.origin);
+    this.address = onceMade(records, address.origin + pathPrefix(address.href));
     this.zoneId = pulumi.output(zone.zoneId);
     this.nameServers = pulumi.output(zone.nameServers);
     this.registerOutputs({ address: this.address, zoneId: this.zoneId, nameServers: this.nameServers });
@@ -100,4 +100,9 @@ function createZone(parent: Parent<ChildName>, host: string): Zone {
 
 function secondsOf(duration: string): number {
   return Math.floor(parseDuration(duration) / 1_000);
+}
+
+/** The path of an endpoint without its trailing slash; empty if it has none. */
+function pathPrefix(endpoint: string): string {
+  return new URL(endpoint).pathname.replace(/\/+$/, "");
 }

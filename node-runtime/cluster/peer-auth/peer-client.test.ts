@@ -56,6 +56,16 @@ test("nobody there, nobody answering, and something else answering are all `unre
   }
 });
 
+test("a request keeps the path of the join address", async (t) => {
+  const paths: unknown[] = [];
+  const url = await serve(t, ({ url: path }, response) => {
+    paths.push(path);
+    response.writeHead(404).end();
+  });
+  await assert.rejects(clientOf(t).call({ ...request, url: `${url}/orders/` }), PeerUnreachableError);
+  assert.deepEqual(paths, [`/orders${request.path}`]);
+});
+
 test("a good answer that no node signed is not believed", async (t) => {
   const url = await serve(t, (_request, response) => response.end('{"node_id":"node-2"}'));
   await assert.rejects(clientOf(t).call({ ...request, url }), (error) => {

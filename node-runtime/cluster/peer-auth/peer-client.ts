@@ -3,7 +3,7 @@ import { Agent as HttpAgent, request as requestHttp, type IncomingMessage } from
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import type { Logger } from "pino";
 import type { z } from "zod";
-import { connectionReason, parseJson, readLimited } from "../../common/calls.ts";
+import { appendPath, connectionReason, parseJson, readLimited } from "../../common/calls.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import type { CertificateSet } from "../../tls/certificates.ts";
 import { Breakers, breakersEnabled } from "../breakers.ts";
@@ -111,7 +111,7 @@ export class PeerClient {
   async #send({ url, path, method, ...options }: PeerRequest<unknown>, body: string, signature: string) {
     const timeout = AbortSignal.timeout(options.timeoutMilliseconds ?? defaultTimeoutMilliseconds);
     const signal = options.signal === undefined ? timeout : AbortSignal.any([timeout, options.signal]);
-    const target = new URL(path, url);
+    const target = new URL(appendPath(url, path));
     const secure = target.protocol === "https:";
     const headers = {
       authorization: `Bearer ${signature}`,

@@ -7,7 +7,7 @@ import { readCredentials, readJoinToken } from "../../config/credentials.ts";
 import { apiUrlOf, readPeerTls } from "../../cluster/peer-auth/peer-tls.ts";
 import { digestOf, PeerSigner } from "../../cluster/peer-auth/signer.ts";
 import { urlOf } from "../../etcd/plan.ts";
-import { connectionReason, parseJson, readLimited } from "../../common/calls.ts";
+import { appendPath, connectionReason, parseJson, readLimited } from "../../common/calls.ts";
 import { planListeners } from "../../http/listeners.ts";
 
 /** A node to ask. */
@@ -94,7 +94,8 @@ export class NodeAsker {
   /** Nodes that are only named, without a config: `host:port` or a URL. */
   static ofAddresses(addresses: readonly string[], adminToken?: string): NodeAsker {
     const targets = addresses.map((address) => {
-      const url = new URL(address.includes("://") ? address : `http://${address}`).origin;
+      const { origin, pathname } = new URL(address.includes("://") ? address : `http://${address}`);
+      const url = origin + pathname.replace(/\/+$/, "");
       return { nodeId: undefined, url, gateway: false, self: false };
     });
     const agent = agentOf({});
@@ -116,7 +117,7 @@ export class NodeAsker {
     const timeout = AbortSignal.timeout(timeoutMilliseconds);
     try {
       const token = await this.#tokenFor(question, text);
-      const { statusCode, body } = await request(new URL(path, target.url), {
+      const { statusCode, body } = await request(appendPath(target.url, path), {
         method,
         dispatcher: target.self ? this.#agents.self : this.#agents.peers,
         headers: {
