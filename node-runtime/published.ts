@@ -44,6 +44,8 @@ export interface StartOptions {
   environment?: Readonly<Record<string, string | undefined>>;
   ports?: PortOverrides;
   drainNoticeMilliseconds?: number;
+  /** How long a keep-alive connection must be idle before a stopping node closes it. Default 1,000. */
+  idleGraceMilliseconds?: number;
   /** Aborts when the node is to stop, for a start that waits for other members. */
   stop?: AbortSignal;
 }

@@ -306,7 +306,7 @@ export interface ApiArgs {
   requestTimeout?: Input<string>;
   /** How long an idle client connection is kept; longer than the load balancer keeps its own. Default: "72s". Range: 1s to 1h. A change is applied: rolling. Since 0.1.0. */
   keepAliveTimeout?: Input<string>;
-  /** How long a stopping node waits for requests in flight. Default: "30s". Range: 0s to 10m. A change is applied: hot. Since 0.1.0. */
+  /** Time limit for draining on shutdown. Requests still in flight shortly before it ends get an error. Default: "30s". Range: 0s to 10m. A change is applied: hot. Since 0.1.0. */
   drainTimeout?: Input<string>;
   /** Serves the status page at /. Default: true. A change is applied: hot. Since 0.1.0. */
   statusPage?: Input<boolean>;

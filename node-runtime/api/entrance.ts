@@ -7,6 +7,7 @@ import { limitsOf } from "../http/access/holder-limits.ts";
 import type { Holder } from "../http/access/keyring.ts";
 import { OpenRequests } from "../http/access/open-requests.ts";
 import { type Quota, quotaExceeded, type Quotas } from "../http/access/quotas.ts";
+import { ActiveRequests } from "../http/active-requests.ts";
 import { Connections } from "../http/connections.ts";
 import { Deadlines, provideClientSignal } from "../http/deadlines.ts";
 import { ApiProblem, type ProblemCode } from "../http/problem.ts";
@@ -80,6 +81,8 @@ export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
   const connections = new Connections(deps.config.current.network.maxConcurrentConnections);
   const open = new OpenRequests(deps.guard, deps.now);
   const admission = new Admission(deps, open);
+  const active = new ActiveRequests();
+  app.decorate("activeRequests", active);
   app.decorateRequest("holder", null);
   app.decorateRequest("credential", null);
   app.decorateRequest("refusal", null);
@@ -103,7 +106,9 @@ export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
     const untimed = config.untimed === true;
     if (!stream) meter.started();
     const deadline = stream || untimed ? undefined : deadlines.begin(reply);
+    const entry = active.add(reply);
     reply.raw.once("close", () => {
+      active.remove(entry);
       if (!stream) meter.left();
       if (deadline !== undefined) deadlines.end(deadline);
       // Unknown paths share one series: their number has no bound.

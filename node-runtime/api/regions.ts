@@ -10,6 +10,7 @@ import { digestOfCopy } from "../regions/copied.ts";
 import { feed } from "../regions/feed.ts";
 import {
   digestForm,
+  type Line,
   type Outcome,
   overviewForm,
   positionForm,
@@ -140,7 +141,9 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         ...{ tags, summary: "Every change after a position, for a standby" },
         body: z.strictObject({ epoch: z.int(), position: positionForm.nullable() }),
-        response: linesAnswer("Changes, a JSON document on each line"),
+        response: linesAnswer(
+          "Changes, a JSON document on each line. An interrupted stream ends with a line of type error",
+        ),
       },
     },
     async ({ body }, reply) => {
@@ -151,17 +154,20 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
         throw new ApiProblem("conflict", `${settings().region} is not the primary of epoch ${body.epoch}`);
       }
       const left = new AbortController();
-      const end = (): void => {
+      reply.raw.once("close", () => {
         left.abort();
-      };
-      reply.raw.once("close", end);
-      onShutOut(reply, end);
+      });
+      onShutOut(reply, (problem) => {
+        left.abort(problem);
+      });
       const signal = AbortSignal.any([deps.drain, left.signal]);
-      const lines = async function* () {
+      const lines = async function* (): AsyncGenerator<Line, void> {
         try {
           yield* feed(store, { ...state, position }, body.position, signal);
         } catch (error) {
           if (!signal.aborted) deps.log.warn({ reason: (error as Error).message }, "the stream to a standby has ended");
+          const { message } = (signal.aborted ? signal.reason : error) as Error;
+          yield { type: "error", error: deps.drain.aborted ? "the node is shutting down" : message };
         }
       };
       return sendLines(reply, lines());
@@ -177,9 +183,14 @@ function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
   });
   const run = (reply: FastifyReply, procedure: (region: Regions["region"], say: Say) => Promise<Outcome>) => {
     const { region } = regionsOf(deps);
+    const aborted = new Promise<never>((_resolve, reject) => {
+      onShutOut(reply, ({ message }) => {
+        reject(new Error(`${message}; check the result with quorumkit regions status`));
+      });
+    });
     return sendLines(
       reply,
-      progressOf((say) => procedure(region, say), deps),
+      progressOf((say) => Promise.race([procedure(region, say), aborted]), deps),
     );
   };
   app.post(
@@ -203,9 +214,10 @@ function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
 function progressOf(work: (say: Say) => Promise<Outcome>, { log }: AppDeps): AsyncIterable<object> {
   const lines = new Readable({ objectMode: true, read: () => undefined });
   const timer = setInterval(() => lines.push({}), 1_000).unref();
+  let ended = false;
   const say = (step: string): void => {
     log.info({ step }, "regions");
-    lines.push({ step });
+    if (!ended) lines.push({ step });
   };
   void work(say)
     .then(
@@ -213,6 +225,7 @@ function progressOf(work: (say: Say) => Promise<Outcome>, { log }: AppDeps): Asy
       (error: unknown) => lines.push({ error: (error as Error).message }),
     )
     .finally(() => {
+      ended = true;
       clearInterval(timer);
       lines.push(null);
     });

@@ -185,7 +185,12 @@ function instanceOf(request: FastifyRequest): string {
 }
 
 /** States of the node, which it has logged once, and no failures of a request. */
-const unlogged: ReadonlySet<ProblemCode> = new Set<ProblemCode>(["workload-unavailable", "not-ready", "no-primary"]);
+const unlogged: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
+  "workload-unavailable",
+  "not-ready",
+  "shutting-down",
+  "no-primary",
+]);
 
 /** Sets the handlers for errors, unknown paths and wrong methods. */
 export function registerErrorHandlers(app: FastifyInstance): void {

@@ -54,6 +54,7 @@ export const problemCodes = {
   "queue-timeout": { status: 503, title: "The request waited too long for a model server" },
   maintenance: { status: 503, title: "The node is in maintenance" },
   "not-ready": { status: 503, title: "The node is not ready" },
+  "shutting-down": { status: 503, title: "The node is shutting down" },
   "no-quorum": { status: 503, title: "The node can't reach a majority of the members" },
   "no-primary": { status: 503, title: "The region is not the primary, and knows of none" },
   "store-unavailable": { status: 503, title: "The store can't take writes" },

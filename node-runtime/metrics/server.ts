@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { nodeMetrics, type NodeConfig } from "@quorumkit/schema";
 import { listenHost } from "../common/networks.ts";
 import type { OwnNames } from "../common/own-names.ts";
+import { GracefulShutdown } from "../common/graceful-shutdown.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
 import { followCertificates, secureContextOf } from "../tls/server-options.ts";
 import type { Metrics } from "./metrics.ts";
@@ -35,6 +36,9 @@ interface MetricsServerOptions {
 /** What `/metrics/fault-tolerance` holds, which is scraped beside `/metrics`, and more often. */
 const faultTolerance = Object.values(nodeMetrics).filter(({ name }) => name.startsWith("fault_tolerance_"));
 
+/** How long a scrape in flight may delay shutdown. */
+const drainMilliseconds = 2_000;
+
 /** Starts listening. */
 export async function startMetricsServer(
   metrics: Metrics,
@@ -54,6 +58,8 @@ export async function startMetricsServer(
   server.requestTimeout = 10_000;
   server.headersTimeout = 10_000;
   server.maxConnections = 64;
+  // A scrape is idempotent, so Prometheus' idle connection is not worth delaying every shutdown.
+  const shutdown = new GracefulShutdown(server, { idleGraceMilliseconds: 0 });
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
     server.listen({ host: listenHost(host), port }, () => {
@@ -64,13 +70,9 @@ export async function startMetricsServer(
   return {
     host,
     port: (server.address() as AddressInfo).port,
-    close: () =>
-      new Promise((resolve) => {
-        server.close(() => {
-          resolve();
-        });
-        server.closeAllConnections();
-      }),
+    close: async () => {
+      await shutdown.drain(drainMilliseconds);
+    },
   };
 }
 

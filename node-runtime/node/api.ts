@@ -4,6 +4,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import { buildApp } from "../api/app.ts";
 import type { AppDeps } from "../api/deps.ts";
+import { GracefulShutdown } from "../common/graceful-shutdown.ts";
 import { listen, planListeners, type PortOverrides, serverFactoryFor, startRedirect } from "../http/listeners.ts";
 
 /** The API while it listens. */
@@ -17,25 +18,29 @@ export interface RunningApi {
   app: FastifyInstance | undefined;
   /** Whether anybody is connected. */
   hasConnections: () => Promise<boolean>;
-  /** @returns whether all requests were finished in time */
-  drain: (limitMilliseconds: number) => Promise<boolean>;
+  /** Drains every listener. */
+  drain: GracefulShutdown["drain"];
 }
 
 /** Builds the apps and listens. What was opened is closed again if a later part fails. */
-export async function startApi(config: NodeConfig, deps: AppDeps, ports: PortOverrides): Promise<RunningApi> {
+export async function startApi(
+  config: NodeConfig,
+  deps: AppDeps,
+  ports: PortOverrides,
+  idleGraceMilliseconds: number,
+): Promise<RunningApi> {
   const apps: FastifyInstance[] = [];
+  const shutdowns: GracefulShutdown[] = [];
   const found: Partial<Record<"http" | "https", number>> = {};
-  let redirect: Server | undefined;
-  const closeAll = async (limitMilliseconds: number): Promise<boolean> => {
-    redirect?.close();
-    redirect?.closeAllConnections();
-    const finished = await Promise.all(apps.map((app) => drainApp(app, limitMilliseconds)));
+  const drain: RunningApi["drain"] = async (limitMilliseconds, notice) => {
+    const finished = await Promise.all(shutdowns.map((shutdown) => shutdown.drain(limitMilliseconds, notice)));
     return finished.every(Boolean);
   };
   try {
     for (const plan of planListeners(config, ports)) {
       if (plan.kind === "redirect") {
-        redirect = await startRedirect(plan, () => found.https ?? 443);
+        const redirect = await startRedirect(plan, () => found.https ?? 443);
+        shutdowns.push(new GracefulShutdown(redirect, { idleGraceMilliseconds }));
         const address = redirect.address();
         if (typeof address === "object" && address !== null) found.http = address.port;
         continue;
@@ -45,10 +50,17 @@ export async function startApi(config: NodeConfig, deps: AppDeps, ports: PortOve
         throw new Error("the certificates of api.tls are not open");
       const app = await buildApp(deps, serverFactoryFor(config, certificates));
       apps.push(app);
+      shutdowns.push(
+        new GracefulShutdown(app.server, {
+          idleGraceMilliseconds,
+          close: () => app.close(),
+          abortRequests: () => app.activeRequests.abort(),
+        }),
+      );
       found[plan.kind] = await listen(app, plan);
     }
   } catch (error) {
-    await closeAll(0);
+    await drain(0);
     throw error;
   }
   const host = reachable(config.api.host);
@@ -61,7 +73,7 @@ export async function startApi(config: NodeConfig, deps: AppDeps, ports: PortOve
       const counts = await Promise.all(apps.map((app) => connectionsOf(app.server)));
       return counts.some((count) => count > 0);
     },
-    drain: closeAll,
+    drain,
   };
 }
 
@@ -78,23 +90,4 @@ function connectionsOf(server: Server): Promise<number> {
       resolve(error === null ? count : 0);
     });
   });
-}
-
-/**
- * Closes an app. New connections are refused at once; on kept ones a last request is still answered. When the limit is
- * over, what is left is cut.
- * @returns whether everything was finished in time
- */
-async function drainApp(app: FastifyInstance, limitMilliseconds: number): Promise<boolean> {
-  let cut = false;
-  const timer = setTimeout(() => {
-    cut = true;
-    app.server.closeAllConnections();
-  }, limitMilliseconds);
-  try {
-    await app.close();
-    return !cut;
-  } finally {
-    clearTimeout(timer);
-  }
 }

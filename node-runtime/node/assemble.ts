@@ -59,6 +59,8 @@ export interface StartOptions {
   drainNoticeMilliseconds?: number;
   /** Waits out that time; a timer by default. */
   pause?: (milliseconds: number) => Promise<unknown>;
+  /** How long a keep-alive connection must be idle before a stopping node closes it. Default 1,000. */
+  idleGraceMilliseconds?: number;
   /** Aborts when the node is to stop, for a start that waits for other members. */
   stop?: AbortSignal;
   /** Told before the start begins: from then on the config can be reloaded. */
@@ -81,6 +83,7 @@ export interface NodeParts {
   stop: AbortSignal;
   ports: PortOverrides;
   drainNoticeMilliseconds: number;
+  idleGraceMilliseconds: number;
   pause: (milliseconds: number) => Promise<unknown>;
   /** What the node is in its cluster, while it finds it and after. */
   formation: Formation;
@@ -227,6 +230,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     stop: options.stop ?? new AbortController().signal,
     ports: options.ports ?? {},
     drainNoticeMilliseconds: options.drainNoticeMilliseconds ?? 0,
+    idleGraceMilliseconds: options.idleGraceMilliseconds ?? 1_000,
     pause: options.pause ?? delay,
   };
   registerNodeGauges(parts);

@@ -89,6 +89,12 @@ function regionsPhase(regions: Regions): StartPhase {
 /** Longer than any drain_timeout, which limits the drain itself. */
 const drainLimitMilliseconds = 11 * 60_000;
 
+/**
+ * Requests are aborted this long before drain_timeout ends. A target's stop_timeout has the same default, and the errors must
+ * reach their clients before the node is killed.
+ */
+const abortMarginMilliseconds = 2_000;
+
 /** In the order of the start. */
 export function phasesOf(node: NodeParts): StartPhase[] {
   return [
@@ -136,7 +142,7 @@ function apiPhase(node: NodeParts): StartPhase {
     start: async () => {
       const config = node.deps.config.current;
       const place = `API on ${config.api.host}:${node.ports.api ?? config.api.port}`;
-      node.api = await named(place, startApi(config, node.deps, node.ports));
+      node.api = await named(place, startApi(config, node.deps, node.ports, node.idleGraceMilliseconds));
     },
     // The drain comes with the phase `serving`; this is for a start that failed before it.
     stop: async () => {
@@ -217,9 +223,11 @@ function servingPhase(node: NodeParts): StartPhase {
       const notice = Math.min(node.drainNoticeMilliseconds, limit / 2);
       // A load balancer may open a connection for each request, and have none now.
       const isBalanced = !isLoopback(deps.config.current.api.host) || (await node.api?.hasConnections()) === true;
-      if (notice > 0 && isBalanced) await node.pause(notice);
-      node.drain.abort();
-      const finished = await node.api?.drain(limit);
+      const noticed = (async (): Promise<void> => {
+        if (notice > 0 && isBalanced) await node.pause(notice);
+        node.drain.abort();
+      })();
+      const finished = await node.api?.drain(limit - Math.min(abortMarginMilliseconds, limit / 4), noticed);
       if (finished === false) deps.log.warn({ limit_ms: limit }, "requests were cut off at the end of drain_timeout");
     },
   };

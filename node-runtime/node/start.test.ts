@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
-import { request } from "node:http";
+import { type IncomingMessage, request } from "node:http";
 import { join } from "node:path";
+import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import { freePorts } from "../../test/support/ports.ts";
 import { StartError } from "../common/phases.ts";
@@ -114,18 +116,20 @@ test("readiness says no for a while before the doors close, also to load balance
   assert.deepEqual(pauses, ["0.0.0.0"]);
 });
 
-test("a request that never ends is cut at the end of drain_timeout", async (t) => {
+test("a request that outlasts drain_timeout gets a 503", async (t) => {
   const node = await startTestNode(t, { api: { drain_timeout: "100ms" } });
-  const cut = Promise.withResolvers<string | undefined>();
   const headers = { "content-type": "application/json", "content-length": "2" };
   const endless = request(new URL("/api/v1/kv/a", node.url), { method: "PUT", headers });
-  endless.on("error", (error: NodeJS.ErrnoException) => {
-    cut.resolve(error.code);
-  });
+  const responded = once(endless, "response") as Promise<[IncomingMessage]>;
   endless.write("1");
   await call(node.url, "/api/v1/ready");
   await node.stop();
-  assert.equal(await cut.promise, "ECONNRESET");
+  const [response] = await responded;
+  const { code, outcome } = (await json(response)) as Record<string, unknown>;
+  assert.deepEqual(
+    [response.statusCode, response.headers.connection, code, outcome],
+    [503, "close", "shutting-down", "unknown"],
+  );
   assert.ok(node.records.some(({ msg }) => String(msg).includes("cut off at the end of drain_timeout")));
 });
 

@@ -73,6 +73,8 @@ export async function startTestNode(
     ports: { api: 0, tls: 0, metrics: 0 },
     // On a busy machine it would turn requests away.
     pressure: () => 0,
+    // Tests leave idle connections open, and should not wait for them.
+    idleGraceMilliseconds: 0,
     ...options,
   });
   stops.push(() => node.stop());

@@ -1,6 +1,7 @@
 /** A standby's end of the stream. */
 import type { Logger } from "pino";
 import type { Store } from "../store/store.ts";
+import { CallError } from "./calls.ts";
 import { copiedPrefixes, isEmpty, pagesBetween } from "./copied.ts";
 import { Copy } from "./copy.ts";
 import { type Divergence, findDivergence } from "./divergence.ts";
@@ -31,11 +32,13 @@ export async function follow({ store, state, open, log }: Following): Promise<vo
   const copy = await Copy.take(store, state);
   let forks = state.forks;
   let image: Image | undefined;
+  let interruption: string | undefined;
   for await (const lines of open(copy.state.position)) {
     const pages: (readonly Change[])[] = [];
     let position: Position | undefined;
     for (const line of lines) {
-      if (line.type === "head") {
+      if (line.type === "error") interruption = line.error;
+      else if (line.type === "head") {
         ({ forks } = line);
         if (line.image) image = await beginImage(store, copy, line, log);
       } else if (line.type === "entries") await image?.entries(line);
@@ -51,6 +54,8 @@ export async function follow({ store, state, open, log }: Following): Promise<vo
     if (image !== undefined) log.info({ epoch: position.epoch }, "this region has a whole copy of the primary");
     image = undefined;
   }
+  // Thrown last, so that the changes before it are committed.
+  if (interruption !== undefined) throw new CallError(interruption);
 }
 
 async function beginImage(store: Store, copy: Copy, head: Head, log: Following["log"]): Promise<Image> {

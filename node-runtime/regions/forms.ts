@@ -106,6 +106,8 @@ export const lineForm = z.discriminatedUnion("type", [
     changes: z.array(z.tuple([z.string(), z.string().nullable()]).readonly()),
     position: positionForm.nullable(),
   }),
+  /** The last line of an interrupted stream. */
+  z.object({ type: z.literal("error"), error: z.string() }),
 ]);
 export type Line = z.output<typeof lineForm>;
 

@@ -14,7 +14,7 @@ process.env["QUORUMKIT_ADMIN_TOKEN"] = token;
 
 type Name = "witness" | "other-witness" | "east" | "west";
 
-async function startRegions(t: TestContext, recovery: object = {}) {
+async function startRegions(t: TestContext, recovery: object = {}, api: object = {}) {
   const [witness = 0, otherWitness = 0, east = 0, west = 0] = await freePorts(4);
   const ports = { witness, "other-witness": otherWitness, east, west };
   const url = (name: Name) => `http://127.0.0.1:${ports[name]}`;
@@ -29,6 +29,7 @@ async function startRegions(t: TestContext, recovery: object = {}) {
       disaster_recovery: { lease: "6s", ...recovery },
     };
     const config = {
+      api,
       security: { admin_token: token },
       ...(name.endsWith("witness") ? {} : { multi_region: multiRegion }),
     };
@@ -161,6 +162,26 @@ test("a switch ends the watches of the old primary, and their revisions are gone
   assert.equal((await command("east", "switch", "--to", "west")).code, 0);
   assert.match(await watch.text(), /event: error\n.*"code":"no(t-|-)primary"/);
   assert.equal((await ask("west", `kv-watch?from_revision=${revision + 1}`)).status, 410);
+});
+
+test("shutdown ends the replication stream and the progress of a drill with an error record", async (t) => {
+  const { url, stop } = await startRegions(t, {}, { drain_timeout: "0s" });
+  const post = (path: string, body: object): Promise<Response> =>
+    fetch(`${url("east")}/api/v1/regions/${path}`, {
+      method: "POST",
+      headers: { ...headers, "content-type": "application/json" },
+      body: JSON.stringify(body),
+    });
+  const lastLine = async (response: Response): Promise<unknown> =>
+    JSON.parse((await response.text()).trimEnd().split("\n").at(-1) ?? "");
+  const stream = await post("stream", { epoch: 1, position: null });
+  const drill = await post("drill", {});
+  await stop("east");
+  assert.deepEqual(await lastLine(stream), { type: "error", error: "the node is shutting down" });
+  assert.deepEqual(await lastLine(drill), {
+    error:
+      "the node is shutting down, and the request did not finish in time; check the result with quorumkit regions status",
+  });
 });
 
 test("a drill comes on its schedule", async (t) => {

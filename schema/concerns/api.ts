@@ -68,7 +68,7 @@ export const api = section(
       apply: "rolling",
     }),
     drainTimeout: option(duration({ min: "0s", max: "10m" }).default("30s"), {
-      description: "How long a stopping node waits for requests in flight.",
+      description: "Time limit for draining on shutdown. Requests still in flight shortly before it ends get an error.",
       apply: "hot",
     }),
     statusPage: option(z.boolean().default(true), {

@@ -27,7 +27,7 @@ interface OpenRequest {
   told: boolean;
 }
 
-/** Told why an open request has to end; the route has a second for its last words. */
+/** Called when a request must end: its access was revoked, or the node is shutting down. The route has a second to end it. */
 export function onShutOut({ raw }: Pick<FastifyReply, "raw">, listener: (refusal: ApiProblem) => void): void {
   raw.once(shutOut, listener);
 }

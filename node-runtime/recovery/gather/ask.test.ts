@@ -12,7 +12,9 @@ test("a request keeps the path of a node's address", async (t) => {
     response.end("{}");
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
-  t.after(() => server.close().closeAllConnections());
+  t.after(() => {
+    server.close().closeAllConnections();
+  });
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const asker = NodeAsker.ofAddresses([host, `http://${host}/`, `http://${host}/orders/`]);
   for (const target of asker.targets) await asker.ask(target, { path: "/api/v1/ready" });

@@ -37,7 +37,9 @@ async function startProxy(t: TestContext, modelsByPrefix: Readonly<Record<string
     });
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
-  t.after(() => server.close().closeAllConnections());
+  t.after(() => {
+    server.close().closeAllConnections();
+  });
   const assertNothingAtRoot = (): void => {
     assert.deepEqual(
       requests.filter((request) => !/^\w+ \/team-[ab]\/(api|v1)\//.test(request)),

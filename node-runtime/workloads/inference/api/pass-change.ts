@@ -32,7 +32,8 @@ export function passChange(parts: ApiParts, { backend, outgoing, request, reply,
       if (!hasProgress || status !== 200) return "";
       if (backend.local) await fleet.refresh(backend.name);
       const last = tail.trimEnd().split("\n").at(-1) ?? "";
-      if (!last.startsWith('{"status":"success"')) return last.startsWith('{"error":') ? "" : cutAfter(tail);
+      if (!last.startsWith('{"status":"success"'))
+        return last.startsWith('{"error":') ? "" : cutAfter(tail, cutMessage);
       if (made !== undefined) await remember(parts, made, request);
       return "";
     },
@@ -41,13 +42,13 @@ export function passChange(parts: ApiParts, { backend, outgoing, request, reply,
       log.warn({ backend: backend.id, request: request.id, cause }, "a request to a model server failed");
       if (!reply.sent) reply.send(finalProblem(failure, backend, 1));
     },
-    onCut: (raw, tail) => raw.end(cutAfter(tail)),
+    onCut: (raw, tail, message) => raw.end(cutAfter(tail, message)),
   });
   passage.start(outgoing);
 }
 
-function cutAfter(tail: string): string {
-  return (tail === "" || tail.endsWith("\n") ? "" : "\n") + ollamaStyle.cutRecord(cutMessage);
+function cutAfter(tail: string, message: string): string {
+  return (tail === "" || tail.endsWith("\n") ? "" : "\n") + ollamaStyle.cutRecord(message);
 }
 
 /** After a model was made. It is there in any case; whether further copies come back at once hangs on this. */

@@ -1,11 +1,12 @@
 /** Passes the answer of one given backend on as it comes, without a second try: pulls, uploads, what other nodes ask for. */
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
+import { onShutOut } from "../../../http/access/open-requests.ts";
 import type { Backend, Outcome } from "../types.ts";
 import { beginAnswer, passOn } from "./answer.ts";
 import { type AnswerListener, Collector, PlainAttempt } from "./attempt.ts";
 import type { BackendClient, BackendRequest } from "./backend-client.ts";
-import { answerFailure, connectionFailure, type Failure, nodeFailure } from "./failure.ts";
+import { answerFailure, connectionFailure, cutMessage, type Failure, nodeFailure } from "./failure.ts";
 
 interface PassageOptions {
   client: BackendClient;
@@ -22,8 +23,8 @@ interface PassageOptions {
   beforeEnd?: (status: number, tail: string) => Promise<string>;
   /** Nothing has been sent to the client. */
   onFailure: (failure: Failure) => void;
-  /** The backend broke off; ends the answer. */
-  onCut: (raw: ServerResponse, tail: string) => void;
+  /** Ends a response that was interrupted, by the backend or by shutdown. */
+  onCut: (raw: ServerResponse, tail: string, message: string) => void;
   /** Once, with how it went. */
   onOver?: (outcome: Outcome) => void;
 }
@@ -56,6 +57,13 @@ export class Passage implements AnswerListener<PlainAttempt> {
     reply.raw.once("close", () => {
       this.#attempt.cancel();
       this.#end({ kind: "neutral" });
+    });
+    onShutOut(reply, (problem) => {
+      if (this.#over) return;
+      this.#attempt.cancel();
+      this.#end({ kind: "neutral" });
+      if (this.#raw === undefined) reply.send(problem);
+      else this.#options.onCut(this.#raw, this.#tail, problem.message);
     });
     this.#sentAt = performance.now();
     client.send(backend, request, this.#attempt, throughNode);
@@ -106,7 +114,7 @@ export class Passage implements AnswerListener<PlainAttempt> {
     const failure = connectionFailure(error, attempt.sent);
     this.#end(failure.outcome);
     if (this.#raw === undefined) this.#options.onFailure(failure);
-    else this.#options.onCut(this.#raw, this.#tail);
+    else this.#options.onCut(this.#raw, this.#tail, cutMessage);
   }
 
   get #ofNode(): boolean {

@@ -4,6 +4,7 @@
  */
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply, FastifyRequest } from "fastify";
+import { onShutOut } from "../../../http/access/open-requests.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { toProblem } from "../../../http/error-handlers.ts";
 import type { Place } from "../../../common/in-flight.ts";
@@ -88,6 +89,9 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     this.#watched = this.#parts.watch.add(this);
     this.#reply.raw.on("close", () => {
       this.#clientGone();
+    });
+    onShutOut(this.#reply, (problem) => {
+      if (!this.#over) this.#abort(problem, neutral);
     });
     this.#place();
   }
@@ -262,9 +266,13 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
   }
 
   #giveUp(detail: string, outcome: Outcome): void {
+    this.#abort(new ApiProblem("deadline-exceeded", detail), outcome);
+  }
+
+  #abort(problem: ApiProblem, outcome: Outcome): void {
     this.#cancel(outcome);
-    if (this.#chosen === undefined) this.#refuse(new ApiProblem("deadline-exceeded", detail));
-    else this.#cut(this.#chosen, detail);
+    if (this.#chosen === undefined) this.#refuse(problem);
+    else this.#cut(this.#chosen, problem.message);
   }
 
   #cut(attempt: PlacedAttempt, message: string): void {
