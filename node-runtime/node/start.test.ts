@@ -116,6 +116,17 @@ test("readiness says no for a while before the doors close, also to load balance
   assert.deepEqual(pauses, ["0.0.0.0"]);
 });
 
+test("shutdown ends a long poll with an empty list", async (t) => {
+  const node = await startTestNode(t, { api: { drain_timeout: "10s" } });
+  const headers = { "content-type": "application/json", expect: "100-continue" };
+  const claim = request(new URL("/api/tasks/claim", node.url), { method: "POST", headers });
+  const responded = once(claim, "response") as Promise<[IncomingMessage]>;
+  await once(claim.end('{"worker_id":"w","wait_seconds":30}'), "continue");
+  await node.stop();
+  const [response] = await responded;
+  assert.deepEqual([response.headers.connection, await json(response)], ["close", { tasks: [] }]);
+});
+
 test("a request that outlasts drain_timeout gets a 503", async (t) => {
   const node = await startTestNode(t, { api: { drain_timeout: "100ms" } });
   const headers = { "content-type": "application/json", "content-length": "2" };

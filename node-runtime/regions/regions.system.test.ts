@@ -164,25 +164,28 @@ test("a switch ends the watches of the old primary, and their revisions are gone
   assert.equal((await ask("west", `kv-watch?from_revision=${revision + 1}`)).status, 410);
 });
 
-test("shutdown ends the replication stream and the progress of a drill with an error record", async (t) => {
-  const { url, stop } = await startRegions(t, {}, { drain_timeout: "0s" });
-  const post = (path: string, body: object): Promise<Response> =>
-    fetch(`${url("east")}/api/v1/regions/${path}`, {
+for (const { path, body, last } of [
+  { path: "stream", body: { epoch: 1, position: null }, last: { type: "error", error: "the node is shutting down" } },
+  {
+    path: "drill",
+    body: {},
+    last: {
+      error:
+        "the node is shutting down, and the request did not finish in time; check the result with quorumkit regions status",
+    },
+  },
+]) {
+  test(`shutdown ends the response of regions/${path} with an error record`, async (t) => {
+    const { url, stop } = await startRegions(t, {}, { drain_timeout: "0s" });
+    const response = await fetch(`${url("east")}/api/v1/regions/${path}`, {
       method: "POST",
       headers: { ...headers, "content-type": "application/json" },
       body: JSON.stringify(body),
     });
-  const lastLine = async (response: Response): Promise<unknown> =>
-    JSON.parse((await response.text()).trimEnd().split("\n").at(-1) ?? "");
-  const stream = await post("stream", { epoch: 1, position: null });
-  const drill = await post("drill", {});
-  await stop("east");
-  assert.deepEqual(await lastLine(stream), { type: "error", error: "the node is shutting down" });
-  assert.deepEqual(await lastLine(drill), {
-    error:
-      "the node is shutting down, and the request did not finish in time; check the result with quorumkit regions status",
+    await stop("east");
+    assert.deepEqual(JSON.parse((await response.text()).trimEnd().split("\n").at(-1) ?? ""), last);
   });
-});
+}
 
 test("a drill comes on its schedule", async (t) => {
   const { ask } = await startRegions(t, { drill_schedule: "* * * * *" });
