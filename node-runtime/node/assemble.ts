@@ -140,13 +140,14 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   // A lone node leads itself.
   const leads = (): boolean =>
     parts.engine !== undefined && (parts.engine.cluster?.standing().role ?? "leader") === "leader";
+  const term = (): number => parts.engine?.term() ?? 0;
   const regions =
     config.multiRegion?.mode === "standby"
       ? await (await import("../regions/index.ts")).makeRegions({ config: live, store, metrics, log, leads, now })
       : undefined;
   const copied = isCopied(`${systems[config.system].workload}/`) ? regions : undefined;
   const slot = makeWorkload(() => ({
-    ...{ nodeId, config: () => live.current, store: copied?.store ?? store, metrics, log, quotas },
+    ...{ nodeId, config: () => live.current, store: copied?.store ?? store, metrics, log, quotas, term },
     now: () => now() - clockLead(),
     outOfStep: () => clockLead() !== 0 || (copied !== undefined && copied.region.standing.held() === undefined),
     onConfig: (listener: () => void) => live.subscribe(listener),
@@ -213,7 +214,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     }),
     audit: new AuditLog({ nodeId, settings: () => live.current.security.audit, log, now }),
     slowRequests: slowRequestsOf(live),
-    term: () => parts.engine?.term() ?? 0,
+    term,
     cluster,
     formation: {
       ...{ formation, gate: new PeerGate(signer, now), version, now },

@@ -39,6 +39,8 @@ export interface WorkloadContext {
   now: () => number;
   /** Whether this machine has another time, or its region is not the primary: then others do what time brings about. */
   outOfStep: () => boolean;
+  /** The Raft term; it changes with each election. */
+  term: () => number;
 }
 
 /** What self-healing may do with a workload's servers on this node. */

@@ -86,7 +86,7 @@ export const tasks = section(
   {
     heartbeatTimeout: option(duration({ min: "1s", max: "1h" }).default("30s"), {
       description:
-        "A claim without a heartbeat for this long is lost: its fencing token is void and the task is tried again.",
+        "A claim expires after this long without a heartbeat, and the task is retried. Downtime of the cluster does not count.",
       ...kit,
     }),
     sweepInterval: option(duration({ min: "100ms", max: "1m" }).default("1s"), {

@@ -7,8 +7,11 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { call, startTestNode } from "../../node-runtime/node/test-support.ts";
+import { askJson } from "../support/ask.ts";
+import { makePlace, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { folderFor } from "../support/temporary.ts";
 
@@ -57,4 +60,32 @@ test("the worker does tasks, and ends what it has on SIGTERM", async (t) => {
   worker.kill("SIGTERM");
   assert.deepEqual(await exit, [0, null]);
   assert.equal((await read(second))["status"], "completed");
+});
+
+test("the worker keeps its task through an outage that is longer than the lease", async (t) => {
+  const place = await makePlace({ tasks: { heartbeat_timeout: "6s" } });
+  let node = await spawnNode(place);
+  const file = join(place.directory, "worker.ts");
+  await writeFile(file, block("ts"));
+  const worker = spawn(process.execPath, [file, place.url], { stdio: "ignore" });
+  t.after(async () => {
+    worker.kill("SIGKILL");
+    node.process.kill("SIGKILL");
+    await node.ended;
+    await place.remove();
+  });
+  const submission = { type: "report", payload: { month: 12 }, max_attempts: 1 };
+  const { id } = (await askJson(`${place.url}/api/tasks`, { method: "POST", body: submission })).body as { id: string };
+  const statusAfter = (before: string) =>
+    until(`the task is no longer ${before}`, 10_000, async () => {
+      const { status, body } = await askJson(`${place.url}/api/tasks/${id}`);
+      const task = body as { status: string };
+      return status === 200 && task.status !== before ? task.status : undefined;
+    });
+  assert.equal(await statusAfter("pending"), "running");
+  node.process.kill("SIGTERM");
+  await node.ended;
+  await delay(7_000);
+  node = await spawnNode(place);
+  assert.equal(await statusAfter("running"), "completed");
 });

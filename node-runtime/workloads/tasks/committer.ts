@@ -65,6 +65,7 @@ export class Committer {
   /** What the waiting changes will do to the counts. */
   readonly #waitingCounts: Record<TaskStatus, number> = { ...emptyLedger.counts };
   #running: Promise<void> | null = null;
+  #inFlight: Promise<void> | null = null;
 
   constructor(store: Store, nodeId: string) {
     this.#store = store;
@@ -75,6 +76,11 @@ export class Committer {
   /** Changes that have not been answered yet. */
   get waiting(): number {
     return this.#queue.length;
+  }
+
+  /** Resolves when the transaction that is under way has ended, whatever its outcome. */
+  get inFlight(): Promise<void> {
+    return this.#inFlight?.catch(() => undefined) ?? Promise.resolve();
   }
 
   /** This node's ledger, as of its latest transaction. */
@@ -117,7 +123,8 @@ export class Committer {
     while (this.#queue.length > 0) {
       const batch = selectBatch(this.#queue, this.#store.limits);
       try {
-        await this.#commitBatch(batch);
+        this.#inFlight = this.#commitBatch(batch);
+        await this.#inFlight;
       } catch (error) {
         // Whether it was applied may be unknown, so the ledger has to be read again.
         this.#held = null;

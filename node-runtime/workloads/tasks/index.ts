@@ -18,6 +18,7 @@ import { TaskReader } from "./task-reader.ts";
 import { TaskService } from "./task-service.ts";
 import { taskRoutes } from "./task-routes.ts";
 import { TransitionWriter } from "./transition-writer.ts";
+import { UptimeTracker } from "./uptime.ts";
 import { workerRoutes } from "./worker-routes.ts";
 
 /** The workload and what it is made of, for tests and benchmarks. */
@@ -29,12 +30,13 @@ export interface TasksWorkload extends Workload {
   readonly maintenance: Maintenance;
   readonly operations: OperationsLog;
   readonly sweeper: Sweeper;
+  readonly uptime: UptimeTracker;
 }
 
 export function createTasksWorkload(
   context: Omit<WorkloadContext, "onConfig" | "peers" | "p2p" | "quotas">,
 ): TasksWorkload {
-  const { nodeId, store, now, outOfStep, log } = context;
+  const { nodeId, store, now, term, outOfStep, log } = context;
   const settings = liveSettings(context.config, taskSettings);
   const metrics = new TaskMetrics(context.metrics);
   const committer = new Committer(store, nodeId);
@@ -50,7 +52,20 @@ export function createTasksWorkload(
     },
   });
   const trimmer = new LogTrimmer({ store, nodeId, committer, ledgers });
-  const sweeper = new Sweeper({ store, reader, writer, committer, ledgers, trimmer, settings, now, outOfStep, log });
+  const uptime = new UptimeTracker({ store, committer, settings, now, term, outOfStep });
+  const sweeper = new Sweeper({
+    store,
+    reader,
+    writer,
+    committer,
+    ledgers,
+    trimmer,
+    uptime,
+    settings,
+    now,
+    outOfStep,
+    log,
+  });
   const dispatcher = new ClaimDispatcher({ store, reader, writer, maintenance, metrics, settings, now });
   const service = new TaskService({ store, reader, writer, committer, ledgers, maintenance, metrics, settings, now });
   const operations = new OperationsLog(store, ledgers);
@@ -81,14 +96,15 @@ export function createTasksWorkload(
   const parts = { ...own, health, activity };
   return {
     name: "tasks",
-    ...{ service, dispatcher, reader, ledgers, maintenance, operations, sweeper },
+    ...{ service, dispatcher, reader, ledgers, maintenance, operations, sweeper, uptime },
     start: async () => {
       await committer.open();
       watch.start();
+      uptime.start();
       sweeper.start();
     },
     stop: async () => {
-      await Promise.all([watch.stop(), sweeper.stop(), dispatcher.stop()]);
+      await Promise.all([watch.stop(), sweeper.stop(), uptime.stop(), dispatcher.stop()]);
       await committer.drained();
     },
     routes: (app: FastifyInstance) => {

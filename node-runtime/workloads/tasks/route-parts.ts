@@ -62,7 +62,7 @@ export const claimAnswer = z.object({
   fencing_token: z.int().describe("Say it with every call about this claim; later claims have higher ones"),
   claimed_at: time,
   heartbeat_at: time,
-  expires_at: time.describe("Without a heartbeat before this time the claim is lost"),
+  expires_at: time.describe("The claim expires at this time unless a heartbeat or an outage of the cluster extends it"),
 });
 
 export const listedTask = z.object({

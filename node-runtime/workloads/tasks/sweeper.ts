@@ -20,11 +20,12 @@ import {
 import type { Ledger, LedgerReader } from "./ledger.ts";
 import { excessRecords, type LogTrimmer } from "./operations-log.ts";
 import type { TaskSettings } from "./settings.ts";
-import { finalStatuses, isFinal, type FinalStatus } from "./task.ts";
+import { type Claim, finalStatuses, isFinal, type FinalStatus } from "./task.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { Committer } from "./committer.ts";
 import type { TransitionWriter } from "./transition-writer.ts";
-import { due, expire, passDeadline, type Transition } from "./transitions.ts";
+import { due, expire, extendClaim, passDeadline, type Transition } from "./transitions.ts";
+import type { UptimeTracker } from "./uptime.ts";
 
 /** Keys of one kind that are worked on at the same time. */
 const keysPerStep = 64;
@@ -39,6 +40,7 @@ interface SweeperParts {
   committer: Committer;
   ledgers: LedgerReader;
   trimmer: LogTrimmer;
+  uptime: Pick<UptimeTracker, "remainingGrace">;
   settings: () => TaskSettings;
   now: () => number;
   /** Whether this machine has another time than the cluster, or its region is not the primary. */
@@ -182,21 +184,24 @@ export class Sweeper {
 
   /** @returns whether the key has been dealt with by this node */
   async #workOn(kind: DueKind, key: string): Promise<boolean> {
-    const { reader, writer, now } = this.#parts;
+    const { reader, writer, uptime } = this.#parts;
     const located = await reader.find(idOfKey(key));
     if (located === null) return false;
     if (isFinalKind(kind)) return located.task.status === kind && (await writer.remove(located, "coordinator"));
-    if (kind === "expiry" && located.claim !== null && located.claim.expiresAt > now()) return this.#moveCheck(located);
-    const transition = dueTransition(kind, located, now());
+    const now = this.#parts.now();
+    if (kind === "expiry" && located.claim !== null) {
+      const claim = extendClaim(located.task, located.claim, now + uptime.remainingGrace(located.claim.heartbeatAt));
+      if (claim.expiresAt > now) return this.#moveCheck(located, claim);
+    }
+    const transition = dueTransition(kind, located, now);
     if (transition === null) return false;
     const outcome = await writer.write(located, transition, { actor: "coordinator", fenceHeartbeat: true });
     return outcome.committed;
   }
 
-  /** The worker has sent heartbeats: looks again when the claim ends now. */
-  async #moveCheck(located: LocatedTask): Promise<boolean> {
-    const { task, claim } = located;
-    if (claim === null) return false;
+  /** Stores a claim that a heartbeat or an outage has extended, and schedules the next check for its new expiry. */
+  async #moveCheck(located: LocatedTask, claim: Claim): Promise<boolean> {
+    const { task } = located;
     const moved = { ...claim, checkAt: claim.expiresAt };
     const index = stateChanges(located, { task, claim: moved }).filter(({ key }) => key.includes("/due/"));
     const outcome = await this.#parts.committer.commit({

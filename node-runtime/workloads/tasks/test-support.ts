@@ -50,13 +50,15 @@ export function makeNode(
     network?: object;
     now?: () => number;
     outOfStep?: () => boolean;
+    term?: () => number;
   } = {},
 ): TestNode {
-  const { nodeId = "node-1", tasks = {}, now = Date.now, outOfStep = () => false } = options;
+  const { nodeId = "node-1", tasks = {}, now = Date.now, outOfStep = () => false, term = () => 1 } = options;
   const config = testConfig(tasks, nodeId, options.network);
   const metrics = new Metrics("coordinator_");
   const log = pino({ level: "silent" });
-  return { tasks: createTasksWorkload({ nodeId, config: () => config, store, metrics, log, now, outOfStep }), metrics };
+  const context = { nodeId, config: () => config, store, metrics, log, now, outOfStep, term };
+  return { tasks: createTasksWorkload(context), metrics };
 }
 
 /** Counts tasks by reading all of them. */

@@ -79,6 +79,11 @@ export function heartbeat(state: TaskState, token: number, lease: number, now: n
   return { ...held, heartbeatAt: now, expiresAt: claimEnd(state.task, held.claimedAt, now + lease) };
 }
 
+/** The claim, valid at least until `time` if the attempt's time limit and the task's deadline allow it. */
+export function extendClaim(task: Task, held: Claim, time: number): Claim {
+  return { ...held, expiresAt: Math.max(held.expiresAt, claimEnd(task, held.claimedAt, time)) };
+}
+
 /** @returns null where this claim has completed the task before */
 export function complete(state: TaskState, token: number, result: JsonText, now: number): Transition | null {
   if (endedBy(state, token, "complete")) return null;

@@ -1,0 +1,122 @@
+/**
+ * Tracks when the cluster accepted writes, so that its downtime is not charged to workers. Each node keeps its own record
+ * in memory, as etcd does for its leases. Time that a node did not observe counts as an outage: a claim may expire late,
+ * but not early.
+ */
+import { Loop } from "../../common/loop.ts";
+import type { Store } from "../../store/store.ts";
+import type { Committer } from "./committer.ts";
+import { maintenanceKey } from "./layout.ts";
+import type { TaskSettings } from "./settings.ts";
+
+interface UptimeParts {
+  store: Pick<Store, "get" | "status">;
+  committer: Pick<Committer, "inFlight">;
+  settings: () => Pick<TaskSettings, "heartbeatTimeout">;
+  now: () => number;
+  term: () => number;
+  outOfStep: () => boolean;
+}
+
+/** The end of an outage, and the value of the uptime counter at that moment. */
+interface Recovery {
+  readonly at: number;
+  readonly uptime: number;
+}
+
+const maximumProbeInterval = 1_000;
+const probesPerTimeout = 8;
+
+export class UptimeTracker {
+  readonly #parts: UptimeParts;
+  #loop: Loop | undefined;
+  /** Milliseconds for which the cluster was seen to accept writes. */
+  #uptime = 0;
+  /** Oldest first. */
+  readonly #recoveries: Recovery[] = [];
+  /** Undefined until tracking starts. */
+  #lastProbe: { readonly at: number; readonly term: number } | "failed" | undefined;
+
+  constructor(parts: UptimeParts) {
+    this.#parts = parts;
+  }
+
+  start(): void {
+    this.#lastProbe = "failed";
+    const round = async (): Promise<number> => {
+      await this.probe();
+      return this.#probeInterval;
+    };
+    this.#loop = new Loop({ round, onError: () => undefined });
+  }
+
+  async stop(): Promise<void> {
+    await this.#loop?.close();
+  }
+
+  /** Checks once whether the cluster accepts writes, and records the result. Never rejects. */
+  async probe(): Promise<void> {
+    // The sweeper and the store report the cause of a failure.
+    if (!(await this.#acceptsWrites().catch(() => false))) {
+      this.#lastProbe = "failed";
+      return;
+    }
+    const { now, term, settings } = this.#parts;
+    const at = now();
+    const isRecovery = this.#isInterrupted(at);
+    this.#uptime = this.#uptimeAt(at);
+    this.#lastProbe = { at, term: term() };
+    if (isRecovery) this.#recoveries.push({ at, uptime: this.#uptime });
+    // The newest recovery whose grace period is over stands for all earlier ones.
+    const spent = this.#recoveries.findLastIndex(({ uptime }) => this.#uptime - uptime >= settings().heartbeatTimeout);
+    this.#recoveries.splice(0, Math.max(spent, 0));
+  }
+
+  /**
+   * Milliseconds that a worker has left to renew its claim because of outages; 0 if there are none left. The first outage
+   * after a heartbeat grants one full heartbeat timeout. Later outages only pause that period, so a dead worker loses its
+   * claim even if they repeat.
+   */
+  remainingGrace(heartbeatAt: number): number {
+    if (this.#lastProbe === undefined) return 0;
+    const now = this.#parts.now();
+    const { heartbeatTimeout } = this.#parts.settings();
+    const recovery = this.#recoveries.find(({ at }) => at >= heartbeatAt);
+    if (recovery === undefined) return this.#isInterrupted(now) ? heartbeatTimeout : 0;
+    return Math.max(0, heartbeatTimeout - (this.#uptimeAt(now) - recovery.uptime));
+  }
+
+  async #acceptsWrites(): Promise<boolean> {
+    const { store, committer, outOfStep } = this.#parts;
+    if (outOfStep()) return false;
+    // A linearizable read needs a quorum. A stalled disk still serves reads, so the probe also waits for the current write.
+    const [{ healthy, engine, lastError }] = await Promise.all([
+      store.status(),
+      store.get(maintenanceKey),
+      committer.inFlight,
+    ]);
+    // Unlike etcd, an embedded store at its size limit rejects only new data, and still accepts heartbeats.
+    return healthy || (engine === "embedded" && lastError?.code === "no_space");
+  }
+
+  /** Whether there was an outage or an election since the last successful probe. */
+  #isInterrupted(now: number): boolean {
+    const last = this.#lastProbe;
+    return typeof last !== "object" || now - last.at > this.#maximumGap || last.term !== this.#parts.term();
+  }
+
+  /** A late probe still adds uptime, or claims would never expire on a cluster that is merely slow. */
+  #uptimeAt(now: number): number {
+    const last = this.#lastProbe;
+    return this.#uptime + (typeof last === "object" ? Math.min(Math.max(now - last.at, 0), this.#maximumGap) : 0);
+  }
+
+  get #probeInterval(): number {
+    return Math.min(maximumProbeInterval, this.#parts.settings().heartbeatTimeout / probesPerTimeout);
+  }
+
+  /** A longer gap between two probes means that the process was paused or the store stalled. */
+  get #maximumGap(): number {
+    return 2 * this.#probeInterval;
+  }
+}
