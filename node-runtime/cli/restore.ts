@@ -124,7 +124,7 @@ function restoredText(report: RestoreReport, config: NodeConfig, files: readonly
     ...(replaced === null ? [] : [`the old data is in ${replaced}`]),
     ...(claimedTasks === 0
       ? []
-      : [`tasks that workers were at then: ${claimedTasks}; they are queued again, and may run a second time`]),
+      : [`running tasks in the backup: ${claimedTasks}; they may run twice if their workers don't renew their claims`]),
     `next: ${start}`,
     ...(others.length === 0
       ? []

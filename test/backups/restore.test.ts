@@ -68,7 +68,7 @@ async function claimOne(ask: Ask): Promise<Claimed> {
 }
 
 /**
- * The keys are there, the claim of the time of the backup is void, and the task goes to the next worker. Who goes on from a
+ * The keys are there, a claim that had no heartbeat before the backup is void, and the task goes to the next worker. Who goes on from a
  * revision of before learns that it is over.
  */
 async function isBack(ask: Ask, claimed: Known): Promise<void> {

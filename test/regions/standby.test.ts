@@ -198,14 +198,15 @@ scene("the first primary takes writes, and standbys say where to go", async (t) 
   t.diagnostic(await succeeds("eu", "status"));
 });
 
-scene("switch and fail-back lose nothing, twice; tasks go on with higher fencing tokens", async (t) => {
-  const claim = async (name: Name): Promise<number> => {
+scene("switch and fail-back lose nothing, twice; claims stay valid, and new fencing tokens are higher", async (t) => {
+  const claim = async (name: Name): Promise<{ id: string; token: number }> => {
     const { body } = await ask(name, "/api/v1/tasks/claim", "POST", { worker_id: "worker" });
-    return Number(/"fencing_token":(\d+)/.exec(JSON.stringify(body))?.[1]);
+    const [task] = (body as { tasks: [{ id: string; claim: { fencing_token: number } }] }).tasks;
+    return { id: task.id, token: task.claim.fencing_token };
   };
   for (let count = 0; count < 3; count += 1)
     assert.equal((await ask("east", "/api/v1/tasks", "POST", { type: "pack" })).status, 201);
-  let token = await claim("east");
+  let held = await claim("east");
   const { mod_revision: revision } = (await ask("east", "/api/v1/kv/guarded", "PUT", 1)).body as {
     mod_revision: number;
   };
@@ -213,8 +214,10 @@ scene("switch and fail-back lose nothing, twice; tasks go on with higher fencing
     t.diagnostic(await succeeds("eu", "switch", "--to", name));
     assert.equal(await regions.settled(), name);
     const next = await claim(name);
-    assert.ok(next > token, `${next} comes after ${token}`);
-    token = next;
+    assert.ok(next.token > held.token, `${next.token} comes after ${held.token}`);
+    const completed = await ask(name, `/api/v1/tasks/${held.id}/complete`, "POST", { fencing_token: held.token });
+    assert.equal(completed.status, 200, JSON.stringify(completed.body));
+    held = next;
     assert.equal((await ask(name, `/api/v1/kv/guarded?compare_revision=${revision}`, "PUT", 2)).status, 409);
     t.diagnostic(await succeeds("eu", "fail-back"));
     assert.equal(await regions.settled(), "east");

@@ -17,7 +17,7 @@ import {
 // | key | value |
 // |---|---|
 // | `task/<id>` | the task |
-// | `claim/<id>` | the claim of a running task; its create revision is the fencing token |
+// | `claim/<id>` | the claim of a running task; its fencing token is the revision that first created the key |
 // | `queue/all/<rank>/<id>`, `queue/type/<type>/<rank>/<id>` | type; pending tasks, highest priority first, then oldest |
 // | `due/<kind>/<time>/<id>` | type; what happens to a task at a time |
 // | `idempotency/<digest>` | id of the task that was submitted under this name |
@@ -196,11 +196,17 @@ export function indexEntries(state: TaskState): Map<string, string> {
   return entries;
 }
 
+type StoredClaim = Omit<Claim, "token"> & { readonly token?: number };
+
 function readClaim(entry: Entry): Claim {
-  return { ...(JSON.parse(entry.value) as Omit<Claim, "token">), token: entry.createRevision };
+  const stored = JSON.parse(entry.value) as StoredClaim;
+  return { ...stored, token: stored.token ?? entry.createRevision };
 }
 
-/** The token is the revision of the key: it can't be in the value too. */
-function storedClaim({ token: _, ...value }: Claim): Omit<Claim, "token"> {
-  return value;
+/**
+ * A new claim has no token until it is committed. Every later write stores the token in the value, because a restore or a
+ * standby recreates the key at a different revision.
+ */
+function storedClaim({ token, ...value }: Claim): StoredClaim {
+  return token === 0 ? value : { ...value, token };
 }

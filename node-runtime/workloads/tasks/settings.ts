@@ -19,6 +19,8 @@ export interface TaskSettings {
   readonly maxWait: number;
   /** Claims that may wait at once. Each holds a connection, and those who submit need some too. */
   readonly maxWaiting: number;
+  /** Whether tasks are replicated to standby regions. */
+  readonly hasStandbys: boolean;
   readonly priorities: { readonly lowest: number; readonly highest: number; readonly default: number };
   readonly retry: RetrySettings;
   readonly retention: {
@@ -35,7 +37,7 @@ export interface RetrySettings {
   readonly maxDelay: number;
 }
 
-export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network">): TaskSettings {
+export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network" | "multiRegion">): TaskSettings {
   const { tasks } = config;
   return {
     heartbeatTimeout: parseDuration(tasks.heartbeatTimeout),
@@ -48,6 +50,7 @@ export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network
     maintenanceRetryAfter: parseDuration(tasks.maintenanceRetryAfter),
     maxWait: Math.min(longestWait, parseDuration(config.api.requestTimeout) / 2),
     maxWaiting: Math.floor(config.network.maxConcurrentConnections / 2),
+    hasStandbys: config.multiRegion?.mode === "standby",
     priorities: tasks.priorities,
     retry: {
       maxAttempts: tasks.retry.maxAttempts,

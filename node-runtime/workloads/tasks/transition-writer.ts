@@ -74,11 +74,9 @@ function fence(before: LocatedTask | null, fenceHeartbeat: boolean): Guard[] {
   if (before === null) return [];
   const { task, claim } = before;
   const guards: Guard[] = [{ key: taskKey(task.id), target: "modRevision", revision: before.taskRevision }];
-  if (claim === null) return guards;
-  const key = claimKey(task.id);
-  return fenceHeartbeat
-    ? [...guards, { key, target: "modRevision", revision: before.claimRevision }]
-    : [...guards, { key, target: "createRevision", revision: claim.token }];
+  // A claim is only created and deleted together with a write of its task, so the task's revision covers it.
+  if (claim === null || !fenceHeartbeat) return guards;
+  return [...guards, { key: claimKey(task.id), target: "modRevision", revision: before.claimRevision }];
 }
 
 function recordOf(before: LocatedTask | null, transition: Transition, actor: string, at: number): LogRecord {

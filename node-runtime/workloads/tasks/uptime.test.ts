@@ -101,6 +101,24 @@ describe("a claim gets one full heartbeat timeout", () => {
     assert.equal((await read()).claim?.expiresAt, cluster.time + timeout);
   });
 
+  it("after a restore, where its token stays valid and later tokens are higher", async (test) => {
+    const { cluster, store, options, heartbeat } = await setUp(test);
+    const { task, claim } = await heartbeat();
+    assert.ok(claim);
+    const { entries } = await store.range({ prefix: "tasks/" });
+    await store.txn({ then: [{ operation: "deleteRange", prefix: "tasks/" }] });
+    await store.txn({ then: entries.map(({ key, value }) => ({ operation: "put", key, value })) });
+    cluster.time += 2 * timeout;
+    const { tasks } = makeNode(store, options);
+    await tasks.uptime.probe();
+    await tasks.sweeper.sweep();
+    assert.equal((await tasks.reader.get(task.id)).claim?.expiresAt, cluster.time + timeout);
+    await tasks.service.release(task.id, claim.token);
+    const [next] = await tasks.dispatcher.claim({ workerId: "worker-2", types: [], limit: 1, wait: 0 });
+    assert.ok(next?.claim && next.claim.token > claim.token);
+    await assert.rejects(tasks.service.heartbeat(task.id, claim.token), { code: "fencing-token-stale" });
+  });
+
   it("after a stalled write, during which reads succeed", async (test) => {
     const { cluster, tasks, heartbeat, expiresIn } = await setUp(test);
     let resume = (): void => undefined;

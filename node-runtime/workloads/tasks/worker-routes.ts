@@ -59,7 +59,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
     },
     async (request, reply) => {
       const { worker_id: workerId, types = [], limit = 1, wait_seconds: wait = 0 } = request.body;
-      const { maxClaim, maxWait } = settings();
+      const { maxClaim, maxWait, hasStandbys } = settings();
       if (limit > maxClaim) {
         throw new ApiProblem("invalid-request", `limit must be at most ${maxClaim} (tasks.max_claim), got ${limit}`);
       }
@@ -70,6 +70,9 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
         wait: Math.min(wait * 1000, maxWait),
         signal: request.signal,
       });
+      // The first heartbeat stores the token, which a claim needs to survive a switchover. If it fails, the claim is still valid.
+      if (hasStandbys)
+        await Promise.allSettled(tasks.map(({ task, claim }) => service.heartbeat(task.id, claim?.token ?? 0)));
       return sendJson(reply, jsonWith({}, { tasks: jsonList(tasks.map((located) => taskBody(located, true))) }));
     },
   );
