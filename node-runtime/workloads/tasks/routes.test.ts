@@ -265,3 +265,40 @@ it("maintenance-reason-lost: the operations log has why it began and why it ende
     ["maintenance-enable: a disk is failing", "maintenance-disable: it is replaced"],
   );
 });
+
+describe("the Idempotency-Key header", () => {
+  async function submitter(test: TestContext) {
+    const { app } = await openApp(test);
+    return async (header: string | undefined, more: object = {}): Promise<Answer> => {
+      const headers = header === undefined ? {} : { "Idempotency-Key": header };
+      const response = await app.inject({
+        method: "POST",
+        url: "/api/tasks",
+        headers,
+        payload: { type: "a", ...more },
+      });
+      return { status: response.statusCode, body: response.json(), headers: response.headers };
+    };
+  }
+
+  it("names the same task plain, quoted and as the body field", async (test) => {
+    const submit = await submitter(test);
+    const key = 'h"1';
+    const first = await submit(key);
+    assert.deepEqual([first.status, first.body["idempotency_key"]], [201, key]);
+    const field = { idempotency_key: key };
+    for (const [header, more] of [[key], [JSON.stringify(key)], [undefined, field], [key, field]] as const) {
+      const again = await submit(header, more);
+      assert.deepEqual([again.status, again.body["id"]], [200, first.body["id"]]);
+    }
+    refused(await submit(key, { type: "b" }), 409, "conflict");
+  });
+
+  it("is rejected if it is malformed, repeated or different from the body field", async (test) => {
+    const submit = await submitter(test);
+    refused(await submit("a", { idempotency_key: "b" }), 400, "invalid-request");
+    for (const header of ["", '""', '"a', "a, b", '"a", "b"', "é", "k".repeat(256)]) {
+      refused(await submit(header), 400, "invalid-request");
+    }
+  });
+});

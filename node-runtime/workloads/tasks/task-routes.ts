@@ -19,6 +19,7 @@ import {
   typeName,
 } from "./route-parts.ts";
 import { statsBody } from "./health.ts";
+import { idempotencyHeaders, withIdempotencyHeader } from "./idempotency-key.ts";
 import { chosenTypes } from "./own-types.ts";
 import type { SubmissionBody } from "./task-service.ts";
 import { actions, taskBody, taskStatuses } from "./task.ts";
@@ -82,13 +83,15 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
         tags,
         summary: "Submit a task",
         description: "201 with the new task; 200 with the earlier one where the idempotency key is known.",
+        headers: idempotencyHeaders,
         body: submitBody,
         response: { 200: taskAnswer, 201: taskAnswer, ...problemAnswers(400, 409, 413, 429, 503) },
       },
     },
     async (request, reply) => {
       chosenTypes(request, [request.body.type]);
-      const { located, created } = await service.submit(request.body as SubmissionBody, actorOf(request));
+      const body = withIdempotencyHeader(request.body as SubmissionBody, request.headers);
+      const { located, created } = await service.submit(body, actorOf(request));
       void reply.code(created ? 201 : 200).header("location", `${base}/${located.task.id}`);
       return sendJson(reply, taskBody(located, true));
     },
