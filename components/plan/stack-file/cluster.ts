@@ -1,5 +1,5 @@
 /** From the config of a stack to its cluster: the one way for `pulumi up` and for the commands that do without Pulumi. Pure. */
-import { fromPulumiTime, isMap, isTime, type Problem } from "@quorumkit/schema";
+import { fromPulumiTime, isMap, isTime, type Problem, typeOf } from "@quorumkit/schema";
 import {
   clusterKey,
   fromJson,
@@ -33,7 +33,7 @@ export function readCluster(
 ): StackCluster {
   const inStack = file?.locate ?? (() => ({ line: 0, column: 0 }));
   const given = fromJson(config[clusterKey]);
-  const own = withTimes(given);
+  const own = withOptionTypes(given, file);
   const overrides = fromJson(config[overridesKey]);
   const layered = layOverShared(inStack, own, config[specKey], shared);
   const locate = (path: string) =>
@@ -51,14 +51,37 @@ export function readCluster(
   };
 }
 
-/** An option that takes a time gets it back, in a form that it knows. */
-function withTimes(cluster: unknown): unknown {
+/** Pulumi chooses the type of a value without knowing the option, so this converts each value to the option's type. */
+function withOptionTypes(cluster: unknown, file: StackText | undefined): unknown {
   const optionAt = optionsOf(cluster);
   return withLeaves(cluster, (leaf, path) => {
-    const time = typeof leaf === "string" ? fromPulumiTime(leaf) : undefined;
-    const option = time === undefined ? undefined : optionAt(path);
-    return option !== undefined && isTime(option) ? time : leaf;
+    const option = optionAt(path);
+    if (option === undefined) return leaf;
+    const types = typeOf(option).split(" or ");
+    if (typeof leaf !== "string") return toStringOption(leaf, types, file?.sourceOf(path));
+    return isTime(option) ? (fromPulumiTime(leaf) ?? leaf) : fromString(leaf, types);
   });
+}
+
+const decimal = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i;
+
+/** `pulumi config set` writes fractions, numbers with leading zeros, `True` and all secrets as strings. */
+function fromString(leaf: string, types: readonly string[]): unknown {
+  if (types.every((type) => /^(?:integer|number|\d+)$/.test(type))) {
+    return decimal.test(leaf) && Number.isFinite(Number(leaf)) ? Number(leaf) : leaf;
+  }
+  return types.includes("boolean") && /^(?:true|false)$/i.test(leaf) ? leaf.toLowerCase() === "true" : leaf;
+}
+
+/**
+ * `pulumi config set` writes `123` and `true` without quotes. A value whose spelling the conversion would change (`1.10`,
+ * `007`, an integer that is too large for a double) is left for validation to reject.
+ */
+function toStringOption(leaf: unknown, types: readonly string[], source: string | undefined): unknown {
+  if (!types.includes("string") || types.includes("number")) return leaf;
+  if (typeof leaf !== "boolean" && !Number.isSafeInteger(leaf)) return leaf;
+  const text = JSON.stringify(leaf);
+  return (source ?? text) === text ? text : leaf;
 }
 
 /** How such a text was written is lost, also in the file, which Pulumi writes anew. */

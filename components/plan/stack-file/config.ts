@@ -38,13 +38,15 @@ export interface StackText {
   syntaxErrors: readonly SyntaxProblem[];
   /** Numbers of the cluster that are other ones than they look: `07001` is 3585. */
   octals: readonly { path: string; value: number }[];
+  /** A scalar of the cluster as it is spelled in the file; undefined if it is not written at that path. */
+  sourceOf: (path: Path) => string | undefined;
   /** The place of a path below a key. */
   locate: (key: string, path?: string) => Location;
 }
 
 /** Reads it. A key without a namespace has that of its project. */
 export function readStackText(text: string, project = ""): StackText {
-  const { value, syntaxErrors, locate } = readLocated(text, [], "pulumi");
+  const { value, syntaxErrors, locate, tree } = readLocated(text, [], "pulumi");
   const written = mapAt(value, "config");
   const names = new Map(Object.keys(written).map((key) => [key.includes(":") ? key : `${project}:${key}`, key]));
   const nameOf = (key: string) => names.get(key) ?? key;
@@ -59,6 +61,8 @@ export function readStackText(text: string, project = ""): StackText {
     config: Object.fromEntries([...names].map(([key, name]) => [key, written[name]])),
     syntaxErrors,
     octals,
+    sourceOf: (path) =>
+      (tree.getIn(["config", nameOf(clusterKey), ...path], true) as { source?: string } | undefined)?.source,
     locate: (key, path = "") => locate(path, ["config", nameOf(key)]),
   };
 }

@@ -207,3 +207,35 @@ test("config-file-option: a mistake is placed in the file that has it, and nowhe
   configure({ api: { port: -1 } });
   assert.throws(loadStack, /: the config of the stack has 1 problem:\n {2}api\.port: /);
 });
+
+test("values are accepted in the types that pulumi config set --path writes", () => {
+  const written = {
+    ...{ name: "a", system: "coordinator", api: { port: "08080", docs: "False" } },
+    tasks: { retry: { backoff: "1.5" } },
+    placement: { zones: [1, "1.2"], labels: { spot: true, rack: 3 } },
+    resources: { limits: { cpu: "1.5" }, requests: { cpu: 1 } },
+  };
+  assert.deepEqual(read(JSON.stringify(written), written).args, {
+    ...written,
+    api: { port: 8080, docs: false },
+    tasks: { retry: { backoff: 1.5 } },
+    placement: { zones: ["1", "1.2"], labels: { spot: "true", rack: "3" } },
+  });
+});
+
+test("a value is rejected if its conversion would be a guess", () => {
+  const base = { name: "a", system: "coordinator" };
+  for (const [source, region] of [
+    ["1.10", 1.1],
+    ["1.0", 1],
+    ["007", 7],
+    ["True", true],
+  ] as const) {
+    const text = `name: a\nsystem: coordinator\nplacement: { region: ${source} }`;
+    assert.throws(() => read(text, { ...base, placement: { region } }), /placement\.region/, source);
+  }
+  for (const backoff of ["1,5", "", "0x2", "1e999", "11.5"]) {
+    const written = { ...base, tasks: { retry: { backoff } } };
+    assert.throws(() => read(JSON.stringify(written), written), /backoff must be/, backoff);
+  }
+});
