@@ -62,3 +62,23 @@ test("a text is read however Windows has saved it", () => {
   }
   assert.equal(decodeText(Buffer.from("a: é", "latin1")), undefined);
 });
+
+test("a lone CR is a line break", () => {
+  for (const dialect of ["yaml", "pulumi"] as const) {
+    assert.deepEqual(readDocuments("# why\ra:\r  b: |\r    c\r", dialect).documents[0]?.value, { a: { b: "c\n" } });
+  }
+  assert.deepEqual(mistakes("a: 1\ra: 2\r"), ["2:1 Map keys must be unique"]);
+});
+
+test("a no-break space is named if it stands where YAML needs a space", () => {
+  const message = "a no-break space (U+00A0) is not whitespace in YAML; replace it with an ordinary space";
+  for (const [text, place] of [
+    ["a:\u00a01\nb: 2\n", "1:3"],
+    ["a: 1\nb:\u00a02\n", "2:3"],
+    ["a:\n  port:\u00a01\n", "2:8"],
+    ["a:\n\u00a0\u00a0b: 1\n", "2:1"],
+  ] as const) {
+    assert.deepEqual(mistakes(text), [`${place} ${message}`]);
+  }
+  assert.deepEqual(mistakes('a: note:\u00a0b\nc: "d:\u00a0e" # f:\u00a0g\n'), []);
+});

@@ -60,7 +60,8 @@ const reasons: Partial<Record<ErrorCode, string>> = {
 
 /** Reads all documents of a text. It never throws. */
 export function readDocuments(marked: string, dialect: Dialect = "yaml"): ReadText {
-  const text = marked.replace(/^\ufeff/, "");
+  // YAML allows a lone CR as a line break, but the parser does not. The replacement keeps all offsets.
+  const text = marked.replace(/^\ufeff/, "").replace(/\r(?!\n)/g, "\n");
   const lineCounter = new LineCounter();
   // Its warnings go to the terminal, and quote the file.
   const trees = parseAllDocuments(text, {
@@ -76,6 +77,7 @@ export function readDocuments(marked: string, dialect: Dialect = "yaml"): ReadTe
   };
   const mistakes = dialect === "json" && text.trim() !== "" ? notJson(text) : [];
   if (mistakes.length === 0) mistakes.push(...syntaxMistakes(trees));
+  if (dialect !== "json") mistakes.splice(0, Infinity, ...(unicodeSpace(text, trees) ?? mistakes));
   const documents = (mistakes.length > 0 ? [] : trees).flatMap((tree) => {
     const result = valueOf(tree, dialect);
     if ("value" in result) return [{ tree, value: result.value }];
@@ -97,6 +99,31 @@ function syntaxMistakes(trees: readonly Document[]): Mistake[] {
   return [
     { message: reasons[first.code] ?? `YAML has no place for what stands here; ${quoteIt}`, offset: first.pos[0] },
   ];
+}
+
+/**
+ * A Unicode space after a key's colon or in the indentation looks correct, but YAML reads it as part of a plain scalar.
+ * It is the cause of whatever the parser reports after it.
+ */
+function unicodeSpace(text: string, trees: readonly Document[]): Mistake[] | undefined {
+  if (!/(?! )\p{Zs}/u.test(text)) return undefined;
+  let offset = Infinity;
+  for (const tree of trees) {
+    visit(tree, {
+      Scalar(role, { type, range }, ancestors) {
+        if (type !== "PLAIN" || !range) return;
+        // A value on the line of its key is free text.
+        const startsLine = /^ *$/.test(text.slice(text.lastIndexOf("\n", range[0]) + 1, range[0]));
+        if (role !== "key" && !startsLine && ancestors.length > 1) return;
+        const found = /(?<=^|^[\w:.-]+:)(?! )\p{Zs}/u.exec(text.slice(range[0], range[1]));
+        if (found !== null) offset = Math.min(offset, range[0] + found.index);
+      },
+    });
+  }
+  if (offset === Infinity) return undefined;
+  const code = text.charCodeAt(offset).toString(16).toUpperCase().padStart(4, "0");
+  const name = code === "00A0" ? "a no-break space" : "a Unicode space";
+  return [{ message: `${name} (U+${code}) is not whitespace in YAML; replace it with an ordinary space`, offset }];
 }
 
 /** The parser's own check compares each key with all before it: seconds for a map of thousands. */
