@@ -446,14 +446,24 @@ describe("the command line", () => {
     const root = process.getuid?.() === 0;
     const nobody = 65_534;
     if (root) chownSync(folder, nobody, nobody);
-    const script = join(import.meta.dirname, "quorumkit.mjs");
-    const { status, stderr } = spawnSync(process.execPath, [script, "compose-file", ...usual()], {
+    // The other user may be unable to read the checkout, so a first run loads all modules before the process drops root.
+    const program = `
+      import { run } from ${JSON.stringify(new URL("program.ts", import.meta.url))};
+      const surroundings = { directory: process.cwd(), print() {}, printError: console.error, now: Date.now };
+      await run(["compose-file", "--stack", "test", "--output", "first-run"], surroundings);
+      if (process.getuid() === 0) {
+        process.setgroups([]);
+        process.setgid(${nobody});
+        process.setuid(${nobody});
+      }
+      process.exitCode = await run(${JSON.stringify(["compose-file", ...usual()])}, surroundings);`;
+    const { status, stderr } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], {
       encoding: "utf8",
       cwd: folder,
-      ...(root ? { uid: nobody, gid: nobody } : {}),
     });
     assert.equal(stderr, "");
     assert.equal(status, 0);
+    assert.equal(statSync(join(output, "materials/join-token")).uid, root ? nobody : process.getuid?.());
     assert.equal(modeOf("secrets"), 0o700);
     assert.equal(modeOf("secrets/orders-1/etc/quorumkit/node.yaml"), 0o644);
     assert.equal(modeOf("materials/join-token"), 0o600);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { attempt } from "../../test/support/command.ts";
 
 test("the first process of a container ends, too, though it can't be killed from within", async () => {
-  const program = `import { guardEventLoop } from ${JSON.stringify(new URL("loop-guard.ts", import.meta.url).pathname)};
+  const program = `import { guardEventLoop } from ${JSON.stringify(new URL("loop-guard.ts", import.meta.url))};
     guardEventLoop({ beatMilliseconds: 50, limitMilliseconds: 1000 }); setTimeout(() => { for (;;); }, 300);`;
   const own = ["--pid", "--fork", "--kill-child=KILL", "--mount-proc"];
   const node = [process.execPath, "--input-type=module", "--eval", program];
