@@ -996,7 +996,7 @@ export interface GcArgs {
 
 /** The workload of system coordinator: tasks that workers claim, run and complete. */
 export interface TasksArgs {
-  /** A claim without a heartbeat for this long is lost: its fencing token is void and the task is tried again. Default: "30s". Range: 1s to 1h. A change is applied: hot. Since 0.1.0. */
+  /** A claim expires after this long without a heartbeat, and the task is retried. Downtime of the cluster does not count. Default: "30s". Range: 1s to 1h. A change is applied: hot. Since 0.1.0. */
   heartbeatTimeout?: Input<string>;
   /** How often lost claims, passed deadlines and due retries are looked for. Default: "1s". Range: 100ms to 1m. A change is applied: hot. Since 0.1.0. */
   sweepInterval?: Input<string>;
