@@ -288,7 +288,7 @@ test("where Node.js is too old, or the folder of Pulumi can't be written, it say
     const version = '[ "$*" != --version ] || { echo v20.0.0; exit; }';
     await writeFile(
       join(bin, "node"),
-      `#!/bin/sh\n${version}\nexec ${process.execPath} --require ${bin}/old.cjs "$@"\n`,
+      `#!/bin/sh\n${version}\nexec "${process.execPath}" --require "${bin}/old.cjs" "$@"\n`,
     );
     await chmod(join(bin, "node"), 0o755);
     const old = await preview(project, { PATH: `${bin}:${project.env["PATH"] ?? ""}` });
