@@ -146,7 +146,8 @@ export function createVolumes(
           parent: job.component,
           provider: job.host.provider,
           dependsOn: [job.host.check, ...dependsOn],
-          retainOnDelete: volume.keep,
+          // An explicit false would override the option that the component passes down.
+          ...(volume.keep && { retainOnDelete: true }),
           deleteBeforeReplace: !volume.keep,
         },
       ),

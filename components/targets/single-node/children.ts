@@ -231,7 +231,7 @@ function createContainer(
     return new docker.Volume(
       `${name}-${what}`,
       override(job, "volume", { name: pulumi.interpolate`${dockerName}-${ending}` }, ["name"]),
-      { ...options, retainOnDelete: keepData, deleteBeforeReplace: !keepData },
+      { ...options, ...(keepData && { retainOnDelete: true }), deleteBeforeReplace: !keepData },
     );
   }) as [docker.Volume, docker.Volume];
   const configFileArgs: NodeConfigFileArgs = {
