@@ -17,7 +17,10 @@ export async function openCluster(
   { stack, cluster }: ClusterSelector,
   options: WaitOptions,
 ): Promise<ClusterHandle> {
-  const { lookout } = await openLookout({ files: [], meant: [] }, openProject(directory), false);
+  const { lookout } = await openLookout({ files: [], meant: [] }, openProject(directory), {
+    look: false,
+    policyArgs: [],
+  });
   const { cli, env, project } = lookout.pulumi;
   // The secrets include the join token, which authenticates the health checks.
   const args = ["stack", "export", `--stack=${stack}`, "--show-secrets", "--non-interactive"];

@@ -84,7 +84,7 @@ test("an image that isn't there: only the update can tell whether there is one",
   };
   const { verdict, reason, unchecked } = await preview(changes, "--look");
   assert.equal(verdict, "rolls-nodes", reason);
-  assert.match(reason, /one at a time, and the others serve on: the image is another\./);
+  assert.match(reason, /one at a time, and the others serve on: the image changes\./);
   assert.match(
     unchecked.join("\n"),
     /Whether there is such an image: .*quorumkit\/node:none is not on the Docker host/,

@@ -135,8 +135,9 @@ test("while an update runs nobody can look; of one that was killed previews name
   update.kill("SIGKILL");
   await once(update, "close");
   const { stacks } = await cluster.report("--stack", stack);
-  const warnings = stacks[0]?.warnings.join("\n") ?? "";
-  assert.match(warnings, /The stack is locked by .*`pulumi cancel --stack shop`/);
-  assert.match(warnings, /An update ended in the middle of updating quorumkit:NodeProcess cluster-process-\d/);
+  const { verdict, reason = "" } = stacks[0] ?? {};
+  assert.equal(verdict, "unknown");
+  assert.match(reason, /The stack is locked by .*`pulumi cancel --stack shop`/);
+  assert.match(reason, /An update ended in the middle of updating quorumkit:NodeProcess cluster-process-\d/);
   await cluster.project.pulumi("cancel", "--stack", stack, "--yes");
 });
