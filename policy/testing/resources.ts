@@ -61,7 +61,14 @@ export async function registeredResources(program: () => unknown, firstPreview: 
     const [type, name] = [request.getType(), request.getName()];
     const { properties } = unwrap(request.getObject()?.toJavaScript() ?? {});
     const props = mapLeaves(properties, (value) => (value === wireUnknown ? unknownValue : value)) as Values;
-    return { type, name, urn: urnOf(type, name), parent: request.getParent(), protect: request.getProtect(), props };
+    return {
+      type,
+      name,
+      urn: urnOf(type, name),
+      parent: request.getParent(),
+      protect: request.getProtect() === true,
+      props,
+    };
   });
 }
 

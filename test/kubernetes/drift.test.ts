@@ -88,8 +88,9 @@ async function changeByHand(): Promise<void> {
   await stack.kubectl("label", "namespace/orders", "pod-security.kubernetes.io/enforce-");
 }
 
-test("the first update warns of nothing but plugins from PATH", () => {
-  assert.doesNotMatch(created, /warning: (?!using pulumi-)|\[advisory\]/);
+test("the kit and its policies warn of nothing in the first update", () => {
+  // Pulumi warns of plugins from PATH, and of a Deployment whose pods are still starting.
+  assert.doesNotMatch(created, /warning: (?!using pulumi-|\[MinimumReplicasUnavailable\])|\[advisory\]/);
 });
 
 test("added annotations, labels and the replicas of an autoscaler are not drift", async () => {

@@ -9,14 +9,17 @@ const manager = "pulumi-kubernetes-1a2b";
 const labels = { "app.kubernetes.io/part-of": "quorumkit" };
 const spec = { selector: { app: "orders" }, ports: [{ port: 80, targetPort: 8080 }] };
 const ownedLabels = { "f:metadata": { "f:labels": { "f:app.kubernetes.io/part-of": {} } } };
-const ownedSpec = { "f:selector": {}, "f:ports": { 'k:{"port":80}': { ".": {}, "f:port": {}, "f:targetPort": {} } } };
+const ownedSpec: Record<string, object> = {
+  "f:selector": {},
+  "f:ports": { 'k:{"port":80}': { ".": {}, "f:port": {}, "f:targetPort": {} } },
+};
 
 let kubernetes: FakeKubernetes;
 let { context, lines } = testContext();
 let state: Properties;
 const handler = driftRepair(() => Promise.resolve(kubernetes));
 
-function service(changes: object = {}, { time = "2026-01-01T00:00:00Z", owned = ownedSpec as object, uid = "1" } = {}) {
+function service(changes: object = {}, { time = "2026-01-01T00:00:00Z", owned = ownedSpec, uid = "1" } = {}) {
   const managedFields = [{ manager, operation: "Apply", time, fieldsV1: { ...ownedLabels, "f:spec": owned } }];
   const metadata = { name: "orders", namespace: "shop", uid, labels, managedFields };
   return { apiVersion: "v1", kind: "Service", metadata, spec: { ...spec, ...changes } };
@@ -49,7 +52,7 @@ test("fields and list items that Pulumi does not own are not drift", async () =>
 test("a changed field is applied again, also if a refresh has copied it into the outputs", async () => {
   const edited = service(
     { selector: { app: "orders", track: "canary" } },
-    { owned: { "f:ports": ownedSpec["f:ports"] } },
+    { owned: { "f:ports": ownedSpec["f:ports"] ?? {} } },
   );
   kubernetes.objects.set(path, edited);
   const { notes } = await handler.diff(context, "id", state, inputs(edited));

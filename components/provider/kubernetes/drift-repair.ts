@@ -7,7 +7,7 @@
  * are applied again under Pulumi's field manager. A deleted object fails the update: only Pulumi can recreate it in the right
  * order, after the checks that protect the data.
  */
-import { canonicalJson, mapAt } from "@quorumkit/schema";
+import { canonicalJson, mapAt, without } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, compare, kindOf } from "../core/inputs.ts";
@@ -135,8 +135,7 @@ async function findDrift(kubernetes: Kubernetes, baseline: ApiObject, signal: Ab
   const live = await readLive(kubernetes, baseline, signal);
   // `check` reports what cannot be read.
   if (entry === undefined || live === undefined || live === "forbidden") return undefined;
-  const { "f:replicas": _replicas, ...unscaled } = mapAt(entry.fieldsV1, "f:spec");
-  const fields = isAutoscaled(live) ? { ...entry.fieldsV1, "f:spec": unscaled } : entry.fieldsV1;
+  const fields = isAutoscaled(live) ? without(entry.fieldsV1, ["f:spec", "f:replicas"]) : entry.fieldsV1;
   const [wanted, found] = [mapAt(selectFields(baseline, fields)), mapAt(selectFields(live, fields))];
   const paths = Object.keys(wanted).flatMap((name) => compare(name, found[name], wanted[name]).map(({ path }) => path));
   if (paths.length === 0) return undefined;

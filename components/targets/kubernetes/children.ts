@@ -346,7 +346,7 @@ function replacedByKit(fields: Readonly<Record<string, unknown>>): Record<string
   const spec = mergeInto(fields["spec"], ({ updateStrategy }) => ({
     // A strategy of an override stands.
     updateStrategy: pulumi
-      .output(updateStrategy)
+      .output(updateStrategy as object)
       .apply((strategy) => (isDeepStrictEqual(strategy, nodeSet.updateStrategy) ? { type: "OnDelete" } : strategy)),
   }));
   return { ...annotate(fields, { [managedRollout.key]: managedRollout.value }), spec };
