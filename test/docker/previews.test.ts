@@ -1,13 +1,11 @@
 /** Previews of a cluster of containers, with all that stands around it: what they say, and that `pulumi up` then does it. */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { after, before, test } from "node:test";
-import type { Preview, StackPreview } from "../../cli/preview/report.ts";
-import { attempt } from "../support/command.ts";
+import type { StackPreview } from "../../cli/preview/report.ts";
+import { runPreview } from "../support/preview-command.ts";
 import { buildImages, provideDocker } from "../support/docker.ts";
 import { provideImages } from "../support/images.ts";
 import type { Changes } from "../support/pulumi-project.ts";
-import { root } from "../support/toolchain.ts";
 import { ComposeStack } from "./compose-stack.ts";
 
 const resources = new AsyncDisposableStack();
@@ -27,21 +25,7 @@ after(() => resources.disposeAsync());
 
 async function preview(changes: Changes, ...args: string[]): Promise<StackPreview> {
   await compose.write(changes);
-  const { directory, environment } = compose.project;
-  const command = [
-    join(root, "cli/quorumkit.mjs"),
-    "preview",
-    "--stack",
-    compose.place.name,
-    "--format",
-    "json",
-    ...args,
-  ];
-  const env = { ...process.env, ...environment };
-  const { stdout, stderr } = await attempt(process.execPath, command, { cwd: directory, env });
-  const [found] = (JSON.parse(stdout || stderr) as Preview).stacks;
-  assert.ok(found);
-  return found;
+  return runPreview(compose.project, "--stack", compose.place.name, ...args);
 }
 
 /** Updates, and gives the services whose containers were started by that. */

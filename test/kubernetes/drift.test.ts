@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import type { StackDrift } from "../../cli/preview/report.ts";
 import { type Kubernetes, startKubernetes } from "../support/kubernetes/cluster.ts";
+import { runPreview } from "../support/preview-command.ts";
 import { root } from "../support/toolchain.ts";
 import { KubernetesStack } from "./kubernetes-stack.ts";
 
@@ -129,6 +131,11 @@ test("up --refresh repairs changed and deleted objects together", async () => {
   await changeByHand();
   await stack.kubectl("delete", "service/orders-nodes");
   assert.match(await fail("up", "--yes"), refreshFix);
+  const { verdict, reason } = await runPreview(stack.project, "--stack", "prod-us-west", "--look");
+  assert.deepEqual([verdict, refreshFix.test(reason)], ["refused", true], reason);
+  const drift = await runPreview<StackDrift>(stack.project, "--stack", "prod-us-west", "--drift");
+  const service = drift.differences.find(({ resource }) => resource.endsWith("-nodes-headless"));
+  assert.match(service?.remedy ?? JSON.stringify(drift), refreshFix);
   await succeed("up", "--yes", "--refresh");
   assert.deepEqual(await readFields(), original);
   assert.equal(await get("service/orders-nodes", ".spec.clusterIP"), "None");

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import type { Preview, StackPreview, Verdict } from "../../cli/preview/report.ts";
-import { attempt } from "../support/command.ts";
+import type { StackPreview, Verdict } from "../../cli/preview/report.ts";
+import { runPreview } from "../support/preview-command.ts";
 import { type Kubernetes, startKubernetes } from "../support/kubernetes/cluster.ts";
 import { tagImage } from "../support/kubernetes/containerd.ts";
 import type { Changes } from "../support/pulumi-project.ts";
@@ -36,16 +36,9 @@ before(async () => {
 after(() => resources.disposeAsync());
 
 async function preview(...args: string[]): Promise<StackPreview> {
-  const { directory, environment } = stack.project;
-  const command = [join(root, "cli/quorumkit.mjs"), "preview", ...stackArgs(), "--format", "json", ...args];
-  const { stdout, stderr } = await attempt(process.execPath, command, {
-    cwd: directory,
-    env: { ...process.env, ...environment },
-  });
-  const [only] = stdout === "" ? [] : (JSON.parse(stdout) as Preview).stacks;
-  assert.ok(only, stderr);
-  assert.doesNotMatch(stdout, /\[secret\]|\(hidden\)/);
-  return only;
+  const previewed = await runPreview(stack.project, ...stackArgs(), ...args);
+  assert.doesNotMatch(JSON.stringify(previewed), /\[secret\]|\(hidden\)/);
+  return previewed;
 }
 
 /** Previews the stack file, applies it while a client writes, and checks that both did what the verdict says. */

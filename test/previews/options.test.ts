@@ -5,12 +5,11 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import type { Preview, StackPreview } from "../../cli/preview/report.ts";
-import { attempt } from "../support/command.ts";
+import type { StackPreview } from "../../cli/preview/report.ts";
+import { runPreview } from "../support/preview-command.ts";
 import { freePorts } from "../support/ports.ts";
 import { consumerProgram } from "../support/pulumi-project.ts";
 import { temporaryFolder } from "../support/temporary.ts";
-import { root } from "../support/toolchain.ts";
 
 const folder = temporaryFolder();
 let stack: Stack;
@@ -48,12 +47,7 @@ const write = (text: string) => writeFile(join(folder.path, "index.ts"), text);
 
 async function previewOf(text: string, args = ["--stack", "test"], variables = {}): Promise<StackPreview> {
   await write(text);
-  const command = [join(root, "cli/quorumkit.mjs"), "preview", ...args, "--format", "json"];
-  const env = { ...process.env, ...stack.workspace.envVars, ...variables };
-  const { stdout, stderr } = await attempt(process.execPath, command, { cwd: folder.path, env });
-  const [preview] = stdout === "" ? [] : (JSON.parse(stdout) as Preview).stacks;
-  assert.ok(preview, stdout + stderr);
-  return preview;
+  return runPreview({ directory: folder.path, environment: { ...stack.workspace.envVars, ...variables } }, ...args);
 }
 
 const request = (method: string, body?: string) =>

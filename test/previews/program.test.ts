@@ -4,12 +4,10 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import type { Preview } from "../../cli/preview/report.ts";
-import { attempt } from "../support/command.ts";
+import { runPreview } from "../support/preview-command.ts";
 import { freePorts } from "../support/ports.ts";
 import { consumerProgram } from "../support/pulumi-project.ts";
 import { temporaryFolder } from "../support/temporary.ts";
-import { root } from "../support/toolchain.ts";
 
 const folder = temporaryFolder();
 let stack: Stack;
@@ -41,11 +39,8 @@ after(async () => {
 
 test("what is known only during the update is named with the worst that it can do, and is never called safe", async () => {
   await writeFile(join(folder.path, "index.ts"), program(`drawn.token.apply(() => ${ports[2]})`));
-  const command = [join(root, "cli/quorumkit.mjs"), "preview", "--stack", "test", "--format", "json"];
-  const env = { ...process.env, ...stack.workspace.envVars };
-  const { stdout } = await attempt(process.execPath, command, { cwd: folder.path, env });
-  const [preview] = (JSON.parse(stdout) as Preview).stacks;
-  assert.equal(preview?.verdict, "unknown", stdout);
+  const preview = await runPreview({ directory: folder.path, environment: stack.workspace.envVars }, "--stack", "test");
+  assert.equal(preview.verdict, "unknown", preview.reason);
   assert.match(preview.reason, /api\.port is known only during the update/);
   assert.deepEqual(
     preview.options.filter(({ option }) => option === "api.port").map(({ after: value, effect }) => [value, effect]),
