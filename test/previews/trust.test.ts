@@ -95,7 +95,7 @@ test("a verdict of an older commit is gone before the new one is there", async (
 
 test("a preview that fails as a whole says so in the place of the verdict", async () => {
   const { comments, statuses } = cluster.forge.forge;
-  const { code, stderr } = await cluster.preview(["--since", "nowhere", "--comment", "github"], {});
+  const { code, stderr } = await cluster.preview(["--stack", stack, "--since", "nowhere", "--comment", "github"], {});
   assert.equal(code, 1);
   assert.match(stderr, /git knows no such commit/);
   assert.match(comments[0]?.text ?? "", /\*\*The preview failed\*\*\./);
@@ -177,6 +177,8 @@ test("the kit chooses stacks by the files that change", async () => {
   const { directory } = cluster.project;
   await writeFile(join(directory, "README.md"), "Our clusters.\n");
   await cluster.git("add", "--force", "README.md");
+  // Earlier previews of this commit have failed.
+  cluster.forge.forge.statuses.length = 0;
   const { stdout } = await cluster.preview(["--since", "HEAD", "--comment", "github"], {});
   assert.match(stdout, /^Not touched by the changed files: /);
   assert.equal(cluster.forge.forge.statuses.at(-1)?.state, "success");
