@@ -211,9 +211,13 @@ test("bad inputs name the place", async () => {
   assert.deepEqual(await failures(inputsFor(["node-1"], { validity: "1h" })), [
     "validity: must be between 1d and 1825d",
   ]);
-  assert.deepEqual(await failures(inputsFor([], { nodes: [{ id: "a", hosts: ["bad host"] }] })), [
-    "nodes.0.hosts.0: must be a host name or an IP address",
-  ]);
+  // Pulumi does not show a nested property, so the reason names it.
+  const nested = await handler.check?.(
+    context,
+    undefined,
+    inputsFor([], { nodes: [{ id: "a", hosts: ["bad host"] }] }),
+  );
+  assert.equal(nested?.[0]?.reason, "nodes.0.hosts.0: must be a host name or an IP address");
 
   test("another generation is another authority, known after the update only", async () => {
     const state = await create(["n1", "n2"]);
