@@ -3,7 +3,7 @@ import { describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { jsonNull } from "../../common/json-text.ts";
 import type { TasksWorkload } from "./index.ts";
-import type { LocatedTask } from "./layout.ts";
+import { dueKey, type LocatedTask } from "./layout.ts";
 import type { Ledger } from "./ledger.ts";
 import { indexKeys, makeNode, openTestStore, recount } from "./test-support.ts";
 
@@ -44,6 +44,41 @@ describe("the sweep", () => {
     clock.time += 20_000;
     await tasks.sweeper.sweep();
     assert.equal((await tasks.reader.get(lively.task.id)).task.status, "pending");
+  });
+
+  it("leaves no expiry key behind if it moves one while the task is completed", async (test) => {
+    const { clock, store, tasks } = await setUp(test);
+    const claimed = await submitAndClaim(tasks);
+    clock.time += 20_000;
+    await tasks.service.heartbeat(claimed.task.id, tokenOf(claimed));
+    clock.time += 10_000;
+    const get = tasks.reader.get.bind(tasks.reader);
+    test.mock.method(tasks.reader, "get", get).mock.mockImplementationOnce(async (id: string) => {
+      const located = await get(id);
+      await tasks.sweeper.sweep();
+      return located;
+    });
+    await tasks.service.complete(claimed.task.id, tokenOf(claimed), jsonNull);
+    assert.deepEqual(
+      (await indexKeys(store)).filter((key) => key.includes("/expiry/")),
+      [],
+    );
+  });
+
+  it("removes orphaned expiry keys, which would hide the claims that are due", async (test) => {
+    const { clock, store, tasks } = await setUp(test);
+    const { task } = await submitAndClaim(tasks);
+    const ids = Array.from({ length: 70 }, (_, index) => (index === 0 ? task.id : `gone-${index}`));
+    await store.txn({
+      then: ids.map((id) => ({ operation: "put", key: dueKey("expiry", start, id), value: "build" })),
+    });
+    clock.time += 30_000;
+    await tasks.sweeper.sweep();
+    assert.equal((await tasks.reader.get(task.id)).task.status, "pending");
+    assert.deepEqual(
+      (await indexKeys(store)).filter((key) => key.includes("/expiry/")),
+      [],
+    );
   });
 
   it("leaves what runs out to others while this machine has another time", async (test) => {

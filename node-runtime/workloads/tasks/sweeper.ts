@@ -12,6 +12,7 @@ import {
   dueKinds,
   duePrefix,
   idOfKey,
+  indexEntries,
   type LocatedTask,
   putClaim,
   stateChanges,
@@ -23,7 +24,7 @@ import type { TaskSettings } from "./settings.ts";
 import { type Claim, finalStatuses, isFinal, type FinalStatus } from "./task.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { Committer } from "./committer.ts";
-import type { TransitionWriter } from "./transition-writer.ts";
+import { fence, type TransitionWriter } from "./transition-writer.ts";
 import { due, expire, extendClaim, passDeadline, type Transition } from "./transitions.ts";
 import type { UptimeTracker } from "./uptime.ts";
 
@@ -186,6 +187,8 @@ export class Sweeper {
   async #workOn(kind: DueKind, key: string): Promise<boolean> {
     const { reader, writer, uptime } = this.#parts;
     const located = await reader.find(idOfKey(key));
+    if (kind === "expiry" && (located === null || !indexEntries(located).has(key)))
+      return this.#removeOrphan(key, located);
     if (located === null) return false;
     if (isFinalKind(kind)) return located.task.status === kind && (await writer.remove(located, "coordinator"));
     const now = this.#parts.now();
@@ -195,7 +198,17 @@ export class Sweeper {
     }
     const transition = dueTransition(kind, located, now);
     if (transition === null) return false;
-    const outcome = await writer.write(located, transition, { actor: "coordinator", fenceHeartbeat: true });
+    const outcome = await writer.write(located, transition, { actor: "coordinator" });
+    return outcome.committed;
+  }
+
+  /** Earlier releases could leave an expiry key behind. Enough of them would hide every claim that is due. */
+  async #removeOrphan(key: string, located: LocatedTask | null): Promise<boolean> {
+    const outcome = await this.#parts.committer.commit({
+      guards: fence(located),
+      operations: [{ operation: "delete", key }],
+      records: [],
+    });
     return outcome.committed;
   }
 

@@ -14,8 +14,6 @@ interface WriteOptions {
   readonly actor: string;
   /** Further conditions. */
   readonly guards?: readonly Guard[];
-  /** Whether a heartbeat since the claim was read refuses the change. */
-  readonly fenceHeartbeat?: boolean;
 }
 
 export class TransitionWriter {
@@ -41,7 +39,7 @@ export class TransitionWriter {
   async write(before: LocatedTask | null, transition: Transition, options: WriteOptions): Promise<WriteOutcome> {
     const at = this.#now();
     const outcome = await this.#committer.commit({
-      guards: [...fence(before, options.fenceHeartbeat ?? false), ...(options.guards ?? [])],
+      guards: [...fence(before), ...(options.guards ?? [])],
       operations: stateChanges(before, transition.after),
       records: [recordOf(before, transition, options.actor, at)],
     });
@@ -65,17 +63,17 @@ export class TransitionWriter {
       to: null,
     };
     const operations = stateChanges(before, null);
-    return (await this.#committer.commit({ guards: fence(before, false), operations, records: [record] })).committed;
+    return (await this.#committer.commit({ guards: fence(before), operations, records: [record] })).committed;
   }
 }
 
 /** The conditions under which a task is still what was read. A new task's id is its own: nothing can be there. */
-function fence(before: LocatedTask | null, fenceHeartbeat: boolean): Guard[] {
+export function fence(before: LocatedTask | null): Guard[] {
   if (before === null) return [];
   const { task, claim } = before;
   const guards: Guard[] = [{ key: taskKey(task.id), target: "modRevision", revision: before.taskRevision }];
-  // A claim is only created and deleted together with a write of its task, so the task's revision covers it.
-  if (claim === null || !fenceHeartbeat) return guards;
+  if (claim === null) return guards;
+  // The sweeper moves a claim's expiry key without writing the task, and a transition has to delete the current key.
   return [...guards, { key: claimKey(task.id), target: "modRevision", revision: before.claimRevision }];
 }
 
