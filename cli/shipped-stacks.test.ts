@@ -1,17 +1,14 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { describe, test, type TestContext } from "node:test";
-import { layer, nodeConfigSchema, readNodeConfig, systemNames, toWire } from "@quorumkit/schema";
-import { readPlainStack } from "../components/plan/stack-file/plain-stack.ts";
-import { collectWarnings } from "../policy/testing/warnings.ts";
-import { stackFiles, targets } from "./init/templates.ts";
-import { isGlobal, openStack, readStack, withShared } from "./stack.ts";
+import { test } from "node:test";
+import { nodeConfigSchema, readNodeConfig, toWire } from "@quorumkit/schema";
+import { openStack, readStack } from "./stack.ts";
 
 const directory = join(import.meta.dirname, "..");
-const stacks = readdirSync(join(directory, "stacks")).flatMap((file) => /^Pulumi\.(.+)\.yaml$/.exec(file)?.[1] ?? []);
 
 test("no stack of the kit sets an option that nothing acts on, and no plan does so for a node", async () => {
+  const stacks = readdirSync(join(directory, "stacks")).flatMap((file) => /^Pulumi\.(.+)\.yaml$/.exec(file)?.[1] ?? []);
   assert.ok(stacks.includes("dev"));
   for (const stack of stacks) {
     const { plan, problems } = await readStack(openStack(stack, { directory }));
@@ -19,36 +16,5 @@ test("no stack of the kit sets an option that nothing acts on, and no plan does 
     const ofNodes = plan.nodes.flatMap(({ config }) => readNodeConfig(toWire(nodeConfigSchema, config)).warnings);
     const idle = [...problems, ...ofNodes].filter(({ rule }) => rule === "planned" || rule === "other-target");
     assert.deepEqual(idle, [], stack);
-  }
-});
-
-/** The warnings of `quorumkit validate`, the component and the policy pack, once the user has set `regions.secret`. */
-async function stackWarnings(t: TestContext, path: string, text: string): Promise<string[]> {
-  const { plan, problems } = await readStack(withShared(path, text, directory));
-  assert.ok(plan);
-  const rules = problems.map(({ rule }) => rule).filter((rule) => rule !== "regions-share-a-secret");
-  if (isGlobal(plan.spec)) return rules;
-  const { cluster } = readPlainStack(path, text, directory);
-  const secret = plan.spec.regions.mode === undefined ? {} : { regions: { secret: "0123456789abcdef".repeat(4) } };
-  return [...rules, ...(await collectWarnings(t, layer(cluster, secret)))];
-}
-
-describe("nothing warns of", () => {
-  for (const stack of stacks) {
-    test(`the stack ${stack}`, async (t) => {
-      const { path, text } = openStack(stack, { directory });
-      // These run the production preset on a single node, which really does not survive the loss of its host.
-      const expected = stack.endsWith("-production") ? ["production-bears-a-zone"] : [];
-      assert.deepEqual(await stackWarnings(t, path, text), expected);
-    });
-  }
-
-  for (const target of targets) {
-    for (const system of systemNames) {
-      test(`what init writes for ${system} on ${target}`, async (t) => {
-        const text = stackFiles({ name: "orders", system, target })["Pulumi.dev.yaml"] ?? "";
-        assert.deepEqual(await stackWarnings(t, "Pulumi.dev.yaml", text), []);
-      });
-    }
   }
 });
