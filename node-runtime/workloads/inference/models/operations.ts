@@ -16,7 +16,7 @@ class OllamaError extends Error {
   }
 }
 
-/** How long a model stays loaded: seconds, or for good. */
+/** How long a model stays loaded: a number of seconds, or indefinitely. */
 export type KeepAlive = number | "forever";
 
 /** All methods throw OllamaError, or undici's error if the connection fails. */
