@@ -3,7 +3,7 @@ import { isMap, layer } from "./kit/maps.ts";
 import { z } from "zod";
 import { autoscaling } from "./concerns/autoscaling.ts";
 import { loadBalancer } from "./concerns/load-balancer.ts";
-import { modelServers } from "./concerns/model-servers.ts";
+import { modelServers } from "./workloads/inference/model-servers.ts";
 import { observability } from "./concerns/observability.ts";
 import { placement } from "./concerns/placement.ts";
 import { regions } from "./concerns/regions.ts";

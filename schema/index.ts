@@ -50,7 +50,7 @@ export { backupConflict, restoreFailure } from "./concerns/restore.ts";
 export { defaultEnginePorts, engineOf } from "./concerns/consensus.ts";
 export { isLoopback } from "./concerns/loopback.ts";
 export { commonHostOf, leastStopSeconds, stopPhasesSeconds } from "./concerns/kubernetes.ts";
-export { hasModelServers } from "./concerns/model-servers.ts";
+export { hasModelServers } from "./workloads/inference/model-servers.ts";
 export { listenPort } from "./concerns/p2p.ts";
 export {
   firstPrimaryOf,
@@ -89,7 +89,7 @@ export { isSystemName, type SystemName, systemNames, systemPresets, systems } fr
 export { commitSeconds, type MetricDefinition, requestSeconds } from "./metrics/definition.ts";
 export { engineMetrics } from "./metrics/engine.ts";
 export { exporterMetrics } from "./metrics/exporters.ts";
-export { genAiMetrics, inferenceMetrics } from "./metrics/inference.ts";
+export { genAiMetrics, inferenceMetrics } from "./workloads/inference/metrics.ts";
 export { loadBalancerMetrics } from "./metrics/load-balancer.ts";
 export { nodeMetrics } from "./metrics/node.ts";
 export { p2pMetrics } from "./metrics/p2p.ts";
@@ -104,5 +104,5 @@ export {
   type SystemMetrics,
   workloadMetrics,
 } from "./metrics/registry.ts";
-export { taskMetrics } from "./metrics/tasks.ts";
-export { vectorMetrics } from "./metrics/vectors.ts";
+export { taskMetrics } from "./workloads/tasks/metrics.ts";
+export { vectorMetrics } from "./workloads/vectors/metrics.ts";

@@ -1,10 +1,10 @@
 /** The sections that a cluster spec and a node config have in common: what a node needs to know, said once. */
 import { api } from "./concerns/api.ts";
-import { artifacts } from "./concerns/artifacts.ts";
+import { artifacts } from "./workloads/artifacts/options.ts";
 import { backup, recovery } from "./concerns/backup.ts";
 import { consensus } from "./concerns/consensus.ts";
 import { faultTolerance } from "./concerns/fault-tolerance.ts";
-import { inference } from "./concerns/inference.ts";
+import { inference } from "./workloads/inference/options.ts";
 import { monitoring } from "./concerns/monitoring.ts";
 import { network } from "./concerns/networking.ts";
 import { p2p } from "./concerns/p2p.ts";
@@ -13,8 +13,8 @@ import { gc, resources } from "./concerns/resources.ts";
 import { restore } from "./concerns/restore.ts";
 import { security } from "./concerns/security.ts";
 import { storage } from "./concerns/storage.ts";
-import { tasks } from "./concerns/tasks.ts";
-import { vectors } from "./concerns/vectors.ts";
+import { tasks } from "./workloads/tasks/options.ts";
+import { vectors } from "./workloads/vectors/options.ts";
 
 /** In the order of the reference pages. An absent section has its defaults. */
 export const sharedSections = {

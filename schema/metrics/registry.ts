@@ -6,13 +6,13 @@ import { systems, type SystemName, type WorkloadName } from "../presets/systems.
 import type { MetricDefinition } from "./definition.ts";
 import { engineMetrics } from "./engine.ts";
 import { exporterMetrics } from "./exporters.ts";
-import { genAiMetrics, inferenceMetrics } from "./inference.ts";
+import { genAiMetrics, inferenceMetrics } from "../workloads/inference/metrics.ts";
 import { loadBalancerMetrics } from "./load-balancer.ts";
 import { nodeMetrics } from "./node.ts";
 import { p2pMetrics } from "./p2p.ts";
 import { processMetrics } from "./process.ts";
-import { taskMetrics } from "./tasks.ts";
-import { vectorMetrics } from "./vectors.ts";
+import { taskMetrics } from "../workloads/tasks/metrics.ts";
+import { vectorMetrics } from "../workloads/vectors/metrics.ts";
 
 /** Metrics of each workload that has any yet. */
 export const workloadMetrics = {

@@ -5,7 +5,7 @@ import { api } from "../concerns/api.ts";
 import { backup, recovery } from "../concerns/backup.ts";
 import { consensus } from "../concerns/consensus.ts";
 import { faultTolerance } from "../concerns/fault-tolerance.ts";
-import { inference } from "../concerns/inference.ts";
+import { inference } from "../workloads/inference/options.ts";
 import { monitoring } from "../concerns/monitoring.ts";
 import { network } from "../concerns/networking.ts";
 import { p2p } from "../concerns/p2p.ts";

@@ -2,7 +2,7 @@
 import type { z } from "zod";
 import { tlsPortOf, type api } from "../concerns/api.ts";
 import { defaultEnginePorts, engineOf, type consensus } from "../concerns/consensus.ts";
-import type { inference } from "../concerns/inference.ts";
+import type { inference } from "../workloads/inference/options.ts";
 import type { monitoring } from "../concerns/monitoring.ts";
 import type { network } from "../concerns/networking.ts";
 import { listenPort, type p2p } from "../concerns/p2p.ts";

@@ -1,6 +1,6 @@
 /** Rules about regions, and about what names regions elsewhere. */
 import type { z } from "zod";
-import type { artifacts } from "../concerns/artifacts.ts";
+import type { artifacts } from "../workloads/artifacts/options.ts";
 import type { loadBalancer } from "../concerns/load-balancer.ts";
 import type { regions } from "../concerns/regions.ts";
 import type { replication } from "../concerns/replication.ts";

@@ -1,11 +1,11 @@
 /** Rules about the four workloads. Those that need to know how many members there are stand apart: a lone node can't tell. */
 import type { z } from "zod";
 import type { api } from "../concerns/api.ts";
-import type { artifacts } from "../concerns/artifacts.ts";
-import type { inference } from "../concerns/inference.ts";
-import type { modelServers } from "../concerns/model-servers.ts";
-import type { tasks } from "../concerns/tasks.ts";
-import type { vectors } from "../concerns/vectors.ts";
+import type { artifacts } from "../workloads/artifacts/options.ts";
+import type { inference } from "../workloads/inference/options.ts";
+import type { modelServers } from "../workloads/inference/model-servers.ts";
+import type { tasks } from "../workloads/tasks/options.ts";
+import type { vectors } from "../workloads/vectors/options.ts";
 import { parseDuration } from "../kit/duration.ts";
 import { parseSize } from "../kit/size.ts";
 import { systems, type SystemName } from "../presets/systems.ts";

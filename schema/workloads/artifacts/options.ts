@@ -1,10 +1,10 @@
 /** The `artifacts` workload (system maif): content-addressed blocks on primaries, secondaries and caches. */
 import { z } from "zod";
-import { httpUrl } from "../kit/address.ts";
-import { duration } from "../kit/duration.ts";
-import { option, section } from "../kit/option.ts";
-import { size } from "../kit/size.ts";
-import { absolutePath, bucketName, dnsLabel } from "../kit/text.ts";
+import { httpUrl } from "../../kit/address.ts";
+import { duration } from "../../kit/duration.ts";
+import { option, section } from "../../kit/option.ts";
+import { size } from "../../kit/size.ts";
+import { absolutePath, bucketName, dnsLabel } from "../../kit/text.ts";
 
 const whereTo = (what: string) =>
   option(z.enum(["anywhere", "on_premises", "cloud", "nearest_cluster", "specific_region"]).default("anywhere"), {

@@ -1,8 +1,8 @@
 /** The `tasks` workload (system coordinator): replicated tasks, a JSON key-value space, an operations log. */
 import { z } from "zod";
-import { duration } from "../kit/duration.ts";
-import { option, section } from "../kit/option.ts";
-import { size } from "../kit/size.ts";
+import { duration } from "../../kit/duration.ts";
+import { option, section } from "../../kit/option.ts";
+import { size } from "../../kit/size.ts";
 
 const kit = { apply: "hot" } as const;
 const priority = (byDefault: number) => z.int().min(-1000).max(1000).default(byDefault);

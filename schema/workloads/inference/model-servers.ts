@@ -1,10 +1,10 @@
 /** The model servers that a target makes beside the nodes (system ollamamax). Nodes see them as `inference.backends`. */
 import { z } from "zod";
-import { imageName } from "../kit/address.ts";
-import { option, section } from "../kit/option.ts";
-import { size } from "../kit/size.ts";
-import { cpuQuantity, objectName } from "../kit/text.ts";
-import { systems, type SystemName } from "../presets/systems.ts";
+import { imageName } from "../../kit/address.ts";
+import { option, section } from "../../kit/option.ts";
+import { size } from "../../kit/size.ts";
+import { cpuQuantity, objectName } from "../../kit/text.ts";
+import { systems, type SystemName } from "../../presets/systems.ts";
 
 const kit = { source: "quorumkit" } as const;
 

@@ -1,10 +1,10 @@
 /** The `inference` workload (system ollamamax): a gateway over model servers. Its fault tolerance is the section of that name. */
 import { z } from "zod";
-import { httpUrl, registryHost } from "../kit/address.ts";
-import { duration } from "../kit/duration.ts";
-import { option, section } from "../kit/option.ts";
-import { size } from "../kit/size.ts";
-import { absolutePath, dnsLabel, port } from "../kit/text.ts";
+import { httpUrl, registryHost } from "../../kit/address.ts";
+import { duration } from "../../kit/duration.ts";
+import { option, section } from "../../kit/option.ts";
+import { size } from "../../kit/size.ts";
+import { absolutePath, dnsLabel, port } from "../../kit/text.ts";
 
 const kit = { apply: "hot" } as const;
 

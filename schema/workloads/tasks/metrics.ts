@@ -1,5 +1,5 @@
 /** The metrics of the workload `tasks`. */
-import type { MetricDefinition } from "./definition.ts";
+import type { MetricDefinition } from "../../metrics/definition.ts";
 
 /** Seconds that a task may wait or run. */
 const taskSeconds = [0.005, 0.025, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 14_400] as const;

@@ -1,5 +1,5 @@
 /** The metrics of the workload `inference`: of the requests that this node took, and of the model servers as it sees them. */
-import type { MetricDefinition } from "./definition.ts";
+import type { MetricDefinition } from "../../metrics/definition.ts";
 
 /** Seconds from a request to the end of its answer; loading a large model takes minutes. */
 const answerSeconds = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600] as const;

@@ -1,5 +1,5 @@
 /** The metrics of the workload `vectors`. */
-import { requestSeconds, type MetricDefinition } from "./definition.ts";
+import { requestSeconds, type MetricDefinition } from "../../metrics/definition.ts";
 
 /** Everything that the workload can emit. */
 export const vectorMetrics = {

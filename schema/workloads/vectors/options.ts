@@ -1,8 +1,8 @@
 /** The `vectors` workload (system grape). */
 import { z } from "zod";
-import { duration } from "../kit/duration.ts";
-import { option, section } from "../kit/option.ts";
-import { size } from "../kit/size.ts";
+import { duration } from "../../kit/duration.ts";
+import { option, section } from "../../kit/option.ts";
+import { size } from "../../kit/size.ts";
 
 const cacheSize = () => size({ min: "1Mi", max: "1Ti" });
 
