@@ -3,7 +3,6 @@ import { isMap, layer } from "./kit/maps.ts";
 import { z } from "zod";
 import { autoscaling } from "./concerns/autoscaling.ts";
 import { loadBalancer } from "./concerns/load-balancer.ts";
-import { modelServers } from "./workloads/inference/model-servers.ts";
 import { observability } from "./concerns/observability.ts";
 import { placement } from "./concerns/placement.ts";
 import { regions } from "./concerns/regions.ts";
@@ -20,7 +19,7 @@ import { systemNames, systemPresets } from "./presets/systems.ts";
 import { closedByDefault, closingDefaults } from "./reach.ts";
 import { requestsWithin } from "./requests.ts";
 import { clusterRules } from "./rules/all.ts";
-import { sharedSections } from "./sections.ts";
+import { sharedSections, workloadClusterSections } from "./sections.ts";
 
 /** The zod schema of a cluster spec. */
 export const clusterSpecSchema = section(
@@ -63,7 +62,7 @@ export const clusterSpecSchema = section(
     target: target.prefault({}),
     placement: placement.prefault({}),
     ...sharedSections,
-    modelServers: modelServers.prefault({}),
+    ...workloadClusterSections,
     autoscaling: autoscaling.prefault({}),
     regions: regions.prefault({}),
     loadBalancer: loadBalancer.prefault({}),

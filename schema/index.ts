@@ -106,3 +106,5 @@ export {
 } from "./metrics/registry.ts";
 export { taskMetrics } from "./workloads/tasks/metrics.ts";
 export { vectorMetrics } from "./workloads/vectors/metrics.ts";
+export type { WorkloadDefinition } from "./workloads/definition.ts";
+export { getWorkload, type WorkloadName, workloads } from "./workloads/index.ts";

@@ -1,10 +1,9 @@
 /** The sections that a cluster spec and a node config have in common: what a node needs to know, said once. */
+import type { z } from "zod";
 import { api } from "./concerns/api.ts";
-import { artifacts } from "./workloads/artifacts/options.ts";
 import { backup, recovery } from "./concerns/backup.ts";
 import { consensus } from "./concerns/consensus.ts";
 import { faultTolerance } from "./concerns/fault-tolerance.ts";
-import { inference } from "./workloads/inference/options.ts";
 import { monitoring } from "./concerns/monitoring.ts";
 import { network } from "./concerns/networking.ts";
 import { p2p } from "./concerns/p2p.ts";
@@ -13,8 +12,26 @@ import { gc, resources } from "./concerns/resources.ts";
 import { restore } from "./concerns/restore.ts";
 import { security } from "./concerns/security.ts";
 import { storage } from "./concerns/storage.ts";
-import { tasks } from "./workloads/tasks/options.ts";
-import { vectors } from "./workloads/vectors/options.ts";
+import { type RegisteredWorkload, workloads } from "./workloads/index.ts";
+
+type WorkloadSections = { [Each in RegisteredWorkload as Each["name"]]: z.ZodPrefault<Each["options"]> };
+
+type ClusterOptions = Extract<RegisteredWorkload, { clusterOptions: object }>["clusterOptions"];
+
+type KeysOf<Union> = Union extends unknown ? keyof Union : never;
+
+type WorkloadClusterSections = {
+  [Name in KeysOf<ClusterOptions>]: z.ZodPrefault<Extract<ClusterOptions, Record<Name, unknown>>[Name]>;
+};
+
+function withDefaults(sections: [string, z.ZodObject][]): Record<string, z.ZodType> {
+  return Object.fromEntries(sections.map(([name, options]) => [name, options.prefault({})]));
+}
+
+/** The sections that workloads add to the cluster spec only. */
+export const workloadClusterSections = withDefaults(
+  workloads.flatMap(({ clusterOptions = {} }) => Object.entries(clusterOptions)),
+) as WorkloadClusterSections;
 
 /** In the order of the reference pages. An absent section has its defaults. */
 export const sharedSections = {
@@ -32,8 +49,5 @@ export const sharedSections = {
   recovery: recovery.prefault({}),
   resources: resources.prefault({}),
   gc: gc.prefault({}),
-  tasks: tasks.prefault({}),
-  inference: inference.prefault({}),
-  vectors: vectors.prefault({}),
-  artifacts: artifacts.prefault({}),
+  ...(withDefaults(workloads.map(({ name, options }) => [name, options])) as WorkloadSections),
 };

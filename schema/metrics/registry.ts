@@ -2,7 +2,8 @@
  * The one registry of metrics: what a node, its engine, the load balancer and the exporters around them emit. The runtime
  * can only emit what stands here, rules and panels can only name it.
  */
-import { systems, type SystemName, type WorkloadName } from "../presets/systems.ts";
+import { systems, type SystemName } from "../presets/systems.ts";
+import type { WorkloadName } from "../workloads/index.ts";
 import type { MetricDefinition } from "./definition.ts";
 import { engineMetrics } from "./engine.ts";
 import { exporterMetrics } from "./exporters.ts";

@@ -4,7 +4,7 @@ import { imageName } from "../../kit/address.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { cpuQuantity, objectName } from "../../kit/text.ts";
-import { systems, type SystemName } from "../../presets/systems.ts";
+import type { SystemName } from "../index.ts";
 
 const kit = { source: "quorumkit" } as const;
 
@@ -122,7 +122,7 @@ export function hasModelServers(spec: {
   target: { kind: string };
   modelServers: { placement: "auto" | "beside" | "external" };
 }): boolean {
-  if (systems[spec.system].workload !== "inference" || spec.modelServers.placement === "external") return false;
+  if (spec.system !== "ollamamax" || spec.modelServers.placement === "external") return false;
   return (
     spec.modelServers.placement === "beside" || spec.target.kind === "compose" || spec.target.kind === "kubernetes"
   );

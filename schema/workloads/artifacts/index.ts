@@ -1,0 +1,10 @@
+import type { TypedWorkload } from "../definition.ts";
+import { artifacts } from "./options.ts";
+import { system } from "./system.ts";
+
+const shape = { name: "artifacts", system, options: artifacts, metrics: {} } as const;
+
+/** The workload `artifacts`: replicated blob storage. */
+export const artifactsWorkload: TypedWorkload<typeof shape> = {
+  ...shape,
+};

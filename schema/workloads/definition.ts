@@ -1,0 +1,58 @@
+/** How a workload is declared: plain data and pure functions, which shared code reads instead of naming a workload. */
+import type { z } from "zod";
+import type { MetricDefinition } from "../metrics/definition.ts";
+
+/** The system that runs a workload: what users select with `system`. */
+export interface SystemDefinition<Name extends string = string> {
+  name: Name;
+  /** Display name. */
+  title: string;
+  /** The number of its guide in docs/guide-rulings.md, if it has one. */
+  guide?: string;
+  /** Lists the system before the others, which follow the order of the registry. */
+  listedFirst?: true;
+  /** Whether nodes transfer files to each other over libp2p. */
+  movesFiles: boolean;
+  /** Prefix of the names of its metrics. */
+  metricPrefix: string;
+  /** The Prometheus job that scrapes its nodes. */
+  job: string;
+  /** The API paths that its clients expect; `/api/v1` works on every system. */
+  paths: {
+    /** Prefix of the workload's routes. */
+    api: string;
+    /** The health check. */
+    health: string;
+    /** Prefix of the admin routes. */
+    admin: string;
+  };
+  /** The ports that its clients expect. The preset sets those that differ from the defaults of the options. */
+  ports: { api: number; metrics: number; p2p: number; consensusPeer?: number };
+  /** Its defaults, as in a file (snake_case). It sets no peer port, because a single node has no etcd to listen on it. */
+  preset: Readonly<Record<string, unknown>>;
+}
+
+/** The parts of a definition from which the types of the cluster spec and of the metric registry are derived. */
+interface WorkloadShape {
+  /** Also the name of its section in the cluster spec and the node config. */
+  name: string;
+  system: SystemDefinition;
+  /** Its section. Every option has a default, because configs of other systems contain the section too. */
+  options: z.ZodObject;
+  /** Sections that only the cluster spec has, by name. */
+  clusterOptions?: Readonly<Record<string, z.ZodObject>>;
+  /** Its metrics, whose names get the system's prefix. */
+  metrics: Readonly<Record<string, MetricDefinition>>;
+}
+
+/** Everything that a workload declares. */
+export interface WorkloadDefinition extends WorkloadShape {
+  /** Metrics whose names a standard defines, and which therefore get no prefix. */
+  standardMetrics?: Readonly<Record<string, MetricDefinition>>;
+}
+
+/**
+ * A definition that keeps the exact types of its shape. It is an annotation, not inferred by a helper function, because
+ * the type of the cluster spec is derived from the shape while the other members refer to that type.
+ */
+export type TypedWorkload<Shape extends WorkloadShape> = Shape & Omit<WorkloadDefinition, keyof WorkloadShape>;

@@ -1,0 +1,31 @@
+/** The registry of workloads. To add one, create its folder and list it here. */
+import { artifactsWorkload } from "./artifacts/index.ts";
+import type { WorkloadDefinition } from "./definition.ts";
+import { inferenceWorkload } from "./inference/index.ts";
+import { tasksWorkload } from "./tasks/index.ts";
+import { vectorsWorkload } from "./vectors/index.ts";
+
+/** Append new workloads: the order is that of the sections in config files and reference pages. */
+const registry = [tasksWorkload, inferenceWorkload, vectorsWorkload, artifactsWorkload] as const;
+
+/** A registered workload, with the exact types of its names, options and metrics. */
+export type RegisteredWorkload = (typeof registry)[number];
+
+/** The name of a workload, which is also the name of its section. */
+export type WorkloadName = RegisteredWorkload["name"];
+
+/** The name of a system. */
+export type SystemName = RegisteredWorkload["system"]["name"];
+
+/** A registered workload as shared code sees it. */
+export type Workload = WorkloadDefinition & { name: WorkloadName; system: { name: SystemName } };
+
+/** All workloads. */
+export const workloads: readonly Workload[] = registry;
+
+/** Returns the workload that a system runs. */
+export function getWorkload(system: SystemName): Workload {
+  const workload = workloads.find((candidate) => candidate.system.name === system);
+  if (workload === undefined) throw new Error(`No workload is registered for system ${system}.`);
+  return workload;
+}

@@ -1,0 +1,11 @@
+import type { TypedWorkload } from "../definition.ts";
+import { taskMetrics } from "./metrics.ts";
+import { tasks } from "./options.ts";
+import { system } from "./system.ts";
+
+const shape = { name: "tasks", system, options: tasks, metrics: taskMetrics } as const;
+
+/** The workload `tasks`: a task queue and a key-value store. */
+export const tasksWorkload: TypedWorkload<typeof shape> = {
+  ...shape,
+};

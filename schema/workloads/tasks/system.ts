@@ -1,0 +1,18 @@
+import type { SystemDefinition } from "../definition.ts";
+
+/** The system that runs the workload. */
+export const system: SystemDefinition<"coordinator"> = {
+  name: "coordinator",
+  title: "Coordinator",
+  guide: "003",
+  movesFiles: false,
+  metricPrefix: "coordinator_",
+  job: "coordinator",
+  paths: { api: "/api", health: "/api/health", admin: "/api/maintenance" },
+  ports: { api: 8080, metrics: 9090, p2p: 4001 },
+  preset: {
+    // For a LAN.
+    consensus: { election_timeout: "300ms", heartbeat_interval: "50ms" },
+    storage: { data_dir: "/var/lib/coordinator" },
+  },
+};

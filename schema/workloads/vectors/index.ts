@@ -1,0 +1,11 @@
+import type { TypedWorkload } from "../definition.ts";
+import { vectorMetrics } from "./metrics.ts";
+import { vectors } from "./options.ts";
+import { system } from "./system.ts";
+
+const shape = { name: "vectors", system, options: vectors, metrics: vectorMetrics } as const;
+
+/** The workload `vectors`: vector search. */
+export const vectorsWorkload: TypedWorkload<typeof shape> = {
+  ...shape,
+};
