@@ -5,7 +5,7 @@ import { readClusterArgs } from "@quorumkit/schema";
 import * as aws from "./aws/index.ts";
 import * as kit from "./index.ts";
 import { recordResources } from "../test/engine/mocks.ts";
-import { refusalOf } from "./aws/test-support.ts";
+import { refusalOf } from "./aws/testing/pulumi-mocks.ts";
 import { decidingArgs } from "./plan/args/plain.ts";
 
 type Path = readonly string[];

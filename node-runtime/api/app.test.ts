@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
-import { call, startTestNode } from "../node/test-support.ts";
+import { call, startTestNode } from "../node/testing/in-process-node.ts";
 import { problemCodes } from "../http/problem.ts";
 
 /** Sends bytes and returns what comes back until the connection ends. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { call, startTestNode } from "../node/test-support.ts";
+import { call, startTestNode } from "../node/testing/in-process-node.ts";
 
 test("a lone node is a cluster of one: every route answers for it", async (t) => {
   const { url } = await startTestNode(t);

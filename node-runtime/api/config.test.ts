@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { call, startTestNode, temporaryDirectory } from "../node/test-support.ts";
+import { call, startTestNode, temporaryDirectory } from "../node/testing/in-process-node.ts";
 
 type Sections = Record<string, Record<string, unknown>>;
 

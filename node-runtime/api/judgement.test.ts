@@ -5,7 +5,7 @@ import { storeLimits } from "../store/validate.ts";
 import { StoreClosedError, StoreCorruptError } from "../store/errors.ts";
 import type { Store, StoreStatus } from "../store/store.ts";
 import { assemble } from "../node/assemble.ts";
-import { recordingLog, testConfig } from "../node/test-support.ts";
+import { recordingLog, testConfig } from "../node/testing/in-process-node.ts";
 import { configChecksum } from "@quorumkit/schema";
 
 const healthy: StoreStatus = {

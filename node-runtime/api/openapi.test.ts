@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
-import { startTestNode } from "../node/test-support.ts";
+import { startTestNode } from "../node/testing/in-process-node.ts";
 import { describedSystems, openApiFiles, openApiText } from "../../toolchain/write-openapi.ts";
 
 interface Operation {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fastify, { type FastifyInstance } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import { P2pError } from "../p2p/errors.ts";
-import { addressOf, runTestPeer } from "../p2p/test-support.ts";
+import { addressOf, runTestPeer } from "../p2p/testing/peers.ts";
 import { p2pOff, type P2pView } from "../p2p/view.ts";
 import { p2pBootstrapAnswer, p2pPeersAnswer, p2pRoutes, p2pStatusAnswer } from "./p2p.ts";
 

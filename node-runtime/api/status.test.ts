@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configChecksum } from "@quorumkit/schema";
-import { call, startTestNode, temporaryDirectory, testConfig } from "../node/test-support.ts";
+import { call, startTestNode, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 
 test("readiness says who, what and with which config", async (t) => {
   const node = await startTestNode(t);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metrics } from "../metrics/metrics.ts";
-import { temporaryDirectory } from "../node/test-support.ts";
+import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../store/embedded/embedded-store.ts";
 import type { Store } from "../store/store.ts";
 import { registerBackupGauges } from "./gauges.ts";

@@ -8,8 +8,8 @@ import { test } from "node:test";
 import { stringify } from "yaml";
 import { freePorts } from "../../test/support/ports.ts";
 import { openRepository } from "../backup/repository/open.ts";
-import { imageOf, testMaker } from "../backup/repository/test-support.ts";
-import { temporaryDirectory } from "../node/test-support.ts";
+import { imageOf, testMaker } from "../backup/repository/testing/fixtures.ts";
+import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { main } from "./main.ts";
 
 function listener() {

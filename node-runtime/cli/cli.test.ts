@@ -3,7 +3,7 @@ import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { parse } from "yaml";
-import { startTestNode, temporaryDirectory } from "../node/test-support.ts";
+import { startTestNode, temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { main } from "./main.ts";
 
 /** Runs the command in this process, without colours. */

@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
-import { temporaryDirectory } from "../node/test-support.ts";
+import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import type { ListedBackend } from "./inference.ts";
 import { main } from "./main.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RunningCluster } from "../../test/support/running-cluster.ts";
 import { until } from "../../test/support/until.ts";
-import { preStop } from "./test-pre-stop.ts";
+import { preStop } from "./testing/pre-stop.ts";
 
 /** Nodes learn of a new leader one after the other. */
 function leads(running: RunningCluster, id: string, ids?: readonly string[]): Promise<true> {

@@ -6,9 +6,9 @@ import { stopPhasesSeconds } from "@quorumkit/schema";
 import { withCredentials } from "../config/load.ts";
 import { assemble } from "../node/assemble.ts";
 import { phasesOf } from "../node/node-phases.ts";
-import { recordingLog, startTestNode, temporaryDirectory, testConfig } from "../node/test-support.ts";
+import { recordingLog, startTestNode, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 import { decidePreStop, type ListedMember, timeoutWithin } from "./pre-stop.ts";
-import { preStop } from "./test-pre-stop.ts";
+import { preStop } from "./testing/pre-stop.ts";
 
 test("a lone node is not held", async (t) => {
   const directory = await temporaryDirectory(t);

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { freePorts } from "../../test/support/ports.ts";
 import { until } from "../cluster/testing/etcd-members.ts";
 import { replaceFile } from "../common/files.ts";
-import { call, temporaryDirectory } from "../node/test-support.ts";
-import { startNodeProcess } from "../node/test-process.ts";
+import { call, temporaryDirectory } from "../node/testing/in-process-node.ts";
+import { startNodeProcess } from "../node/testing/node-process.ts";
 import { main } from "./main.ts";
 
 interface ConfigPart {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import fc from "fast-check";
 import { Breakers } from "./breakers.ts";
-import { configOf, places, startNode, testDirectory, testToken } from "./formation/test-support.ts";
+import { configOf, places, startNode, testDirectory, testToken } from "./formation/testing/forming-node.ts";
 import { PeerClient, PeerUnreachableError } from "./peer-auth/peer-client.ts";
 import { PeerSigner } from "./peer-auth/signer.ts";
 import { until } from "./testing/etcd-members.ts";

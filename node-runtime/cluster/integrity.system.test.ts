@@ -3,7 +3,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "./testing/etcd-members.ts";
-import { startTestCluster } from "./testing/test-nodes.ts";
+import { startTestCluster } from "./testing/in-process-cluster.ts";
 
 const value = "the-value-that-a-bad-disk-will-change";
 

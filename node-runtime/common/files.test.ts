@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryDirectory } from "../node/test-support.ts";
+import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { howToOwn } from "./files.ts";
 
 test("what can't be used is to be given to this account: itself, or where it would be made", async (t) => {

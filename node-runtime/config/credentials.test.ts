@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ConfigError } from "./problems.ts";
-import { testDirectory } from "../cluster/formation/test-support.ts";
+import { testDirectory } from "../cluster/formation/testing/forming-node.ts";
 import { readJoinToken } from "./credentials.ts";
 
 const token = "a-join-token-of-tests-0123456789abcdef";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryDirectory } from "../node/test-support.ts";
+import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { maximumFileBytes, readConfigFile } from "./file.ts";
 import { ConfigError, describeLocated } from "./problems.ts";
 

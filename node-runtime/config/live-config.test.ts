@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { recordingLog, temporaryDirectory } from "../node/test-support.ts";
+import { recordingLog, temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { LiveConfig } from "./live-config.ts";
 import { loadConfig } from "./load.ts";
 

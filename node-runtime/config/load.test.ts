@@ -3,7 +3,7 @@ import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { configChecksum } from "@quorumkit/schema";
-import { temporaryDirectory } from "../node/test-support.ts";
+import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { checkConfig, loadConfig } from "./load.ts";
 import { ConfigError, describeLocated } from "./problems.ts";
 

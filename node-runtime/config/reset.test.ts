@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { chmod, readdir, readFile, stat, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { temporaryDirectory } from "../node/test-support.ts";
+import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { readConfigFile } from "./file.ts";
 import { components, resetComponent } from "./reset.ts";
 

@@ -3,7 +3,7 @@ import { mkdir, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { until } from "../cluster/testing/etcd-members.ts";
-import { recordingLog, temporaryDirectory } from "../node/test-support.ts";
+import { recordingLog, temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { LiveConfig } from "./live-config.ts";
 import { loadConfig } from "./load.ts";
 import { ConfigWatch, contentOf, filesNamedIn } from "./watch.ts";

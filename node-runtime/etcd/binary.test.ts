@@ -3,7 +3,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { locateEtcd } from "./binary.ts";
-import { testDirectory } from "./test-support.ts";
+import { testDirectory } from "./testing/managed-etcd.ts";
 
 async function script(directory: string, name: string, body: string): Promise<string> {
   await mkdir(directory, { recursive: true });

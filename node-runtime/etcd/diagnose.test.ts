@@ -1,10 +1,10 @@
 /** Which of etcd's words are its last, and what reaches the node's log. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { recordingLog } from "../node/test-support.ts";
+import { recordingLog } from "../node/testing/in-process-node.ts";
 import { ProcessOutput } from "../common/child-process.ts";
 import { diagnose, LogRelay } from "./diagnose.ts";
-import { testPlan } from "./test-support.ts";
+import { testPlan } from "./testing/managed-etcd.ts";
 
 const plan = testPlan("/data", { ports: [2379, 2380] });
 

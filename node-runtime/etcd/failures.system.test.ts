@@ -7,7 +7,7 @@ import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import pino from "pino";
-import { recordingLog } from "../node/test-support.ts";
+import { recordingLog } from "../node/testing/in-process-node.ts";
 import { EtcdClient } from "../store/etcd/client.ts";
 import { startManagedEtcd } from "./managed-etcd.ts";
 import type { EtcdPlan } from "./plan.ts";
@@ -20,7 +20,7 @@ import {
   testDirectory,
   testPlan,
   untilState,
-} from "./test-support.ts";
+} from "./testing/managed-etcd.ts";
 
 const run = promisify(execFile);
 const quick = { backoff: { first: 20, most: 200 } };

@@ -10,14 +10,14 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { commonHostOf } from "@quorumkit/schema";
 import { EtcdClient } from "../store/etcd/client.ts";
-import { recordingLog } from "../node/test-support.ts";
+import { recordingLog } from "../node/testing/in-process-node.ts";
 import { locateEtcd } from "./binary.ts";
 import { recordProcess, stopLeftover } from "./leftover.ts";
 import { startManagedEtcd } from "./managed-etcd.ts";
 import { identify, waitUntilGone } from "../common/process-identity.ts";
 import { readEtcdTls } from "./child.ts";
 import { freePorts } from "../../test/support/ports.ts";
-import { atEnd, startTestEtcd, TestAuthority, testDirectory, testPlan, untilState } from "./test-support.ts";
+import { atEnd, startTestEtcd, TestAuthority, testDirectory, testPlan, untilState } from "./testing/managed-etcd.ts";
 import type { EtcdPlan, InitialMember } from "./plan.ts";
 import type { ManagedEtcd } from "./supervisor.ts";
 

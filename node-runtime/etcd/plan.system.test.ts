@@ -8,10 +8,10 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { parse } from "yaml";
 import { freePorts } from "../../test/support/ports.ts";
-import { testConfig } from "../node/test-support.ts";
+import { testConfig } from "../node/testing/in-process-node.ts";
 import { locateEtcd } from "./binary.ts";
 import { etcdConfigYaml, planEtcd } from "./plan.ts";
-import { TestAuthority, testDirectory, testPlan } from "./test-support.ts";
+import { TestAuthority, testDirectory, testPlan } from "./testing/managed-etcd.ts";
 
 test("etcd knows every key of the file", async () => {
   const { path } = await locateEtcd();

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { parse } from "yaml";
-import { testConfig } from "../node/test-support.ts";
+import { testConfig } from "../node/testing/in-process-node.ts";
 import { etcdConfigYaml, type EtcdStart, planEtcd } from "./plan.ts";
 
 type Overrides = Readonly<Record<string, unknown>>;

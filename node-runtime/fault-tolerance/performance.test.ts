@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LoadSample } from "../load/sampler.ts";
 import { PerformanceTracker } from "./performance.ts";
-import { quietLoad } from "./test-load.ts";
+import { quietLoad } from "./testing/load.ts";
 
 const usual: LoadSample = { ...quietLoad, requestsPerSecond: 100, latencyP95Milliseconds: 20 };
 const window = 600_000;

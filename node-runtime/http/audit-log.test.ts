@@ -3,7 +3,7 @@ import { mkdir, readFile, rename, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { startNode } from "../node/start.ts";
-import { call, recordingLog, startTestNode, temporaryDirectory, testConfig } from "../node/test-support.ts";
+import { call, recordingLog, startTestNode, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 
 const key = "sk-operator-0123456789abcdef";
 const credentials = {

@@ -4,7 +4,7 @@ import { Agent, type IncomingMessage, request } from "node:http";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { startTestNode, testConfig } from "../node/test-support.ts";
+import { startTestNode, testConfig } from "../node/testing/in-process-node.ts";
 import { taskSettings } from "../workloads/tasks/settings.ts";
 
 /** On a connection of its own, which the client would keep. */

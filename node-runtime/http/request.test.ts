@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fastify, { LogController } from "fastify";
-import { recordingLog } from "../node/test-support.ts";
+import { recordingLog } from "../node/testing/in-process-node.ts";
 import { requestLog } from "./request.ts";
 
 test("lines of a request and of its children carry its id, those below the level are not written", async (t) => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { call, startTestNode } from "../node/test-support.ts";
+import { call, startTestNode } from "../node/testing/in-process-node.ts";
 import { type LookUp, TrustedProxies } from "./trusted-proxies.ts";
 
 function proxiesOf(t: TestContext, lookUp: LookUp, now = () => 0): TrustedProxies {

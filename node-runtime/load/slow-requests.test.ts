@@ -5,7 +5,7 @@ import { test } from "node:test";
 import fastify from "fastify";
 import { LiveConfig } from "../config/live-config.ts";
 import { loadConfig } from "../config/load.ts";
-import { recordingLog, temporaryDirectory } from "../node/test-support.ts";
+import { recordingLog, temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { followSlowRequests, SlowRequests, slowRequestsOf } from "./slow-requests.ts";
 
 test("keeps the latest 200 that took as long as the threshold, newest first", () => {

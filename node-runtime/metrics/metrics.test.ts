@@ -8,7 +8,7 @@ import {
   p2pMetrics,
   taskMetrics,
 } from "@quorumkit/schema";
-import { call, startTestNode } from "../node/test-support.ts";
+import { call, startTestNode } from "../node/testing/in-process-node.ts";
 import { Metrics, selectFamilies } from "./metrics.ts";
 
 async function scrape(port: number | undefined, path = "/metrics"): Promise<string> {

@@ -11,7 +11,7 @@ import { freePorts } from "../../test/support/ports.ts";
 import { nodeCommand } from "../../test/support/runtime.ts";
 import { temporaryFolder } from "../../test/support/temporary.ts";
 import { until } from "../../test/support/until.ts";
-import { type Answer, call } from "./test-support.ts";
+import { type Answer, call } from "./testing/in-process-node.ts";
 
 /** A node whose standard output is a file on the disk of its data, as `pulumi up` starts one. */
 class Node {

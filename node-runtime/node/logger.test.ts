@@ -4,7 +4,7 @@ import { mkdir, open, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { patientOutput, rotatingFile } from "./logger.ts";
-import { temporaryDirectory } from "./test-support.ts";
+import { temporaryDirectory } from "./testing/in-process-node.ts";
 
 test("puts the file aside when it is full, keeps so many, and splits no line", async (t) => {
   const directory = await temporaryDirectory(t);

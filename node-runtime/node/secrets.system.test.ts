@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { SignJWT } from "jose";
 import { stringify } from "yaml";
-import { startTestProvider } from "../http/access/tokens/test-provider.ts";
+import { startTestProvider } from "../http/access/tokens/testing/identity-provider.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { nodeCommand } from "../../test/support/runtime.ts";
 import { until } from "../../test/support/until.ts";
-import { startNodeProcess } from "./test-process.ts";
-import { findTraces, secrets } from "./test-secrets.ts";
-import { temporaryDirectory } from "./test-support.ts";
+import { startNodeProcess } from "./testing/node-process.ts";
+import { findTraces, secrets } from "./testing/secrets.ts";
+import { temporaryDirectory } from "./testing/in-process-node.ts";
 
 interface Variant {
   config: Record<string, unknown>;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listOptions, nodeConfigSchema } from "@quorumkit/schema";
-import { secrets } from "./test-secrets.ts";
+import { secrets } from "./testing/secrets.ts";
 
 test("the tests know every secret option there is", () => {
   const options = listOptions(nodeConfigSchema).filter(({ details }) => details.secret === true);

@@ -5,10 +5,10 @@ import { test, type TestContext } from "node:test";
 import { configChecksum } from "@quorumkit/schema";
 import { writeMember } from "../cluster/formation/records.ts";
 import { logDirectory } from "../etcd/plan.ts";
-import { writeTestCertificate } from "../tls/test-certificates.ts";
+import { writeTestCertificate } from "../tls/testing/certificates.ts";
 import { assemble } from "./assemble.ts";
 import { securityPhase } from "./security-phase.ts";
-import { recordingLog, temporaryDirectory, testConfig } from "./test-support.ts";
+import { recordingLog, temporaryDirectory, testConfig } from "./testing/in-process-node.ts";
 
 /** Starts the phase for a node with an etcd, until the test ends. */
 async function start(t: TestContext, dataDirectory: string, tls: Record<string, string>) {

@@ -8,8 +8,8 @@ import { test } from "node:test";
 import { freePorts } from "../../test/support/ports.ts";
 import { StartError } from "../common/phases.ts";
 import { startNode } from "./start.ts";
-import { startNodeProcess } from "./test-process.ts";
-import { call, recordingLog, startTestNode, temporaryDirectory, testConfig } from "./test-support.ts";
+import { startNodeProcess } from "./testing/node-process.ts";
+import { call, recordingLog, startTestNode, temporaryDirectory, testConfig } from "./testing/in-process-node.ts";
 
 const ports = { api: 0, tls: 0, metrics: 0 };
 

@@ -6,7 +6,7 @@ import { request as requestHttps } from "node:https";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
-import { recordingLog, startTestNode, temporaryDirectory, testConfig } from "./test-support.ts";
+import { recordingLog, startTestNode, temporaryDirectory, testConfig } from "./testing/in-process-node.ts";
 import { startNode } from "./start.ts";
 
 /** A self-signed certificate for the loopback address. */

@@ -6,7 +6,7 @@ import { access, readFile, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { P2pError } from "./errors.ts";
-import { addressOf, runTestPeer, type TestPeer, type TestPeerOptions } from "./test-support.ts";
+import { addressOf, runTestPeer, type TestPeer, type TestPeerOptions } from "./testing/peers.ts";
 
 const mebibyte = 1024 ** 2;
 
@@ -48,7 +48,7 @@ async function grownTo(directory: string, name: string, bytes: number): Promise<
 }
 
 test("70 MiB arrive although the first provider dies in the middle", async (t) => {
-  const worker = new URL("./test-stalling-provider.ts", import.meta.url);
+  const worker = new URL("./testing/stalling-worker.ts", import.meta.url);
   const [first, second, fetcher] = await connectedPeers(t, 3, { worker });
   assert.ok(first !== undefined && second !== undefined && fetcher !== undefined);
   const data = randomBytes(70 * mebibyte);

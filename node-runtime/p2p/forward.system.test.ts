@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 import fastify, { type FastifyInstance } from "fastify";
 import { dispatchInto, registerForwardGuard } from "./forwarding.ts";
 import type { PeerToPeer } from "./peer-to-peer.ts";
-import { addressOf, runTestPeer } from "./test-support.ts";
+import { addressOf, runTestPeer } from "./testing/peers.ts";
 import type { ForwardRequest } from "./view.ts";
 
 /** A small API in the way of the node's own. */

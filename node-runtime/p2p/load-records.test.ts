@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LoadTable, readLoadRecord, recordLimitBytes } from "./load-records.ts";
-import { loadOf } from "./test-support.ts";
+import { loadOf } from "./testing/peers.ts";
 
 function bytesOf(value: unknown): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(value));

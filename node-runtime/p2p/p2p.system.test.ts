@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { createServer, type AddressInfo } from "node:net";
 import { test } from "node:test";
-import { addressOf, runTestPeer, startTestPeer, testToken } from "./test-support.ts";
+import { addressOf, runTestPeer, startTestPeer, testToken } from "./testing/peers.ts";
 
 test("two nodes without a membership prove the join token to each other", async (t) => {
   const first = await runTestPeer(t, "node-1");

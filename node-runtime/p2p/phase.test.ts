@@ -7,10 +7,10 @@ import { test, type TestContext } from "node:test";
 import { LiveConfig } from "../config/live-config.ts";
 import { HealingMeter } from "../metrics/healing-meter.ts";
 import { Metrics } from "../metrics/metrics.ts";
-import { recordingLog, temporaryDirectory, testConfig } from "../node/test-support.ts";
+import { recordingLog, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 import { PeerToPeer, type P2pEvent } from "./peer-to-peer.ts";
 import { makePeerToPeer, p2pPhase } from "./phase.ts";
-import { testToken } from "./test-support.ts";
+import { testToken } from "./testing/peers.ts";
 
 function partsOf(dataDirectory: string, p2p: Record<string, unknown>) {
   const { log, records } = recordingLog();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { testConfig } from "../node/test-support.ts";
+import { testConfig } from "../node/testing/in-process-node.ts";
 import { tcpMultiaddr, workerSettings } from "./settings.ts";
 
 const peers = [

@@ -1,7 +1,7 @@
 /** Whatever happens in the worker, the process goes on and the worker is started again. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { recordingLog } from "../node/test-support.ts";
+import { recordingLog } from "../node/testing/in-process-node.ts";
 import type { WorkerSettings } from "./protocol.ts";
 import { defaultTimings } from "./settings.ts";
 import { Supervisor, type WorkerStatus } from "./supervisor.ts";
@@ -31,7 +31,7 @@ async function failOnce(t: TestContext, failure: string): Promise<WorkerStatus[]
   const { promise: running, resolve } = Promise.withResolvers<undefined>();
   const failures = [failure];
   const supervisor = new Supervisor({
-    file: new URL("./test-worker.ts", import.meta.url),
+    file: new URL("./testing/failing-worker.ts", import.meta.url),
     memory: { maxOldGenerationSizeMb: 16, maxYoungGenerationSizeMb: 2 },
     settings: () => settingsOf(failures.shift() ?? "run"),
     onMessage: () => undefined,

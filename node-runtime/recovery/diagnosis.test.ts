@@ -5,7 +5,7 @@ import { corruptAlarm } from "../store/etcd/failures.ts";
 import { conditionNames } from "./conditions.ts";
 import { diagnose, type Diagnosis, noMemory } from "./diagnosis.ts";
 import type { ClusterFacts, LocalFacts } from "./facts.ts";
-import { clusterFacts, memberSeen, silent } from "./test-facts.ts";
+import { clusterFacts, memberSeen, silent } from "./testing/facts.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 

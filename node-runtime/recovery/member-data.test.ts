@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { settleRestore } from "../backup/restore/switch.ts";
 import { exists } from "../common/files.ts";
-import { temporaryDirectory, testConfig } from "../node/test-support.ts";
+import { temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 import { lockDirectory } from "../store/embedded/lock.ts";
 import { inspectMemberData, scheduleReset } from "./member-data.ts";
 

@@ -5,7 +5,7 @@ import { conditionNames, type ConditionName } from "./conditions.ts";
 import { type Finding } from "./diagnosis.ts";
 import { healthyVoters, type ClusterFacts } from "./facts.ts";
 import { planRecovery, type Attempt, type Limits } from "./plan.ts";
-import { clusterFacts, memberSeen, silent } from "./test-facts.ts";
+import { clusterFacts, memberSeen, silent } from "./testing/facts.ts";
 
 const limits: Limits = {
   autoRestart: true,

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { pino } from "pino";
 import type { Store } from "../store/store.ts";
-import { openTestStore } from "../workloads/tasks/test-support.ts";
+import { openTestStore } from "../workloads/tasks/testing/nodes.ts";
 import { copiedPages } from "./copied.ts";
 import { Copy } from "./copy.ts";
 import { feed } from "./feed.ts";

@@ -5,7 +5,7 @@ import { askJson } from "../../test/support/ask.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { until } from "../../test/support/until.ts";
 import { main } from "../cli/main.ts";
-import { startTestNode, temporaryDirectory, type TestNode } from "../node/test-support.ts";
+import { startTestNode, temporaryDirectory, type TestNode } from "../node/testing/in-process-node.ts";
 import type { RegionStatus } from "./forms.ts";
 
 const token = "the-token-that-these-regions-share-0123";

@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { connect, type PeerCertificate } from "node:tls";
 import { test } from "node:test";
-import { call, recordingLog, startTestNode, temporaryDirectory, testConfig } from "../node/test-support.ts";
+import { call, recordingLog, startTestNode, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 import { startNode } from "../node/start.ts";
 import { CertificateFiles, CertificateSet } from "./certificates.ts";
 import { readMaterial } from "./material.ts";
-import { writeTestCertificate } from "./test-certificates.ts";
+import { writeTestCertificate } from "./testing/certificates.ts";
 
 /** The certificate that a server shows, and the protocol that was agreed on. */
 async function shownBy(port: number | undefined, options: { maxVersion?: "TLSv1.2" } = {}) {

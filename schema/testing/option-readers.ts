@@ -11,7 +11,7 @@ const root = join(import.meta.dirname, "..", "..");
 const acting = {
   include: ["schema", "alerts", "dashboards", "node-runtime", "components", "cli", "stacks"],
   exclude: [
-    ...["**/node_modules", "**/*.test.ts", "**/test-*.ts", "**/testing", "**/fixtures", "**/generated"],
+    ...["**/node_modules", "**/*.test.ts", "**/testing", "**/generated"],
     ...["schema/rules", "schema/presets", "schema/import", "schema/emit", "**/problems.ts", "**/*-problems.ts"],
   ],
 };

@@ -5,7 +5,7 @@ import { join, relative } from "node:path";
 import { test } from "node:test";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { objectNames } from "../../node-runtime/backup/repository/record.ts";
-import { deltaOf, folderSettings, imageOf } from "../../node-runtime/backup/repository/test-support.ts";
+import { deltaOf, folderSettings, imageOf } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import type { BackupRecord } from "../../node-runtime/backup/types.ts";
 import { Random, testSeed } from "../support/random.ts";
 import { makePlace } from "../support/running-cluster.ts";

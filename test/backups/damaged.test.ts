@@ -21,7 +21,7 @@ import {
   imageOf,
   testMaker,
   testPassword,
-} from "../../node-runtime/backup/repository/test-support.ts";
+} from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { requireOurs } from "../../node-runtime/backup/restore/restore-data.ts";
 import type { BackupRecord } from "../../node-runtime/backup/types.ts";
 import { temporaryFolder } from "../support/temporary.ts";

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import type { RepositorySettings } from "../../node-runtime/backup/repository/place.ts";
-import { testMaker } from "../../node-runtime/backup/repository/test-support.ts";
+import { testMaker } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 
 const repository = await openRepository(JSON.parse(process.argv[2] ?? "") as RepositorySettings);
 // Something has to keep the process.

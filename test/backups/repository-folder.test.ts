@@ -10,7 +10,12 @@ import { gather } from "../../node-runtime/backup/repository/content.ts";
 import { FolderPlace } from "../../node-runtime/backup/repository/folder.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { PatientPlace } from "../../node-runtime/backup/repository/patience.ts";
-import { allEntries, folderSettings, imageOf, testMaker } from "../../node-runtime/backup/repository/test-support.ts";
+import {
+  allEntries,
+  folderSettings,
+  imageOf,
+  testMaker,
+} from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { askJson } from "../support/ask.ts";
 import { makePlace, spawnNode } from "../support/running-cluster.ts";
 import { folderFor, temporaryFolder } from "../support/temporary.ts";

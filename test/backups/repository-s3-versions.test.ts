@@ -23,7 +23,7 @@ import {
   folderSettings,
   imageOf,
   testMaker,
-} from "../../node-runtime/backup/repository/test-support.ts";
+} from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { startBuckets } from "../support/versitygw.ts";
 
 const noon = new Date("2026-11-21T12:00:00Z");

@@ -23,7 +23,7 @@ import {
   imageOf,
   sortedEntries,
   testMaker,
-} from "../../node-runtime/backup/repository/test-support.ts";
+} from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { freePorts } from "../support/ports.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { freeze } from "../support/freeze.ts";

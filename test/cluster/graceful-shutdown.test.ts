@@ -6,7 +6,7 @@ import * as https from "node:https";
 import { json } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { writeTestCertificate } from "../../node-runtime/tls/test-certificates.ts";
+import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { makePlace, type NodePlace, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";

@@ -6,7 +6,7 @@ import { after, describe, test } from "node:test";
 import fc from "fast-check";
 import { parse } from "yaml";
 import { composeFile, swarmStack, type WrittenFiles } from "../../components/targets/compose/file/index.ts";
-import { arbitraryPlan, fullPlan, materials, requests } from "../../components/targets/compose/file/test-plans.ts";
+import { arbitraryPlan, fullPlan, materials, requests } from "../../components/targets/compose/file/testing/plans.ts";
 import { planCompose } from "../../components/targets/compose/spec.ts";
 import type { PlannedService, ServicePlan } from "../../components/plan/service.ts";
 import { run } from "../support/command.ts";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { call, startTestNode } from "../../node-runtime/node/test-support.ts";
+import { call, startTestNode } from "../../node-runtime/node/testing/in-process-node.ts";
 import { askJson } from "../support/ask.ts";
 import { makePlace, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";

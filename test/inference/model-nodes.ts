@@ -6,8 +6,8 @@ import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod
 import { admitSignedRequests, PeerGate } from "../../node-runtime/cluster/peer-auth/peer-gate.ts";
 import { PeerSigner } from "../../node-runtime/cluster/peer-auth/signer.ts";
 import { Metrics } from "../../node-runtime/metrics/metrics.ts";
-import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/test-support.ts";
-import { addressOf, runTestPeer, testToken, type TestPeer } from "../../node-runtime/p2p/test-support.ts";
+import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
+import { addressOf, runTestPeer, testToken, type TestPeer } from "../../node-runtime/p2p/testing/peers.ts";
 import type { Store } from "../../node-runtime/store/store.ts";
 import { ClusterFleet, type LiveFleet } from "../../node-runtime/workloads/inference/fleet/fleet.ts";
 import { jsonFetcher } from "../../node-runtime/workloads/inference/fleet/ask.ts";
@@ -101,7 +101,7 @@ export async function startModelNode(
 }
 
 /** A store for them, in memory of this process. */
-export { openTestStore } from "../../node-runtime/workloads/tasks/test-support.ts";
+export { openTestStore } from "../../node-runtime/workloads/tasks/testing/nodes.ts";
 
 /** Resolves when a fleet shows what is asked for. */
 export function whenFleet(fleet: LiveFleet, holds: () => boolean, what: string, limit = 30_000): Promise<void> {

@@ -8,7 +8,7 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import { test, type TestContext } from "node:test";
 import { identify } from "../../node-runtime/common/process-identity.ts";
-import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/test-support.ts";
+import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
 import {
   ModelServer,
   type ModelServerState,

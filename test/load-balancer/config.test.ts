@@ -15,7 +15,7 @@ import {
 import { nginxConfig } from "../../components/services/load-balancer/nginx-config.ts";
 import { readBalancerConfig } from "../../node-runtime/balancer/config.ts";
 import { renderUpstreams } from "../../node-runtime/balancer/upstreams.ts";
-import { writeTestCertificate, type TestCertificate } from "../../node-runtime/tls/test-certificates.ts";
+import { writeTestCertificate, type TestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { loadBalancer } from "../../schema/concerns/load-balancer.ts";
 import { arbitraryOf } from "../../schema/testing/arbitrary.ts";
 import { makeDirectory, specOf } from "./balanced.ts";

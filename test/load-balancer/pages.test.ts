@@ -5,7 +5,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pageUsers, pageUsersText } from "../../components/services/load-balancer/pages.ts";
-import { writeTestCertificate } from "../../node-runtime/tls/test-certificates.ts";
+import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
 import { launchBalancer, makeDirectory, specOf, startBalancer } from "./balanced.ts";

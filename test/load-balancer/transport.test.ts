@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { promisify } from "node:util";
-import { writeTestCertificate } from "../../node-runtime/tls/test-certificates.ts";
+import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { until } from "../support/until.ts";
 import { echoOf, problemOf, StubNode } from "./stub-node.ts";
 import { logged, makeDirectory, startBalancer } from "./balanced.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import { folderSettings, imageOf, testMaker } from "../../node-runtime/backup/repository/test-support.ts";
+import { folderSettings, imageOf, testMaker } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { stepClock, type Undo } from "../faults/clock-step.ts";
 import { attempt } from "../support/command.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";

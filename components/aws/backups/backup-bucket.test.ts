@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { ours, refusalOf, run, Taker } from "../test-support.ts";
+import { ours, refusalOf, run, Taker } from "../testing/pulumi-mocks.ts";
 import { BackupBucket, type BackupBucketArgs } from "./backup-bucket.ts";
 
 const writer = { namespace: "shop", serviceAccount: "orders" };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { ours, refusalOf, run, Taker } from "../test-support.ts";
+import { ours, refusalOf, run, Taker } from "../testing/pulumi-mocks.ts";
 import { EksCluster, type EksClusterArgs } from "./eks-cluster.ts";
 import { subnetsOf } from "./spec.ts";
 

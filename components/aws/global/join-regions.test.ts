@@ -7,7 +7,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { readClusterArgs } from "@quorumkit/schema";
 import { valueOf } from "../../../test/engine/mocks.ts";
 import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
-import { refusalOf, run } from "../test-support.ts";
+import { refusalOf, run } from "../testing/pulumi-mocks.ts";
 import { accountProblems } from "./account.ts";
 import { joinRegions } from "./join-regions.ts";
 import { planGlobal } from "./plan.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { valueOf } from "../../../test/engine/mocks.ts";
-import { ours, refusalOf, run } from "../test-support.ts";
+import { ours, refusalOf, run } from "../testing/pulumi-mocks.ts";
 import { RegionRecords, type RegionRecordsArgs } from "./region-records.ts";
 
 const west = { name: "west", region: "us-west-2", endpoint: "https://west.example.com" };

@@ -5,7 +5,7 @@ import type { ReadyAnswer } from "../node/ready.ts";
 import { membersBefore } from "./members-before.ts";
 import { membersReady } from "./members-ready.ts";
 import type { WithNodes } from "./members.ts";
-import { FakeKubernetes, podObject, testContext, type PodParts } from "./test-support.ts";
+import { FakeKubernetes, podObject, testContext, type PodParts } from "./testing/fake-kubernetes.ts";
 
 const [own, podPath] = ["orders-west-1", "/api/v1/namespaces/default/pods/orders-west-1"];
 const elsewhere = ["east", "eu"].map((name) => ({

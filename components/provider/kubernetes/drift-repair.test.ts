@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import type { Properties } from "../core/handler.ts";
 import { driftRepair } from "./drift-repair.ts";
-import { FakeKubernetes, testContext } from "./test-support.ts";
+import { FakeKubernetes, testContext } from "./testing/fake-kubernetes.ts";
 
 const path = "/api/v1/namespaces/shop/services/orders";
 const manager = "pulumi-kubernetes-1a2b";

@@ -4,7 +4,7 @@ import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { openForward, type PodPort } from "./connection.ts";
 import { withForwards } from "./members.ts";
-import { FakeKubernetes } from "./test-support.ts";
+import { FakeKubernetes } from "./testing/fake-kubernetes.ts";
 
 /** A server that says everything twice. */
 async function doubling(t: TestContext): Promise<number> {

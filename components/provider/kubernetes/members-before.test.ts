@@ -6,7 +6,7 @@ import { unknownValue } from "../core/values.ts";
 import type { ReadyAnswer } from "../node/ready.ts";
 import { membersBefore } from "./members-before.ts";
 import type { WithNodes } from "./members.ts";
-import { FakeKubernetes, podObject, testContext } from "./test-support.ts";
+import { FakeKubernetes, podObject, testContext } from "./testing/fake-kubernetes.ts";
 
 let kubernetes: FakeKubernetes;
 /** A cluster that exists in this test only. */

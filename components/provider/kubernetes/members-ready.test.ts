@@ -5,7 +5,7 @@ import type { Properties } from "../core/handler.ts";
 import type { ReadyAnswer } from "../node/ready.ts";
 import { membersReady, type MembersReadyDeps } from "./members-ready.ts";
 import type { WithNodes } from "./members.ts";
-import { FakeKubernetes, podObject, testContext, type PodParts } from "./test-support.ts";
+import { FakeKubernetes, podObject, testContext, type PodParts } from "./testing/fake-kubernetes.ts";
 
 const ids = ["orders-1", "orders-2", "orders-3"];
 const setPath = "/apis/apps/v1/namespaces/default/statefulsets/orders";

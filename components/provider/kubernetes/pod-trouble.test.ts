@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { readPod, type Pod } from "./objects.ts";
 import { errorLines, restartsOf, troubleOf } from "./pod-trouble.ts";
-import { FakeKubernetes, podObject, type PodParts } from "./test-support.ts";
+import { FakeKubernetes, podObject, type PodParts } from "./testing/fake-kubernetes.ts";
 
 const wanted = { revision: "r1", rolls: "a" };
 

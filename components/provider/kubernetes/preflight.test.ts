@@ -3,7 +3,7 @@ import { beforeEach, describe, test } from "node:test";
 import type { Properties } from "../core/handler.ts";
 import { preflight } from "./preflight.ts";
 import { KubernetesError, UnreachableError } from "./requests.ts";
-import { FakeKubernetes, testContext } from "./test-support.ts";
+import { FakeKubernetes, testContext } from "./testing/fake-kubernetes.ts";
 
 let kubernetes: FakeKubernetes;
 let trouble: Error | undefined;

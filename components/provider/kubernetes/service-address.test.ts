@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { serviceAddress } from "./service-address.ts";
-import { FakeKubernetes, testContext } from "./test-support.ts";
+import { FakeKubernetes, testContext } from "./testing/fake-kubernetes.ts";
 
 const path = "/api/v1/namespaces/default/services/orders-public";
 const inputs = { connection: {}, namespace: "default", service: "orders-public", patience: "50ms" };

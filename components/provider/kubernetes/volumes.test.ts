@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
-import { FakeKubernetes } from "./test-support.ts";
+import { FakeKubernetes } from "./testing/fake-kubernetes.ts";
 import { bytesOf, describeVolumes, growVolumes, volumeProblems } from "./volumes.ts";
 
 const { signal } = new AbortController();

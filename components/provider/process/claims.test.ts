@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import { promisify } from "node:util";
 import type { Properties } from "../core/handler.ts";
 import { claimNode, refuseElsewhere, refuseOtherData, type WantedNodes } from "./claims.ts";
-import { spawnLookalike } from "./test-support.ts";
+import { spawnLookalike } from "./testing/lookalike-process.ts";
 
 function node(name: string, port: number, more: Properties = {}): Properties {
   const config = {

@@ -17,7 +17,7 @@ import {
   signalProcess,
   waitUntilGone,
 } from "./process-table.ts";
-import { spawnLookalike } from "./test-support.ts";
+import { spawnLookalike } from "./testing/lookalike-process.ts";
 
 test("a node is known by its config file, and only by that", () => {
   const program = ["/usr/bin/node", "/x/quorumkit-node.ts"];

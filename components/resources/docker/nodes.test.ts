@@ -6,7 +6,7 @@ import { recordResources, valueOf, type Registered } from "../../../test/engine/
 import { planCluster, type PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { createNodes, shapeOf, type NodesChildren } from "./index.ts";
-import { dockerHost, inputsOf, isRoot, jobWith, labelsOf, planOf, prometheus, secretOf } from "./test-support.ts";
+import { dockerHost, inputsOf, isRoot, jobWith, labelsOf, planOf, prometheus, secretOf } from "./testing/fixtures.ts";
 
 let resources: Registered[];
 

@@ -5,7 +5,7 @@ import { recordResources, valueOf, type Registered } from "../../../test/engine/
 import type { Override } from "../../plan/args/overrides.ts";
 import type { PlannedService, ServicePlan } from "../../plan/service.ts";
 import { createService, shapeOf, type DockerChildName, type ServiceChildren } from "./index.ts";
-import { dockerHost, inputsOf, isRoot, jobWith, labelsOf, planOf, prometheus, secretOf } from "./test-support.ts";
+import { dockerHost, inputsOf, isRoot, jobWith, labelsOf, planOf, prometheus, secretOf } from "./testing/fixtures.ts";
 
 let resources: Registered[];
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
-import { inputsOf, labelsOf } from "../../resources/docker/test-support.ts";
+import { inputsOf, labelsOf } from "../../resources/docker/testing/fixtures.ts";
 import type { ComposeClusterArgs } from "./spec.ts";
 import { ComposeCluster } from "./compose-cluster.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { layer } from "@quorumkit/schema";
 import { refusedSide, type Policy } from "./around/policy-problems.ts";
-import { objectAt, specAt } from "./nodes/test-support.ts";
+import { objectAt, specAt } from "./nodes/testing/layouts.ts";
 import { type KubernetesPlan, planKubernetes } from "./plan.ts";
 import { certificateSubjects, elsewhereOf } from "./preflight.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { request, type IncomingMessage } from "node:http";
 import { test, type TestContext } from "node:test";
-import { call, startTestNode } from "../../node/test-support.ts";
+import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 
 interface ServerEvent {
   id?: string;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Entry, WatchBatch, WatchEvent } from "../../store/store.ts";
 import type { ChangeLines } from "../repository/lines.ts";
-import { changesIn } from "../repository/test-support.ts";
+import { changesIn } from "../repository/testing/fixtures.ts";
 import { addEvent, isExcluded, stateChanges } from "./changes.ts";
 
 function entry(key: string, value: string, more: Partial<Entry> = {}): Entry {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
-import { recordingLog, temporaryDirectory, testConfig } from "../../node/test-support.ts";
+import { recordingLog, temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { BackupError } from "../errors.ts";
 import { clusterTimeline } from "../identity.ts";
 import { openRepository } from "../repository/open.ts";
-import { imageOf, testMaker } from "../repository/test-support.ts";
+import { imageOf, testMaker } from "../repository/testing/fixtures.ts";
 import { checkpointSettings } from "../settings.ts";
 import { Checkpoints } from "./checkpoints.ts";
 import { Failures } from "./failures.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { temporaryDirectory } from "../../node/test-support.ts";
+import { temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import type { PlaceOwner } from "../types.ts";
 import { Ownership } from "./ownership.ts";

@@ -6,7 +6,7 @@ import { RevisionCompactedError } from "../../store/errors.ts";
 import { decodeChange } from "../repository/lines.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupRecord, DeltaContent, SeenChanges, StateChange, StoredCoverage } from "../types.ts";
-import { asSeen, deltaRecord, type TestChange, testMaker } from "../repository/test-support.ts";
+import { asSeen, deltaRecord, type TestChange, testMaker } from "../repository/testing/fixtures.ts";
 import { Recorder, type Coverage } from "./recorder.ts";
 
 const start = Date.parse("2026-03-01T00:00:00Z");

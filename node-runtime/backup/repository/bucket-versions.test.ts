@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
 import { openRepository } from "./open.ts";
-import { MockS3, sendError } from "./test-s3.ts";
-import { folderSettings } from "./test-support.ts";
+import { MockS3, sendError } from "./testing/mock-s3.ts";
+import { folderSettings } from "./testing/fixtures.ts";
 
 const at = (second: number): Date => new Date(Date.UTC(2026, 0, 1, 0, 0, second));
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
 import { checkPlace } from "./check.ts";
-import { folderSettings } from "./test-support.ts";
+import { folderSettings } from "./testing/fixtures.ts";
 
 test("a folder that is checked is as it was, whether it was there or not", async (t) => {
   const path = folderFor(t);

@@ -20,7 +20,7 @@ import {
 } from "./lines.ts";
 import { readBackupPassword } from "./password.ts";
 import { StateDigest, StateOrderError, sumOf } from "./state-digest.ts";
-import { asSeen, changesIn, encodedChanges } from "./test-support.ts";
+import { asSeen, changesIn, encodedChanges } from "./testing/fixtures.ts";
 
 async function* one<Item>(...items: readonly Item[]): AsyncGenerator<Item> {
   for (const item of items) yield await Promise.resolve(item);

@@ -7,7 +7,7 @@ import { folderFor } from "../../../test/support/temporary.ts";
 import { openRepository } from "./open.ts";
 import { readIdentity } from "./password.ts";
 import type { Identity } from "./place.ts";
-import { allEntries, folderSettings, imageOf, testMaker } from "./test-support.ts";
+import { allEntries, folderSettings, imageOf, testMaker } from "./testing/fixtures.ts";
 
 /** A pair as age-keygen makes it, in a file. */
 async function makePair(t: TestContext): Promise<{ recipient: string; identity: Identity }> {

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { temporaryFolder } from "../../../test/support/temporary.ts";
 import { BackupError } from "../errors.ts";
 import { addPassword, openRepository } from "./open.ts";
-import { folderSettings, imageOf, testMaker, testPassword } from "./test-support.ts";
+import { folderSettings, imageOf, testMaker, testPassword } from "./testing/fixtures.ts";
 
 const noon = new Date("2026-11-20T12:00:00Z");
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { BackupRecord } from "../types.ts";
 import { revisionAt } from "./point-in-time.ts";
-import { deltaRecord, fullRecord } from "./test-support.ts";
+import { deltaRecord, fullRecord } from "./testing/fixtures.ts";
 
 const full = fullRecord(new Date(0), 10);
 

@@ -5,8 +5,8 @@ import { test, type TestContext } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
 import type { BackupRecord, BackupRepository } from "../types.ts";
 import { openRepository } from "./open.ts";
-import { MockS3, sendError } from "./test-s3.ts";
-import { allEntries, folderSettings, imageOf, testMaker } from "./test-support.ts";
+import { MockS3, sendError } from "./testing/mock-s3.ts";
+import { allEntries, folderSettings, imageOf, testMaker } from "./testing/fixtures.ts";
 
 function backUp(repository: BackupRepository, revision: number): Promise<BackupRecord> {
   const at = new Date(Date.UTC(2026, 0, revision));

@@ -19,7 +19,7 @@ import {
   sortedEntries,
   testMaker,
   testTimeline,
-} from "./test-support.ts";
+} from "./testing/fixtures.ts";
 
 const noon = new Date("2026-11-20T12:00:00Z");
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { BackupListing, BackupRecord, RestoreRequest, StoredCoverage } from "../types.ts";
 import { chainEnd } from "./chain.ts";
 import { findRestorePoint } from "./restore-point.ts";
-import { deltaRecord, fullRecord, listing, testTimeline } from "./test-support.ts";
+import { deltaRecord, fullRecord, listing, testTimeline } from "./testing/fixtures.ts";
 
 const now = new Date("2026-11-21T20:00:00Z");
 const time = (text: string): string => `2026-11-21T${text}:00Z`;

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import type { BackupRecord } from "../types.ts";
 import { chainUpTo, longestChain } from "./chain.ts";
 import { expiredBackups, type RetentionPolicy, uncountedUntil } from "./retention.ts";
-import { deltaRecord, fullRecord, listing } from "./test-support.ts";
+import { deltaRecord, fullRecord, listing } from "./testing/fixtures.ts";
 
 const hour = 3_600_000;
 const day = 24 * hour;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryDirectory, testConfig } from "../../node/test-support.ts";
+import { temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
 import { discardIfEmpty, willDiscard } from "./empty-store.ts";
 
 for (const [marked, restores] of [

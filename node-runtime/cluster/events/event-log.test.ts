@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { temporaryDirectory } from "../../node/test-support.ts";
+import { temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { eventIdsPrefix, eventsPrefix } from "../keys.ts";
 import type { ClusterEvent } from "./event.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../testing/etcd-members.ts";
-import { startTestCluster, type TestCluster } from "../testing/test-nodes.ts";
+import { startTestCluster, type TestCluster } from "../testing/in-process-cluster.ts";
 import type { ElectionEvent } from "./event.ts";
 
 /** All elections, oldest first. */

@@ -4,7 +4,14 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { EtcdError } from "../../etcd/errors.ts";
 import { confirmMember } from "./form-cluster.ts";
-import { configOf, places, pretendEtcdRan, startNode, testDirectory, type FormingNode } from "./test-support.ts";
+import {
+  configOf,
+  places,
+  pretendEtcdRan,
+  startNode,
+  testDirectory,
+  type FormingNode,
+} from "./testing/forming-node.ts";
 
 /** The steps of a founding, in their order. The node stops after one of them. */
 const steps = ["nothing", "noted", "decided", "data", "marker"] as const;

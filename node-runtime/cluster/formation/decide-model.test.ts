@@ -2,7 +2,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { OwnData } from "./records.ts";
-import { answered, apiUrlOf, formationId, founding, member, members, reportOf, viewFor } from "./decide-fixtures.ts";
+import {
+  answered,
+  apiUrlOf,
+  formationId,
+  founding,
+  member,
+  members,
+  reportOf,
+  viewFor,
+} from "./testing/decision-fixtures.ts";
 import { decideStart, type PeerAnswer } from "./decide.ts";
 
 /** One node of the model: what is on its disk, and what it knows in this life. */

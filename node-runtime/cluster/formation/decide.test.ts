@@ -15,7 +15,7 @@ import {
   reportOf,
   view,
   viewFor,
-} from "./decide-fixtures.ts";
+} from "./testing/decision-fixtures.ts";
 import { decideStart, type PeerAnswer, type PeerReport } from "./decide.ts";
 import { formationProtocol, initialClusterOf } from "./view.ts";
 

@@ -20,7 +20,7 @@ import {
   testDirectory,
   type Place,
   type TestNodeOptions,
-} from "./test-support.ts";
+} from "./testing/forming-node.ts";
 
 type Overrides = Readonly<Record<string, unknown>>;
 

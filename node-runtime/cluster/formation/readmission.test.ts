@@ -7,7 +7,7 @@ import { readmit } from "./readmission.ts";
 import { memberPath, readMember, writeFormation, writeMember } from "./records.ts";
 import { formCluster } from "./form-cluster.ts";
 import { Formation } from "./formation.ts";
-import { configOf, testDirectory } from "./test-support.ts";
+import { configOf, testDirectory } from "./testing/forming-node.ts";
 
 const names = { cluster: "test", nodeId: "node-1", system: "coordinator" };
 const founded = "2026-01-01T00:00:00.000Z";

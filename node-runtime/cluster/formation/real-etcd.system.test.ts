@@ -14,7 +14,15 @@ import { until } from "../testing/etcd-members.ts";
 import { confirmMember } from "./form-cluster.ts";
 import type { MembershipPort } from "./routes.ts";
 import { readMember } from "./records.ts";
-import { configOf, joinOnce, places, startNode, testDirectory, type FormingNode, type Place } from "./test-support.ts";
+import {
+  configOf,
+  joinOnce,
+  places,
+  startNode,
+  testDirectory,
+  type FormingNode,
+  type Place,
+} from "./testing/forming-node.ts";
 
 /** An etcd that runs as a node was told to start it. */
 interface RunningEtcd {

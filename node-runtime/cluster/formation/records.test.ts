@@ -15,7 +15,7 @@ import {
   writeMember,
 } from "./records.ts";
 import { ForeignDataError } from "../claim.ts";
-import { configOf, pretendEtcdRan, testDirectory } from "./test-support.ts";
+import { configOf, pretendEtcdRan, testDirectory } from "./testing/forming-node.ts";
 
 const names = { cluster: "test", nodeId: "node-1", system: "coordinator" };
 const at = "2026-01-01T00:00:00.000Z";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { readPeerTls } from "../peer-auth/peer-tls.ts";
-import { authority } from "../peer-auth/test-certificates.ts";
-import { configOf, places, startNode, testDirectory } from "./test-support.ts";
+import { authority } from "../peer-auth/testing/certificates.ts";
+import { configOf, places, startNode, testDirectory } from "./testing/forming-node.ts";
 
 test("three found over HTTPS with certificates on both sides; one without a certificate keeps them waiting", async (t) => {
   const all = await places("node-1", "node-2", "node-3");

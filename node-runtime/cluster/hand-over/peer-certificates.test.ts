@@ -5,8 +5,8 @@ import { copyFile, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test, type TestContext } from "node:test";
-import { testDirectory } from "../formation/test-support.ts";
-import { authority } from "../peer-auth/test-certificates.ts";
+import { testDirectory } from "../formation/testing/forming-node.ts";
+import { authority } from "../peer-auth/testing/certificates.ts";
 import { isHandingOver } from "./next-step.ts";
 import { PeerCertificates } from "./peer-certificates.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { testDirectory } from "../formation/test-support.ts";
+import { testDirectory } from "../formation/testing/forming-node.ts";
 import { SharedSecret, type SharedSecretOptions } from "./shared-secret.ts";
 
 const options = { name: "join token", secret: "old", isProven: true, hasOthers: true };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ApiProblem } from "../../http/problem.ts";
 import { until } from "../testing/etcd-members.ts";
-import { quickTiming, startTestCluster, type TestCluster } from "../testing/test-nodes.ts";
+import { quickTiming, startTestCluster, type TestCluster } from "../testing/in-process-cluster.ts";
 import type { Member } from "./members.ts";
 
 /** Its presence ends before it counts as lost. */

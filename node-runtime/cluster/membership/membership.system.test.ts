@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ApiProblem } from "../../http/problem.ts";
 import { until } from "../testing/etcd-members.ts";
-import { startTestCluster, type TestCluster } from "../testing/test-nodes.ts";
+import { startTestCluster, type TestCluster } from "../testing/in-process-cluster.ts";
 
 /** A refusal with this code. */
 function refusal(code: string, words: RegExp) {

@@ -6,11 +6,11 @@ import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { z } from "zod";
 import { formationPaths } from "../formation/formation.ts";
-import { configOf, places, startNode, testDirectory, testToken } from "../formation/test-support.ts";
+import { configOf, places, startNode, testDirectory, testToken } from "../formation/testing/forming-node.ts";
 import { PeerClient, PeerRefusedError, PeerUnreachableError } from "./peer-client.ts";
 import { readPeerTls, type PeerTls } from "./peer-tls.ts";
 import { digestOf, PeerSigner } from "./signer.ts";
-import { authority } from "./test-certificates.ts";
+import { authority } from "./testing/certificates.ts";
 
 const signer = new PeerSigner({ nodeId: "node-1", cluster: "test", token: testToken });
 const request = {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { call, startTestNode } from "../../node/test-support.ts";
+import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 import { formationProtocol } from "../formation/view.ts";
 import { digestOf, PeerSigner } from "./signer.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../testing/etcd-members.ts";
-import { startTestCluster } from "../testing/test-nodes.ts";
+import { startTestCluster } from "../testing/in-process-cluster.ts";
 
 test("on etcd: a node that stops leaves, one whose lease ends has failed", async (t) => {
   const cluster = await startTestCluster(t, 3);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import type { Member } from "../membership/members.ts";
 import type { MirrorChange } from "../prefix-mirror.ts";
-import { describeNode } from "../testing/test-nodes.ts";
+import { describeNode } from "../testing/in-process-cluster.ts";
 import { NodeFailures, nodeTable, type NodeTableSources } from "./node-table.ts";
 import type { AdmissionRecord, PresenceRecord } from "./records.ts";
 

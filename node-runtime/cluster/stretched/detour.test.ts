@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Detour, leaderlessMilliseconds } from "./detour.ts";
-import { callOf } from "./test-support.ts";
+import { callOf } from "./testing/member-status.ts";
 
 function scene() {
   const world = {

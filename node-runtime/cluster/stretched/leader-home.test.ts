@@ -4,7 +4,7 @@ import type { DisruptionRecord } from "../disruption-budget.ts";
 import type { NodeEntry } from "../presence/node-table.ts";
 import type { PresenceRecord } from "../presence/records.ts";
 import { calmMilliseconds as calm, LeaderHome } from "./leader-home.ts";
-import { callOf, memberOf } from "./test-support.ts";
+import { callOf, memberOf } from "./testing/member-status.ts";
 
 const recoveryMilliseconds = 300_000;
 

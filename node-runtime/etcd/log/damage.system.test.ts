@@ -4,13 +4,13 @@ import { randomInt } from "node:crypto";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { test } from "node:test";
-import { recordingLog } from "../../node/test-support.ts";
+import { recordingLog } from "../../node/testing/in-process-node.ts";
 import { EtcdClient } from "../../store/etcd/client.ts";
 import { Random } from "../../../test/support/random.ts";
 import { freePorts } from "../../../test/support/ports.ts";
 import { startManagedEtcd } from "../managed-etcd.ts";
 import type { EtcdPlan } from "../plan.ts";
-import { startTestEtcd, testDirectory, testPlan, type Test } from "../test-support.ts";
+import { startTestEtcd, testDirectory, testPlan, type Test } from "../testing/managed-etcd.ts";
 import { checkEndOfLog } from "./check.ts";
 import { frameBytes, frameOf, recordOf } from "./record.ts";
 

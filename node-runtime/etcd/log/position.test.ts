@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { temporaryDirectory } from "../../node/test-support.ts";
+import { temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { type LogPosition, readLogPosition } from "./position.ts";
 import { crc32c, frame, recordTypes, varintOf } from "./record.ts";
 

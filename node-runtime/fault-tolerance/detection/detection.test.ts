@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { LoadSample } from "../../load/sampler.ts";
-import { testConfig } from "../../node/test-support.ts";
-import { quietLoad } from "../test-load.ts";
+import { testConfig } from "../../node/testing/in-process-node.ts";
+import { quietLoad } from "../testing/load.ts";
 import { Detection, detectionSettings, type DetectionSettings } from "./detection.ts";
 import type { Outcome, Round } from "./predictor.ts";
 

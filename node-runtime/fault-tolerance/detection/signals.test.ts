@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import type { MemberReport, RollCall } from "../../cluster/membership/roll-call.ts";
 import type { LoadSample } from "../../load/sampler.ts";
 import type { StoreStatus } from "../../store/store.ts";
-import { quietLoad } from "../test-load.ts";
+import { quietLoad } from "../testing/load.ts";
 import { signalNames } from "../types.ts";
 import { followerLag, samplingInterval, SignalCollector, SignalReader, type SignalSources } from "./signals.ts";
 import { processorTimeIn, usedShare } from "./usage.ts";

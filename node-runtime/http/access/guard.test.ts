@@ -3,7 +3,7 @@ import { request } from "node:http";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { call, startTestNode } from "../../node/test-support.ts";
+import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 
 const token = "the-admin-token-of-this-test";
 const reload = { path: "/api/v1/config/reload", method: "POST" };

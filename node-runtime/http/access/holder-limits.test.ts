@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { call, startTestNode } from "../../node/test-support.ts";
+import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 
 test("a key for some prefixes reads, writes, deletes and lists nothing else", async (t) => {
   const keys = { all: [], billing: ["billing/", "shared/rates"] };

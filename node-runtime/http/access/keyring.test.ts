@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { call, startTestNode } from "../../node/test-support.ts";
+import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 import { Keyring } from "./keyring.ts";
 
 test("an admin token opens as long as other nodes have no newer one", () => {

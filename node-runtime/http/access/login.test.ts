@@ -3,7 +3,7 @@ import { randomBytes, scryptSync } from "node:crypto";
 import { test } from "node:test";
 import { hashSync } from "bcryptjs";
 import { decodeJwt, decodeProtectedHeader } from "jose";
-import { call, startTestNode, testConfig } from "../../node/test-support.ts";
+import { call, startTestNode, testConfig } from "../../node/testing/in-process-node.ts";
 import type { Store, TxnRequest } from "../../store/store.ts";
 import type { ApiProblem } from "../problem.ts";
 import { Login } from "./login.ts";

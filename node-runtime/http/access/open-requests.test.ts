@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { call, startTestNode, temporaryDirectory, type TestNode } from "../../node/test-support.ts";
+import { call, startTestNode, temporaryDirectory, type TestNode } from "../../node/testing/in-process-node.ts";
 
 const key = "sk-watcher-0123456789abcdef";
 const headers = { "x-api-key": key };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { testConfig } from "../../node/test-support.ts";
+import { testConfig } from "../../node/testing/in-process-node.ts";
 import { grants, permissionFor } from "./permissions.ts";
 
 test("a permission covers what it names, by itself, by its role and by a star", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { call, startTestNode, temporaryDirectory } from "../../node/test-support.ts";
+import { call, startTestNode, temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import type { Store } from "../../store/store.ts";
 import { Quotas, type Quota } from "./quotas.ts";

@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { RunningCluster } from "../../../test/support/running-cluster.ts";
-import { temporaryDirectory } from "../test-support.ts";
+import { temporaryDirectory } from "../testing/in-process-node.ts";
 
 test("a member that was removed while it was stopped stays out, until it is admitted after that", async (t) => {
   const running = await RunningCluster.start(t, 3);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SignJWT } from "jose";
-import { testToken } from "../test-support.ts";
+import { testToken } from "../testing/peers.ts";
 import { helloKey, signHello, verifyHello } from "./hello.ts";
 
 const parties = { cluster: "test", from: "peer-1", to: "peer-2" };

@@ -3,7 +3,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { chmod, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryDirectory } from "../../node/test-support.ts";
+import { temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { loadIdentity } from "./identity.ts";
 
 test("makes a key that only its owner can read, and keeps it", async (t) => {

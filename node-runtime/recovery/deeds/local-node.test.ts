@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryDirectory, testConfig } from "../../node/test-support.ts";
+import { temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
 import { chooseLogFile, inheritedEnvironment } from "./local-node.ts";
 
 test("the log goes to the recovery directory if it cannot be written next to the config", async (t) => {

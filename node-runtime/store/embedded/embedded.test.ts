@@ -1,7 +1,7 @@
 import { rm } from "node:fs/promises";
-import { describeStoreContract, type StoreUnderTest } from "../contract.ts";
+import { describeStoreContract, type StoreUnderTest } from "../testing/contract.ts";
 import { openEmbeddedStore } from "./embedded-store.ts";
-import { makeMemoryDirectory } from "./test-directory.ts";
+import { makeMemoryDirectory } from "./testing/memory-directory.ts";
 
 async function open(): Promise<StoreUnderTest> {
   const directory = await makeMemoryDirectory();

@@ -8,12 +8,12 @@ import { createInterface } from "node:readline";
 import { DatabaseSync } from "node:sqlite";
 import { describe, it } from "node:test";
 import type { Worker } from "node:worker_threads";
-import { put, rejectsWith, run, startWatch } from "../contract/harness.ts";
+import { put, rejectsWith, run, startWatch } from "../testing/contract/harness.ts";
 import { StoreCorruptError, StoreFormatError, StoreLockedError, type StoreUnavailableError } from "../errors.ts";
 import { openEmbeddedStore } from "./embedded-store.ts";
-import { makeMemoryDirectory } from "./test-directory.ts";
+import { makeMemoryDirectory } from "./testing/memory-directory.ts";
 
-const writerFile = join(import.meta.dirname, "test-writer.ts");
+const writerFile = join(import.meta.dirname, "testing", "writer-process.ts");
 
 type Told = [kind: string, key: string, code: string, outcome: string, readable: boolean];
 

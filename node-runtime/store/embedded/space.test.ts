@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { test, type TestContext } from "node:test";
 import { until } from "../../../test/support/until.ts";
-import { put, run, startWatch } from "../contract/harness.ts";
+import { put, run, startWatch } from "../testing/contract/harness.ts";
 import { RevisionCompactedError, StoreFullError } from "../errors.ts";
 import type { Store } from "../store.ts";
 import { openEmbeddedStore } from "./embedded-store.ts";
-import { makeMemoryDirectory } from "./test-directory.ts";
+import { makeMemoryDirectory } from "./testing/memory-directory.ts";
 
 const large = "x".repeat(100_000);
 const megabyte = 1_000_000;

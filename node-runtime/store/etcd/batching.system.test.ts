@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { compareKeys, intervalContains, selectionInterval } from "../keys.ts";
 import type { Compare, Entry, KeySelection, Operation, OperationResult, TxnRequest, TxnResult } from "../store.ts";
 import { TestCluster } from "./testing/etcd-cluster.ts";
-import { openTestStore, type TestStore } from "./testing/test-store.ts";
+import { openTestStore, type TestStore } from "./testing/store.ts";
 
 let cluster: TestCluster;
 let opened: TestStore;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { WatchReader } from "../contract/harness.ts";
+import { WatchReader } from "../testing/contract/harness.ts";
 import { NoQuorumError, StoreUnavailableError } from "../errors.ts";
 import { freePorts } from "../../../test/support/ports.ts";
 import { EtcdClient } from "./client.ts";
 import { TestCluster, type ClusterOptions } from "./testing/etcd-cluster.ts";
 import { eventually } from "./testing/eventually.ts";
-import { openTestStore, type TestStore } from "./testing/test-store.ts";
+import { openTestStore, type TestStore } from "./testing/store.ts";
 import type { EtcdStoreOptions } from "./etcd-store.ts";
 
 const timeout = 300_000;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { StoreUnavailableError } from "../errors.ts";
 import { TestCluster } from "./testing/etcd-cluster.ts";
 import { eventually } from "./testing/eventually.ts";
-import { openTestStore } from "./testing/test-store.ts";
+import { openTestStore } from "./testing/store.ts";
 
 test("a full etcd takes no more writes, says so, and still deletes", { timeout: 300_000 }, async (t) => {
   const cluster = await TestCluster.start({ flags: ["--quota-backend-bytes=8388608"] });

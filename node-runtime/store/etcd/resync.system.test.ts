@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { RevisionCompactedError } from "../errors.ts";
 import type { Store, WatchBatch } from "../store.ts";
-import { startWatch, type WatchReader } from "../contract/harness.ts";
+import { startWatch, type WatchReader } from "../testing/contract/harness.ts";
 import { TestCluster } from "./testing/etcd-cluster.ts";
 import { eventually } from "./testing/eventually.ts";
 import { TcpProxy } from "./testing/tcp-proxy.ts";
-import { openTestStore, type TestStore } from "./testing/test-store.ts";
+import { openTestStore, type TestStore } from "./testing/store.ts";
 import type { EtcdStoreOptions } from "./etcd-store.ts";
 
 const timeout = 300_000;

@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { TestCluster } from "./testing/etcd-cluster.ts";
 import { eventually } from "./testing/eventually.ts";
 import { TcpProxy } from "./testing/tcp-proxy.ts";
-import { openTestStore, type TestStore } from "./testing/test-store.ts";
+import { openTestStore, type TestStore } from "./testing/store.ts";
 
 let cluster: TestCluster;
 before(async () => {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { temporaryDirectory } from "../../node/test-support.ts";
+import { temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { NoQuorumError } from "../../store/errors.ts";
-import { backend, copyOf, errorIn, lines, post, startGateway, startStandIn } from "./test-support.ts";
+import { backend, copyOf, errorIn, lines, post, startGateway, startStandIn } from "./testing/gateway.ts";
 
 const noon = Date.parse("2026-03-10T12:00:00Z");
 const key = "sk-limited-0123456789abcdef";

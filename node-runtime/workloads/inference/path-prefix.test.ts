@@ -5,8 +5,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
-import { startTestNode } from "../../node/test-support.ts";
-import { tagOf } from "./fleet/test-support.ts";
+import { startTestNode } from "../../node/testing/in-process-node.ts";
+import { tagOf } from "./fleet/testing/fixtures.ts";
 
 const blob = `/api/blobs/sha256:${"a".repeat(64)}`;
 

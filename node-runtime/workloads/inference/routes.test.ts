@@ -5,9 +5,9 @@ import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod
 import type { z } from "zod";
 import { followRoutes, registerErrorHandlers } from "../../http/error-handlers.ts";
 import { StoreUnavailableError } from "../../store/errors.ts";
-import { makeFleet, openTestStore, startStandIn, testSettings } from "./fleet/test-support.ts";
+import { makeFleet, openTestStore, startStandIn, testSettings } from "./fleet/testing/fixtures.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
-import { request } from "./scheduling/test-support.ts";
+import { request } from "./scheduling/testing/scheduler.ts";
 import { Figures } from "./figures.ts";
 import { backendsAnswer, explainAnswer, inferenceRoutes, modelsAnswer, statsAnswer } from "./routes.ts";
 

@@ -1,9 +1,9 @@
 /** What clients of a whole node receive if their requests outlast api.drain_timeout. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startTestNode } from "../../node/test-support.ts";
-import { tagOf } from "./fleet/test-support.ts";
-import { json, startStandIn } from "./test-support.ts";
+import { startTestNode } from "../../node/testing/in-process-node.ts";
+import { tagOf } from "./fleet/testing/fixtures.ts";
+import { json, startStandIn } from "./testing/gateway.ts";
 
 const message = "the node is shutting down, and the request did not finish in time";
 const ollamaError = JSON.stringify({ error: message });

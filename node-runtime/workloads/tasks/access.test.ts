@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { call, startTestNode } from "../../node/test-support.ts";
+import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 
 type Send = (method: string, path: string, body?: object) => ReturnType<typeof call>;
 

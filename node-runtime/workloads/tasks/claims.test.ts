@@ -7,7 +7,7 @@ import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod
 import { ApiProblem } from "../../http/problem.ts";
 import type { LocatedTask } from "./layout.ts";
 import type { TasksWorkload } from "./index.ts";
-import { makeNode, openTestStore, recount } from "./test-support.ts";
+import { makeNode, openTestStore, recount } from "./testing/nodes.ts";
 
 async function submit(tasks: TasksWorkload, body: { type?: string; priority?: number; payload?: JsonText } = {}) {
   return (await tasks.service.submit({ type: "build", ...body }, "test")).located;

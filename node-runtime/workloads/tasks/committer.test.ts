@@ -4,7 +4,7 @@ import type { Store } from "../../store/store.ts";
 import { type Change, Committer, selectBatch } from "./committer.ts";
 import { ledgerKey } from "./layout.ts";
 import { readLedger, type LogRecord } from "./ledger.ts";
-import { openTestStore } from "./test-support.ts";
+import { openTestStore } from "./testing/nodes.ts";
 
 const record: LogRecord = { at: 1, actor: "a", action: "submit", taskId: "t", type: "x", from: null, to: "pending" };
 const limits = { maximumKeyBytes: 4096, maximumValueBytes: 1e6, maximumOperations: 128, maximumTransactionBytes: 1e6 };

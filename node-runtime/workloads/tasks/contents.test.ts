@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checksumOf } from "@quorumkit/schema";
 import { jsonOf } from "../../common/json-text.ts";
-import { startTestNode, temporaryDirectory } from "../../node/test-support.ts";
+import { startTestNode, temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { idempotencyKey, taskKey } from "./layout.ts";
 import { taskBody } from "./task.ts";
-import { makeNode, openTestStore } from "./test-support.ts";
+import { makeNode, openTestStore } from "./testing/nodes.ts";
 
 async function ask(url: string, path: string, body?: string | Uint8Array<ArrayBuffer>) {
   const post = { method: "POST", headers: { "content-type": "application/json" } };

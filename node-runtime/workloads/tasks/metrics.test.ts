@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { jsonNull } from "../../common/json-text.ts";
-import { makeNode, openTestStore } from "./test-support.ts";
+import { makeNode, openTestStore } from "./testing/nodes.ts";
 
 describe("the metrics of tasks", () => {
   it("count what is done, show the cluster's tasks, and are given while the store is closed", async (test) => {

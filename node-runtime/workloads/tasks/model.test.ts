@@ -8,7 +8,7 @@ import type { Store } from "../../store/store.ts";
 import type { TasksWorkload } from "./index.ts";
 import { indexEntries, readLocated, type LocatedTask } from "./layout.ts";
 import type { Operation } from "./operations-log.ts";
-import { indexKeys, makeNode, openTestStore, recount } from "./test-support.ts";
+import { indexKeys, makeNode, openTestStore, recount } from "./testing/nodes.ts";
 
 type Command =
   | { kind: "submit"; node: number; priority: number; name: number | null; deadline: number | null; attempts: number }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { makeNode, openTestStore } from "./test-support.ts";
+import { makeNode, openTestStore } from "./testing/nodes.ts";
 import type { TasksWorkload } from "./index.ts";
 import type { Operation, OperationsQuery } from "./operations-log.ts";
 

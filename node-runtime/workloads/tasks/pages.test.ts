@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { jsonOf } from "../../common/json-text.ts";
 import { taskPrefix } from "./layout.ts";
-import { makeNode, openTestStore, type SeenRead, watchReads } from "./test-support.ts";
+import { makeNode, openTestStore, type SeenRead, watchReads } from "./testing/nodes.ts";
 
 /** Tasks of ten priorities, a third of them running, and what is read from then on. */
 async function filled(test: TestContext, count: number) {

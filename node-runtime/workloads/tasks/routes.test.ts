@@ -8,7 +8,7 @@ import { takeJson } from "../../http/json-body.ts";
 import { maintenanceAnswer, ongoingAnswer, operationsAnswer } from "./operation-routes.ts";
 import { taskAnswer } from "./route-parts.ts";
 import { listAnswer, statsAnswer } from "./task-routes.ts";
-import { makeNode, openTestStore } from "./test-support.ts";
+import { makeNode, openTestStore } from "./testing/nodes.ts";
 import { heartbeatAnswer } from "./worker-routes.ts";
 
 const start = Date.parse("2026-01-01T00:00:00Z");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { jsonOf } from "../../common/json-text.ts";
-import { makeNode, openTestStore, recount } from "./test-support.ts";
+import { makeNode, openTestStore, recount } from "./testing/nodes.ts";
 
 describe("submitting", () => {
   it("gives the same task for the same idempotency key, also to callers at the same time", async (test) => {

@@ -5,7 +5,7 @@ import { jsonNull } from "../../common/json-text.ts";
 import type { TasksWorkload } from "./index.ts";
 import { dueKey, type LocatedTask } from "./layout.ts";
 import type { Ledger } from "./ledger.ts";
-import { indexKeys, makeNode, openTestStore, recount } from "./test-support.ts";
+import { indexKeys, makeNode, openTestStore, recount } from "./testing/nodes.ts";
 
 const start = 1_700_000_000_000;
 

@@ -5,7 +5,7 @@ import { NoQuorumError } from "../../store/errors.ts";
 import { LateStore } from "../../store/late-store.ts";
 import type { StoreStatus } from "../../store/store.ts";
 import type { SubmissionBody } from "./task-service.ts";
-import { makeNode, openTestStore } from "./test-support.ts";
+import { makeNode, openTestStore } from "./testing/nodes.ts";
 
 const start = 1_700_000_000_000;
 const timeout = 30_000;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { queuePrefix, typeQueuePrefix } from "./layout.ts";
-import { makeNode, openTestStore, watchReads } from "./test-support.ts";
+import { makeNode, openTestStore, watchReads } from "./testing/nodes.ts";
 
 /** A node without its watch: it learns of tasks only where a test tells it. */
 async function setUp(test: TestContext) {

@@ -1,5 +1,5 @@
 /** What the scheduler takes to place a request in a large fleet. */
-import { makeScheduler, request } from "../../../node-runtime/workloads/inference/scheduling/test-support.ts";
+import { makeScheduler, request } from "../../../node-runtime/workloads/inference/scheduling/testing/scheduler.ts";
 
 export const placementBackends = 64;
 const [warmRounds, rounds] = [20_000, 50_000];

@@ -1,6 +1,6 @@
 /** A process that runs a managed model server and nothing else, to be killed: `DATA_DIRECTORY PORT BINARY`. Writes the pid. */
 import process from "node:process";
-import { recordingLog } from "../../../node-runtime/node/test-support.ts";
+import { recordingLog } from "../../../node-runtime/node/testing/in-process-node.ts";
 import { ModelServer } from "../../../node-runtime/workloads/inference/model-server/model-server.ts";
 
 const [dataDirectory = "", port = "", binary = ""] = process.argv.slice(2);

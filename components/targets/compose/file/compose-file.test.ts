@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { parse } from "yaml";
 import type { ServicePlan } from "../../../plan/service.ts";
 import { composeFile, updateCommands } from "./compose-file.ts";
-import { arbitraryPlan, fullPlan, materials, secretTexts } from "./test-plans.ts";
+import { arbitraryPlan, fullPlan, materials, secretTexts } from "./testing/plans.ts";
 
 /** What is looked at in a file that was read again. */
 interface Parsed {

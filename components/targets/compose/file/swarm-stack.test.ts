@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { parse } from "yaml";
 import type { PlannedService, ServicePlan } from "../../../plan/service.ts";
 import { labelCommands, swarmProblems, swarmStack, unpublishedPorts } from "./swarm-stack.ts";
-import { arbitraryPlan, fullPlan, materials, requests, secretTexts } from "./test-plans.ts";
+import { arbitraryPlan, fullPlan, materials, requests, secretTexts } from "./testing/plans.ts";
 
 /** A config or secret as a service has it. */
 interface Grant {

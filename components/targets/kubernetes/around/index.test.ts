@@ -4,7 +4,7 @@ import { parse } from "yaml";
 import { deferred } from "../object.ts";
 import { planNodes } from "../nodes/index.ts";
 import { planAround, planServices } from "./index.ts";
-import { layoutOf, objectOf, onKubernetes, podOf } from "./test-support.ts";
+import { layoutOf, objectOf, onKubernetes, podOf } from "./testing/layouts.ts";
 
 const balancer = [
   "load-balancer-config",

@@ -4,7 +4,7 @@ import type { Layout } from "../object.ts";
 import { labelsOf, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { planPolicies } from "./network-policies.ts";
 import { refusedSide, type Endpoint, type Policy } from "./policy-problems.ts";
-import { layoutOf, objectOf, onKubernetes } from "./test-support.ts";
+import { layoutOf, objectOf, onKubernetes } from "./testing/layouts.ts";
 import { listFlows } from "./flows.ts";
 
 /** Every port that anything of a cluster listens on, that of names, and one that nothing has. */

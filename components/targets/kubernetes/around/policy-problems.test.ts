@@ -4,7 +4,7 @@ import { planNodes } from "../nodes/index.ts";
 import type { KubernetesObject, PlannedObject } from "../object.ts";
 import { planAround, policyProblems } from "./index.ts";
 import { type Policy, refusedSide } from "./policy-problems.ts";
-import { layoutOf, onKubernetes } from "./test-support.ts";
+import { layoutOf, onKubernetes } from "./testing/layouts.ts";
 
 /** The messages about a cluster, one of whose objects is changed. */
 function messages(key: string, change: (manifest: KubernetesObject) => KubernetesObject | undefined): string[] {

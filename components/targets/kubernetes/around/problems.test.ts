@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { aroundProblems, planAround } from "./index.ts";
-import { layoutOf, objectOf, onKubernetes } from "./test-support.ts";
+import { layoutOf, objectOf, onKubernetes } from "./testing/layouts.ts";
 
 function problemsOf(more: Record<string, unknown>, monitoring: "bundled" | "operator" = "bundled"): string[] {
   return aroundProblems(layoutOf(more, monitoring)).map(({ path, message }) => `${path} | ${message}`);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PlannedService } from "../../../plan/service.ts";
 import { watcherService } from "../../../services/watcher.ts";
-import { layoutOf, objectOf, onKubernetes, podOf } from "./test-support.ts";
+import { layoutOf, objectOf, onKubernetes, podOf } from "./testing/layouts.ts";
 import { filesAnnotation, planWorkload, type WorkloadOptions } from "./workload.ts";
 
 const plain: PlannedService = {

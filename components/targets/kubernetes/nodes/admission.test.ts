@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { planAdmission, planNodes } from "./index.ts";
 import { listChecks, optionPattern, sectionPattern } from "./admission.ts";
 import { sharedHeading } from "./config.ts";
-import { layoutOf, objectAt, specAt, specOf } from "./test-support.ts";
+import { layoutOf, objectAt, specAt, specOf } from "./testing/layouts.ts";
 
 interface Policy {
   variables: { name: string; expression: string }[];

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { parse } from "yaml";
 import { planNodes } from "./index.ts";
 import { splitConfigs } from "../place.ts";
-import { layoutOf, objectAt, specOf } from "./test-support.ts";
+import { layoutOf, objectAt, specOf } from "./testing/layouts.ts";
 
 const token = "T6b1uJ0aVq8Zc3XeLm5RfW7s";
 

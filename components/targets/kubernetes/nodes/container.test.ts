@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { planNodes } from "./index.ts";
-import { layoutOf, specAt, specOf } from "./test-support.ts";
+import { layoutOf, specAt, specOf } from "./testing/layouts.ts";
 
 interface Template {
   spec: Record<string, unknown> & {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planNodes } from "./index.ts";
-import { layoutOf, objectAt, specAt, specOf } from "./test-support.ts";
+import { layoutOf, objectAt, specAt, specOf } from "./testing/layouts.ts";
 
 const autoscaling = { enabled: true, min_gateways: 2, max_gateways: 4 };
 const selector = {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { planNodes } from "./index.ts";
-import { layoutOf, objectAt, ownLabels, specAt, specOf } from "./test-support.ts";
+import { layoutOf, objectAt, ownLabels, specAt, specOf } from "./testing/layouts.ts";
 
 const selector = { "app.kubernetes.io/instance": "orders", "app.kubernetes.io/component": "node" };
 const ofNodes = { "app.kubernetes.io/instance": "orders", "quorumkit.io/node": "true" };

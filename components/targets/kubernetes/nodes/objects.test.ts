@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { labelsOf } from "../../../plan/kubernetes-names.ts";
 import { planAdmission, planNodes } from "./index.ts";
-import { layoutOf, objectAt, ownLabels, specAt, specOf } from "./test-support.ts";
+import { layoutOf, objectAt, ownLabels, specAt, specOf } from "./testing/layouts.ts";
 
 const everything = {
   autoscaling: { enabled: true, max_gateways: 3, vertical: { mode: "recommend" } },

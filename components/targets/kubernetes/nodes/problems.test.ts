@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeProblems } from "./index.ts";
-import { specOf } from "./test-support.ts";
+import { specOf } from "./testing/layouts.ts";
 
 const messagesOf = (more: Readonly<Record<string, unknown>>, kubernetes: object = {}) =>
   nodeProblems(specOf(more, kubernetes)).map(({ message }) => message);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { hashSync } from "bcryptjs";
 import { decodeJwt, SignJWT } from "jose";
-import { call, startTestNode, temporaryDirectory } from "../../../node/test-support.ts";
+import { call, startTestNode, temporaryDirectory } from "../../../node/testing/in-process-node.ts";
 
 const secret = "a-secret-of-the-tests-with-more-than-32-bytes";
 const adminToken = "the-admin-token-of-this-test";

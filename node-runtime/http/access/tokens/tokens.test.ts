@@ -4,9 +4,9 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { SignJWT, type JWTPayload } from "jose";
-import { call, startTestNode, temporaryDirectory, testConfig } from "../../../node/test-support.ts";
+import { call, startTestNode, temporaryDirectory, testConfig } from "../../../node/testing/in-process-node.ts";
 import type { Holder } from "../keyring.ts";
-import { startTestProvider } from "./test-provider.ts";
+import { startTestProvider } from "./testing/identity-provider.ts";
 import { TokenAuthenticator, TokenCache } from "./authenticator.ts";
 import { looksLikeJwt, rolesOf, shownSubject, subjectOf } from "./token.ts";
 

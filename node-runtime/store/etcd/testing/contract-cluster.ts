@@ -1,6 +1,6 @@
-import type { StoreUnderTest } from "../../contract.ts";
+import type { StoreUnderTest } from "../../testing/contract.ts";
 import { TestCluster } from "./etcd-cluster.ts";
-import { openTestStore } from "./test-store.ts";
+import { openTestStore } from "./store.ts";
 
 /** The store of a new cluster, at the endpoints that are chosen. */
 export async function openContractCluster(

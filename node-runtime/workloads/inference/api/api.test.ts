@@ -13,7 +13,7 @@ import {
   tiny,
   type Answering,
   type StandIn,
-} from "../test-support.ts";
+} from "../testing/gateway.ts";
 import { NoBackendError, QueueFullError, QueueTimeoutError } from "../scheduling/errors.ts";
 
 const chat = { model: "tiny", messages: [{ role: "user", content: "hi" }] };

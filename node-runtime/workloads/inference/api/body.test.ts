@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type IncomingMessage, request as requestHttp } from "node:http";
 import { test } from "node:test";
-import { backend, errorIn, json, post, startGateway, startStandIn } from "../test-support.ts";
+import { backend, errorIn, json, post, startGateway, startStandIn } from "../testing/gateway.ts";
 
 test("a body in many parts is one body; one that says to be too large isn't waited for", async (t) => {
   const server = await startStandIn(t, json({ done: true }));

@@ -3,7 +3,7 @@ import { Readable } from "node:stream";
 import { test } from "node:test";
 import { Ollama } from "ollama";
 import OpenAI from "openai";
-import { backend, json, lines, startGateway, startStandIn, type Answering } from "../test-support.ts";
+import { backend, json, lines, startGateway, startStandIn, type Answering } from "../testing/gateway.ts";
 
 const generated = { model: "tiny", response: "Hello", done: true, prompt_eval_count: 1, eval_count: 1 };
 const chunk = (content: string) => ({

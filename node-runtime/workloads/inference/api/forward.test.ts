@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { backend, errorIn, json, lines, post, startGateway, startStandIn, type Gateway } from "../test-support.ts";
+import { backend, errorIn, json, lines, post, startGateway, startStandIn, type Gateway } from "../testing/gateway.ts";
 
 const joinToken = "the-join-token-of-this-test-0123456789";
 const chat = { model: "tiny", messages: [{ role: "user", content: "hi" }] };

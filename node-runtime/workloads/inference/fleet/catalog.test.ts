@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { catalogOf } from "./catalog.ts";
-import { liveBackend, modelCopy } from "./test-support.ts";
+import { liveBackend, modelCopy } from "./testing/fixtures.ts";
 
 /** A word for each backend: its build, and what is wrong with it. */
 function served(...words: string[]): string | undefined {

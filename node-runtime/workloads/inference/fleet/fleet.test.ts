@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { StoreUnavailableError } from "../../../store/errors.ts";
 import type { Store } from "../../../store/store.ts";
 import { backendsPrefix } from "./announcer.ts";
-import { makeFleet, openTestStore, runner, startStandIn, tagOf, testSettings, until } from "./test-support.ts";
+import { makeFleet, openTestStore, runner, startStandIn, tagOf, testSettings, until } from "./testing/fixtures.ts";
 
 const answered = { kind: "answered", firstTokenMilliseconds: 5 } as const;
 const unreachable = { kind: "unreachable" } as const;

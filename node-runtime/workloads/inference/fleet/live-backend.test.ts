@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FadingAverage } from "./breaker.ts";
-import { announcedBackend, liveBackend, modelCopy, runner, testSettings, type TestClock } from "./test-support.ts";
+import { announcedBackend, liveBackend, modelCopy, runner, testSettings, type TestClock } from "./testing/fixtures.ts";
 
 const answered = (firstTokenMilliseconds: number | null = null) =>
   ({ kind: "answered", firstTokenMilliseconds }) as const;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { recordingLog, temporaryDirectory } from "../../../node/test-support.ts";
+import { recordingLog, temporaryDirectory } from "../../../node/testing/in-process-node.ts";
 import { ProcessOutput } from "../../../common/child-process.ts";
 import { locateOllama, takeLine } from "./child.ts";
 

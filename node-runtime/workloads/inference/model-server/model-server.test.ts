@@ -5,10 +5,10 @@ import { test, type TestContext } from "node:test";
 import process from "node:process";
 import { freePorts } from "../../../../test/support/ports.ts";
 import { identify, noteProcess } from "../../../common/process-identity.ts";
-import { recordingLog, temporaryDirectory, testConfig } from "../../../node/test-support.ts";
+import { recordingLog, temporaryDirectory, testConfig } from "../../../node/testing/in-process-node.ts";
 import { inferenceSettings } from "../settings.ts";
 import { ModelServer, type ModelServerPhase, type ModelServerState, stopLeftover } from "./model-server.ts";
-import { writeFakeOllama } from "./test-support.ts";
+import { writeFakeOllama } from "./testing/fake-ollama.ts";
 
 interface Options {
   variables?: Record<string, string>;

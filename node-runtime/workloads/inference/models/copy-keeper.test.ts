@@ -5,14 +5,14 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { recordingLog, temporaryDirectory } from "../../../node/test-support.ts";
-import { openTestStore } from "../../tasks/test-support.ts";
+import { recordingLog, temporaryDirectory } from "../../../node/testing/in-process-node.ts";
+import { openTestStore } from "../../tasks/testing/nodes.ts";
 import { BackendClient } from "../proxy/backend-client.ts";
 import type { ModelCopy } from "../types.ts";
 import { BlockOffers } from "./offers.ts";
 import { CopyKeeper } from "./copy-keeper.ts";
 import { Room } from "./room.ts";
-import { backendOf, copyOf, TestFleet, testSettings } from "./test-support.ts";
+import { backendOf, copyOf, TestFleet, testSettings } from "./testing/fake-fleet.ts";
 import { Tombstones } from "./tombstones.ts";
 
 interface Asked {

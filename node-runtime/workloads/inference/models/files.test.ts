@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { mkdir, readdir, readFile, readlink, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { temporaryDirectory } from "../../../node/test-support.ts";
+import { temporaryDirectory } from "../../../node/testing/in-process-node.ts";
 import { clearIncoming, noteIncoming } from "./copy-by-blocks.ts";
 import { blobFile, layersOf, manifestDigest, manifestFile, placeBlob, placeManifest } from "./files.ts";
 import { BlockOffers } from "./offers.ts";

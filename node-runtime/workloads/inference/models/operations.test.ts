@@ -4,7 +4,7 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { BackendClient } from "../proxy/backend-client.ts";
-import { startStandIn } from "../test-support.ts";
+import { startStandIn } from "../testing/gateway.ts";
 import { ModelOperations } from "./operations.ts";
 
 const never = new AbortController().signal;

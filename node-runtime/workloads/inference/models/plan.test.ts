@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { type CandidateBackend, type CopyFacts, desiredCopies, planCopies } from "./plan.ts";
-import { backendOf, copyOf } from "./test-support.ts";
+import { backendOf, copyOf } from "./testing/fake-fleet.ts";
 
 const own = { id: "node-2/local", name: "local", url: "http://127.0.0.1:1", modelsDirectory: "/models" };
 const [older, newer] = ["a".repeat(64), "b".repeat(64)];

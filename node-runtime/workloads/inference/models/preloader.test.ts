@@ -1,11 +1,11 @@
 /** Models that are kept loaded. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { recordingLog } from "../../../node/test-support.ts";
+import { recordingLog } from "../../../node/testing/in-process-node.ts";
 import type { ModelCopy } from "../types.ts";
 import type { KeepAlive } from "./operations.ts";
 import { Preloader } from "./preloader.ts";
-import { backendOf, copyOf, TestFleet, testSettings } from "./test-support.ts";
+import { backendOf, copyOf, TestFleet, testSettings } from "./testing/fake-fleet.ts";
 
 const forGood = { sizeBytes: 1, sizeVramBytes: 0, expiresAt: "2318-01-01T00:00:00Z" };
 const forNow = { ...forGood, expiresAt: "2026-01-01T00:05:00Z" };

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
-import { openTestStore } from "../../tasks/test-support.ts";
+import { openTestStore } from "../../tasks/testing/nodes.ts";
 import { reservedBytes, Room } from "./room.ts";
-import { copyOf } from "./test-support.ts";
+import { copyOf } from "./testing/fake-fleet.ts";
 import { Tombstones } from "./tombstones.ts";
 
 const log = pino({ level: "silent" });

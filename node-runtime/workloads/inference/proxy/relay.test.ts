@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { request as requestHttp, type IncomingMessage } from "node:http";
 import { test } from "node:test";
-import { backend, errorIn, json, lines, post, startGateway, startStandIn, type Answering } from "../test-support.ts";
+import { backend, errorIn, json, lines, post, startGateway, startStandIn, type Answering } from "../testing/gateway.ts";
 
 const chat = { model: "tiny", messages: [{ role: "user", content: "hi" }] };
 const parts = [

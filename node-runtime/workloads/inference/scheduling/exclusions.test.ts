@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { announcedBackend, modelCopy } from "../fleet/test-support.ts";
+import { announcedBackend, modelCopy } from "../fleet/testing/fixtures.ts";
 import type { ModelCopy } from "../types.ts";
-import { makeScheduler, request } from "./test-support.ts";
+import { makeScheduler, request } from "./testing/scheduler.ts";
 
 const answered = { kind: "answered", firstTokenMilliseconds: null } as const;
 const models = [modelCopy("x:1", true), modelCopy("y:1"), modelCopy("z:1")];

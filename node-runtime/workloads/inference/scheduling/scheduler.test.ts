@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { modelCopy, runner } from "../fleet/test-support.ts";
+import { modelCopy, runner } from "../fleet/testing/fixtures.ts";
 import type { Placement, Priority } from "../types.ts";
 import { NoBackendError, QueueFullError, QueueTimeoutError, UnknownModelError } from "./errors.ts";
-import { makeScheduler, request } from "./test-support.ts";
+import { makeScheduler, request } from "./testing/scheduler.ts";
 
 const answered = { kind: "answered", firstTokenMilliseconds: 10 } as const;
 const model = "llama3:latest";

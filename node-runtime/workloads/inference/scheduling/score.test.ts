@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { liveBackend, modelCopy, runner, testSettings } from "../fleet/test-support.ts";
+import { liveBackend, modelCopy, runner, testSettings } from "../fleet/testing/fixtures.ts";
 import { affinityBonus, capacityOf, loadCost, loadedBonus, rendezvous, scoreOf } from "./score.ts";
 import { PrefixMemory } from "./prefix-memory.ts";
 import { evaluate, Findings } from "./evaluate.ts";

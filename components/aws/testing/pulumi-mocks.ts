@@ -1,0 +1,108 @@
+/** Runs components on Pulumi's mocks, and tells the options of resources too. No plugin is started, and nothing is asked. */
+import assert from "node:assert/strict";
+import * as pulumi from "@pulumi/pulumi";
+import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb.js";
+import { recordResources, type Registered } from "../../../test/engine/mocks.ts";
+
+interface Options {
+  protect: boolean;
+  ignoreChanges: string[];
+  /** Names of what it depends on, by inputs or by `dependsOn`. */
+  needs: string[];
+}
+
+/** What a program has registered. */
+export interface Made<Result> {
+  result: Result;
+  resources: Registered[];
+  /** `name type` of each, sorted. */
+  list: string[];
+  of: (name: string) => Registered & Options;
+  /** The statements of a policy among the inputs of a resource. */
+  statements: (name: string, input?: string) => unknown[];
+  /** Asserts that a resource is made after others, and so is deleted before them. */
+  comesAfter: (name: string, others: readonly string[]) => void;
+}
+
+function outputsOf(type: string, _inputs: unknown, name: string): Record<string, unknown> {
+  const outputs: Record<string, Record<string, unknown>> = {
+    "aws:iam/role:Role": { name, arn: `${name}-arn` },
+    "aws:route53/zone:Zone": { zoneId: "ZMADE", nameServers: ["ns.example.net"] },
+    "aws:ec2/eip:Eip": { allocationId: `${name}-allocation` },
+    "aws:ec2/launchTemplate:LaunchTemplate": { latestVersion: 2 },
+    "aws:eks/cluster:Cluster": {
+      version: "1.35",
+      endpoint: "https://eks.example",
+      certificateAuthority: { data: "ca" },
+    },
+  };
+  return outputs[type] ?? {};
+}
+
+export async function run<Result>(program: () => Result): Promise<Made<Awaited<Result>>> {
+  const resources = await recordResources(false, outputsOf);
+  const options = new Map<string, Options>();
+  const monitor = pulumi.runtime.getMonitor() as unknown as {
+    registerResource: (request: RegisterResourceRequest, done: unknown) => void;
+    invoke: () => void;
+  };
+  const register = monitor.registerResource.bind(monitor);
+  monitor.registerResource = (request, done) => {
+    options.set(request.getName(), {
+      protect: request.getProtect() === true,
+      ignoreChanges: request.getIgnorechangesList(),
+      needs: request.getDependenciesList().map((urn) => urn.split("::").at(-1) ?? ""),
+    });
+    register(request, done);
+  };
+  monitor.invoke = () => assert.fail("a component has asked a provider");
+  const result = await program();
+  await pulumi.runtime.disconnect();
+
+  const of = (name: string) => {
+    const [resource, given] = [resources.find((one) => one.name === name), options.get(name)];
+    assert.ok(resource && given, `there is no ${name}`);
+    return { ...resource, ...given };
+  };
+  return {
+    result,
+    resources,
+    list: resources.map(({ name, type }) => `${name} ${type.split(":").at(-1) ?? ""}`).sort(),
+    of,
+    statements: (name, input = "policy") =>
+      (JSON.parse(String(of(name).inputs[input])) as { Statement: unknown[] }).Statement,
+    comesAfter(name, others) {
+      const before = new Set(of(name).needs);
+      for (const one of before) for (const next of of(one).needs) before.add(next);
+      assert.deepEqual(
+        others.filter((other) => !before.has(other)),
+        [],
+        `${name} doesn't wait`,
+      );
+    },
+  };
+}
+
+/** The lines of the one error that a program ends with, having made nothing. */
+export async function refusalOf(program: () => unknown): Promise<string[]> {
+  const { result, list } = await run(() =>
+    Promise.resolve()
+      .then(program)
+      .then(undefined, (error: unknown) => error),
+  );
+  assert.ok(result instanceof pulumi.InputPropertiesError, String(result));
+  assert.deepEqual(list, []);
+  return result.message
+    .split("\n")
+    .slice(1)
+    .map((line) => line.trim());
+}
+
+/** Stands for what a program makes of an output. */
+export class Taker extends pulumi.CustomResource {
+  constructor(value: pulumi.Input<string>) {
+    super("test:index:Taker", "taker", { value });
+  }
+}
+
+export const ours = { "quorumkit.io/managed-by": "quorumkit" };

@@ -1,0 +1,24 @@
+/** Runs the hook of a node in the process of a test. */
+import { main } from "../main.ts";
+
+export function preStop(files: readonly string[], timeout = "60s") {
+  const said: string[] = [];
+  let told: (() => void) | undefined;
+  const output = {
+    json: false,
+    out: (text: string) => {
+      said.push(text);
+      told?.();
+    },
+    err: (text: string) => said.push(text),
+    style: (_format: unknown, text: string) => text,
+  };
+  const code = main(["pre-stop", ...files.flatMap((file) => ["--config", file]), "--timeout", timeout], output);
+  const saysNext = () =>
+    new Promise<string>((resolve) => {
+      told = () => {
+        resolve(said.at(-1) ?? "");
+      };
+    });
+  return { said, code, saysNext };
+}

@@ -1,0 +1,20 @@
+/** Roll calls for tests. */
+import type { Member } from "../../membership/members.ts";
+import { quorumOf } from "../../membership/quorum.ts";
+import { type MemberReport, type RollCall, votersIn } from "../../membership/roll-call.ts";
+
+/** A voter whose member id is that of its node. */
+export function memberOf(id: string): Member {
+  return { id, nodeId: id, started: true, learner: false, peerUrls: [], clientUrls: [] };
+}
+
+/** Of members that are well, but for what is said of them. */
+export function callOf(members: Readonly<Record<string, Partial<MemberReport>>>): RollCall {
+  const reports = Object.entries(members).map(([id, changes]) => ({
+    ...{ member: memberOf(id), reachable: true, healthy: true, leaderId: "leader", term: 1, version: "3.6" },
+    ...{ raftIndex: 5_000, appliedIndex: 5_000, revision: 1, sizeBytes: 1, roundTripMilliseconds: 1 },
+    ...{ complaints: [], error: null, ...changes },
+  }));
+  const quorum = quorumOf(votersIn(reports));
+  return { at: new Date(0), clusterId: "1", reports, leaderId: "leader", term: 1, quorum };
+}

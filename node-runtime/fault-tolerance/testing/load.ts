@@ -1,0 +1,17 @@
+/** Load for tests of fault tolerance. */
+import type { LoadSample } from "../../load/sampler.ts";
+
+/** A node with little to do. */
+export const quietLoad: LoadSample = {
+  at: 0,
+  requestsPerSecond: 10,
+  errorShare: 0,
+  latencyP50Milliseconds: null,
+  latencyP95Milliseconds: null,
+  commitsPerSecond: null,
+  cpuShare: 0,
+  rssBytes: 0,
+  loopMeanDelayMilliseconds: 0,
+  loopMaximumDelayMilliseconds: 0,
+  tasks: null,
+};

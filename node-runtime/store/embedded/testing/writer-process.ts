@@ -1,0 +1,44 @@
+/**
+ * Writes numbered keys to the store in the directory given as the argument, with eight callers, until it is killed.
+ * Tells each outcome on stdout, one JSON array a line: ["opened"], ["acknowledged", key], or, of a write that was
+ * refused, ["refused", key, code, outcome, whether reads still work].
+ */
+import { writeSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import { StoreUnavailableError } from "../../errors.ts";
+import { openEmbeddedStore } from "../embedded-store.ts";
+
+const store = await openEmbeddedStore({ directory: process.argv[2] ?? "" });
+
+/** Straight to the descriptor, so that a kill takes little of it along. A reader that is behind is waited for. */
+async function tell(...line: unknown[]): Promise<void> {
+  for (;;) {
+    try {
+      writeSync(1, `${JSON.stringify(line)}\n`);
+      return;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
+      await delay(10);
+    }
+  }
+}
+
+await tell("opened");
+
+async function writeForever(caller: number): Promise<never> {
+  for (let index = 0; ; index += 1) {
+    const key = `${caller}/${index}`;
+    try {
+      await store.txn({ then: [{ operation: "put", key, value: key.padEnd(500, ".") }] });
+      await tell("acknowledged", key);
+    } catch (error) {
+      if (!(error instanceof StoreUnavailableError)) throw error;
+      const { entries } = await store.range({ prefix: "", limit: 1 });
+      const { healthy } = await store.status();
+      await tell("refused", key, error.code, error.outcome, entries.length === 1 && !healthy);
+      await delay(50);
+    }
+  }
+}
+
+await Promise.all(Array.from({ length: 8 }, (_, caller) => writeForever(caller)));

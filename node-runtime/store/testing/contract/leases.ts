@@ -1,0 +1,133 @@
+import assert from "node:assert/strict";
+import { describe } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { LeaseNotFoundError } from "../../errors.ts";
+import type { LeaseId, Store } from "../../store.ts";
+import { currentRevision, put, rejectsWith, startWatch, withStore, type OpenStore } from "./harness.ts";
+
+/** A time to live that no test waits for. */
+const long = 600_000;
+/** One that tests wait for; etcd makes a second of it. */
+const brief = 200;
+
+async function keysOf(store: Store): Promise<string[]> {
+  return (await store.range({ prefix: "" })).entries.map(({ key }) => key);
+}
+
+/** A busy machine can hold a test up until its lease is over, but no lease may be over before its time. */
+function assertEnded(error: unknown, earliest: number): void {
+  assert.ok(error instanceof LeaseNotFoundError, String(error));
+  assert.ok(performance.now() >= earliest, "not before its time");
+}
+
+/** Writes a key with a brief lease, with another one if that is over before the key is written. */
+async function putBriefly(store: Store, key: string): Promise<{ id: LeaseId; revision: number; earliestEnd: number }> {
+  for (;;) {
+    const asked = performance.now();
+    const { id, ttlMilliseconds } = await store.grantLease(brief);
+    const earliestEnd = asked + ttlMilliseconds;
+    try {
+      const { revision } = await put(store, key, "1", id);
+      return { id, revision, earliestEnd };
+    } catch (error) {
+      assertEnded(error, earliestEnd);
+    }
+  }
+}
+
+/** Keeps a brief lease alive for twice its time. @returns false when it was over before it could be renewed */
+async function outlivesItsTime(store: Store): Promise<boolean> {
+  let renewed = performance.now();
+  const { id, ttlMilliseconds } = await store.grantLease(brief);
+  const end = performance.now() + 2 * ttlMilliseconds;
+  while (renewed < end) {
+    await pause(ttlMilliseconds / 10);
+    const asked = performance.now();
+    try {
+      await store.keepAliveLease(id);
+    } catch (error) {
+      assertEnded(error, renewed + ttlMilliseconds);
+      return false;
+    }
+    renewed = asked;
+  }
+  return true;
+}
+
+export function describeLeases(open: OpenStore): void {
+  describe("leases", () => {
+    withStore(open, "grants what was asked for, or more, and changes no revision", async (store) => {
+      const base = await currentRevision(store);
+      const first = await store.grantLease(long);
+      const second = await store.grantLease(long);
+      assert.notEqual(first.id, second.id);
+      assert.ok(first.ttlMilliseconds >= long);
+      assert.deepEqual(await store.keepAliveLease(first.id), first);
+      await store.revokeLease(second.id);
+      assert.equal(await currentRevision(store), base);
+    });
+
+    withStore(open, "revoking deletes the attached keys in one revision", async (store) => {
+      const base = await currentRevision(store);
+      const { id } = await store.grantLease(long);
+      const watch = await startWatch(store, { prefix: "" });
+      await put(store, "b", "1", id);
+      await put(store, "a", "1", id);
+      await put(store, "c", "1");
+      assert.equal((await store.get("a"))?.lease, id);
+      assert.deepEqual(await store.revokeLease(id), { revision: base + 4 });
+      assert.deepEqual(await keysOf(store), ["c"]);
+      const batch = (await watch.through(base + 4)).at(-1);
+      const deleted = batch?.events.map((event) => (event.type === "delete" ? event.key : "put"));
+      assert.deepEqual(deleted?.toSorted(), ["a", "b"]);
+      await watch.close();
+      await rejectsWith("lease_not_found", store.revokeLease(id));
+      await rejectsWith("lease_not_found", store.keepAliveLease(id));
+      await rejectsWith("lease_not_found", put(store, "d", "1", id));
+    });
+
+    withStore(open, "a put without the lease detaches the key, one with another moves it", async (store) => {
+      const [first, second] = [await store.grantLease(long), await store.grantLease(long)];
+      await put(store, "kept", "1", first.id);
+      await put(store, "moved", "1", first.id);
+      await put(store, "kept", "2");
+      await put(store, "moved", "2", second.id);
+      await store.revokeLease(first.id);
+      assert.deepEqual(await keysOf(store), ["kept", "moved"]);
+      assert.equal((await store.get("kept"))?.lease, null);
+      await store.revokeLease(second.id);
+      assert.deepEqual(await keysOf(store), ["kept"]);
+    });
+
+    withStore(open, "a lease that is not kept alive ends, and watches see its keys go", async (store) => {
+      const { id, revision, earliestEnd } = await putBriefly(store, "a");
+      const watch = await startWatch(store, { key: "a", fromRevision: revision + 1 });
+      const batch = await watch.nextEvents();
+      assert.ok(performance.now() >= earliestEnd, "not before its time");
+      assert.deepEqual(batch, {
+        revision: revision + 1,
+        events: [{ type: "delete", key: "a", modRevision: revision + 1, previous: null }],
+      });
+      assert.equal(await store.get("a"), null);
+      await rejectsWith("lease_not_found", store.keepAliveLease(id));
+      await watch.close();
+    });
+
+    withStore(open, "a lease that is kept alive outlives its time", async (store) => {
+      let outlived = false;
+      while (!outlived) outlived = await outlivesItsTime(store);
+    });
+
+    withStore(open, "leases survive a reopen and still end", async (store, underTest) => {
+      const lasting = await store.grantLease(long);
+      await put(store, "lasting", "1", lasting.id);
+      const { revision } = await putBriefly(store, "ending");
+      const reopened = await underTest.reopen();
+      assert.deepEqual(await reopened.keepAliveLease(lasting.id), lasting);
+      const watch = await startWatch(reopened, { prefix: "", fromRevision: revision + 1 });
+      assert.equal((await watch.nextEvents()).events[0]?.type, "delete");
+      await watch.close();
+      assert.deepEqual(await keysOf(reopened), ["lasting"]);
+    });
+  });
+}

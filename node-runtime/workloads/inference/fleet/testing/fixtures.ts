@@ -1,0 +1,213 @@
+/** Model servers that only answer health questions, a store, and fleets on it. */
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
+import { pino } from "pino";
+import { Metrics } from "../../../../metrics/metrics.ts";
+import { openEmbeddedStore } from "../../../../store/embedded/embedded-store.ts";
+import type { Store } from "../../../../store/store.ts";
+import { inferenceSettings, type InferenceSettings } from "../../settings.ts";
+import type { AnnouncedBackend, ModelCopy, Runner } from "../../types.ts";
+import { BackendClient } from "../../proxy/backend-client.ts";
+import { type FetchJson, jsonFetcher } from "../ask.ts";
+import { ClusterFleet, type FleetOptions, type LiveFleet } from "../fleet.ts";
+import { LiveBackend, type BackendEvents } from "../live-backend.ts";
+
+/** A clock that stands still until a test moves it. */
+export interface TestClock {
+  time: number;
+}
+
+/** Settings of a node config with these options, in the names of files. */
+export function testSettings(
+  inference: Record<string, unknown> = {},
+  faultTolerance: Record<string, unknown> = {},
+): InferenceSettings {
+  return inferenceSettings(testConfig(inference, faultTolerance));
+}
+
+export function testConfig(
+  inference: Record<string, unknown> = {},
+  faultTolerance: Record<string, unknown> = {},
+): NodeConfig {
+  const spec = { system: "ollamamax", node: { id: "node-1" }, inference, fault_tolerance: faultTolerance };
+  const read = readNodeConfig(spec);
+  if (!("value" in read) || read.value === undefined) throw new Error(JSON.stringify(read));
+  return read.value;
+}
+
+/** An empty store, removed after the test. */
+export async function openTestStore(test: TestContext): Promise<Store> {
+  const directory = await mkdtemp(join(tmpdir(), "quorumkit-inference-"));
+  const store = await openEmbeddedStore({ directory });
+  test.after(async () => {
+    await store.close();
+    await rm(directory, { recursive: true, force: true });
+  });
+  return store;
+}
+
+export function modelCopy(name: string, loaded = false): ModelCopy {
+  return {
+    name,
+    digest: createHash("sha256").update(name).digest("hex"),
+    sizeBytes: 1_000,
+    modifiedAt: "2026-01-01T00:00:00Z",
+    details: { family: "llama" },
+    loaded: loaded ? { sizeVramBytes: 900, sizeBytes: 1_000, expiresAt: "2026-01-01T00:05:00Z" } : null,
+  };
+}
+
+export function announcedBackend(id: string, differs: Partial<AnnouncedBackend> = {}): AnnouncedBackend {
+  const [nodeId = "", name = ""] = id.split("/");
+  return {
+    ...{ id, nodeId, name, url: "http://127.0.0.1:11434", via: "node", nodeUrl: `http://${nodeId}:8080` },
+    ...{ weight: 1, maxConcurrent: 4, version: "0.9.6", healthy: true, reason: null, offersBlocks: false },
+    models: [modelCopy("llama3:latest")],
+    ...differs,
+  };
+}
+
+/** A backend with nothing around it. */
+export function liveBackend(
+  id: string,
+  options: {
+    differs?: Partial<AnnouncedBackend>;
+    local?: boolean;
+    settings?: () => InferenceSettings;
+    now?: () => number;
+    events?: Partial<BackendEvents>;
+  } = {},
+): LiveBackend {
+  const settings = testSettings();
+  const nothing = () => undefined;
+  return new LiveBackend({
+    announced: announcedBackend(id, options.differs),
+    local: options.local ?? false,
+    settings: options.settings ?? (() => settings),
+    now: options.now ?? (() => 0),
+    events: {
+      breakerChanged: nothing,
+      trouble: nothing,
+      loading: nothing,
+      loaded: nothing,
+      room: nothing,
+      ...options.events,
+    },
+  });
+}
+
+/** A stand-in for an Ollama: its answers can be changed, and it can be stopped and started again on its port. */
+export interface StandIn {
+  readonly url: string;
+  /** What it says of itself. */
+  version: string;
+  tags: unknown[];
+  processes: unknown[];
+  /** Paths that it was asked for. */
+  readonly asked: string[];
+  stop(): Promise<void>;
+  start(): Promise<void>;
+}
+
+export async function startStandIn(test: TestContext, models: readonly string[] = ["llama3:latest"]): Promise<StandIn> {
+  let port = 0;
+  let server: Server | undefined;
+  const asked: string[] = [];
+  const answers: Record<string, () => unknown> = {
+    "/api/version": () => ({ version: standIn.version }),
+    "/api/tags": () => ({ models: standIn.tags }),
+    "/api/ps": () => ({ models: standIn.processes }),
+  };
+  const start = async () => {
+    server = createServer((request, response) => {
+      const path = request.url ?? "/";
+      asked.push(path);
+      const answer = answers[path];
+      response.writeHead(answer === undefined ? 404 : 200, { "content-type": "application/json" });
+      response.end(JSON.stringify(answer?.() ?? { error: "not found" }));
+    });
+    server.listen(port, "127.0.0.1");
+    await once(server, "listening");
+    port = (server.address() as AddressInfo).port;
+  };
+  const stop = async () => {
+    if (server?.listening !== true) return;
+    server.close();
+    server.closeAllConnections();
+    await once(server, "close");
+  };
+  await start();
+  const standIn: StandIn = {
+    url: `http://127.0.0.1:${port}`,
+    version: "0.9.6",
+    tags: models.map((name) => tagOf(name)),
+    processes: [],
+    asked,
+    start,
+    stop,
+  };
+  test.after(stop);
+  return standIn;
+}
+
+/** A model as /api/tags has it. */
+export function tagOf(name: string): Record<string, unknown> {
+  return {
+    ...{ name, model: name, digest: "b".repeat(64), size: 475_000, modified_at: "2026-01-01T00:00:00Z" },
+    details: { family: "llama" },
+  };
+}
+
+/** A fleet, stopped after the test. */
+export function makeFleet(
+  test: TestContext,
+  store: FleetOptions["store"],
+  options: {
+    nodeId: string;
+    settings: () => InferenceSettings;
+    fetchJson?: FetchJson;
+    now?: () => number;
+    leaseMilliseconds?: number;
+    probeThroughNode?: FleetOptions["probeThroughNode"];
+  },
+): { fleet: LiveFleet; metrics: Metrics; stop: () => Promise<void> } {
+  const metrics = new Metrics("ollama_");
+  const { nodeId, probeThroughNode, ...rest } = options;
+  const client = new BackendClient(undefined);
+  const fleet = new ClusterFleet({
+    now: Date.now,
+    fetchJson: jsonFetcher(client),
+    ...{ nodeId, store, metrics, nodeUrl: () => `http://${nodeId}:8080`, log: pino({ level: "silent" }) },
+    ...rest,
+    ...(probeThroughNode === undefined ? {} : { probeThroughNode }),
+  });
+  let stopped: Promise<void> | undefined;
+  const stop = () => (stopped ??= fleet.stop().then(() => client.close()));
+  test.after(stop);
+  return { fleet, metrics, stop };
+}
+
+/** Resolves when a fleet is as it should be: after one of its changes. */
+export async function until(fleet: Pick<LiveFleet, "onChange">, check: () => boolean): Promise<void> {
+  if (check()) return;
+  const reached = Promise.withResolvers<undefined>();
+  const end = fleet.onChange(() => {
+    if (check()) reached.resolve(undefined);
+  });
+  try {
+    await reached.promise;
+  } finally {
+    end();
+  }
+}
+
+export function runner(model: string, loadOptions = ""): Runner {
+  return { model, loadOptions };
+}

@@ -1,0 +1,104 @@
+/** Fleets for tests of this folder. */
+import { inferenceSettings, type InferenceSettings } from "../../settings.ts";
+import { testConfig } from "../../../../node/testing/in-process-node.ts";
+import { catalogOf } from "../../fleet/catalog.ts";
+import type { Backend, Fleet, ModelCopy } from "../../types.ts";
+
+/** Settings of a node, from options as a file has them. */
+export function testSettings(
+  inference: Record<string, unknown> = {},
+  redundancy: Record<string, unknown> = {},
+): InferenceSettings {
+  return inferenceSettings(
+    testConfig("/var/lib/quorumkit", { system: "ollamamax", inference, fault_tolerance: { redundancy } }),
+  );
+}
+
+/** A copy of a model, made in the year 2026 unless something else is said. */
+export function copyOf(name: string, overrides: Partial<ModelCopy> = {}): ModelCopy {
+  return {
+    name,
+    digest: "a".repeat(64),
+    sizeBytes: 1_000,
+    modifiedAt: "2026-01-01T00:00:00Z",
+    details: {},
+    loaded: null,
+    ...overrides,
+  };
+}
+
+/** A healthy backend of a node. */
+export function backendOf(id: string, overrides: Partial<Backend> = {}): Backend {
+  const [nodeId = "", name = ""] = id.split("/");
+  return {
+    id,
+    nodeId,
+    name,
+    url: "http://127.0.0.1:1",
+    via: "node",
+    nodeUrl: `http://${nodeId}:8080`,
+    weight: 1,
+    maxConcurrent: 4,
+    version: "0.9.6",
+    healthy: true,
+    reason: null,
+    models: [],
+    offersBlocks: true,
+    local: false,
+    draining: false,
+    inFlight: 0,
+    load: 0,
+    latencyMilliseconds: null,
+    breaker: "closed",
+    warmth: 1,
+    ...overrides,
+  };
+}
+
+/** A fleet that a test changes. */
+export class TestFleet implements Fleet {
+  readonly refreshed: string[] = [];
+  readonly #listeners = new Set<() => void>();
+  /** Done at each refresh, as asking the backend would be. */
+  onRefresh: (name: string) => Promise<void> = () => Promise.resolve();
+  #backends: readonly Backend[] = [];
+
+  constructor(backends: readonly Backend[] = []) {
+    this.#backends = backends;
+  }
+
+  set(backends: readonly Backend[]): void {
+    this.#backends = backends;
+    for (const listener of this.#listeners) listener();
+  }
+
+  list(): readonly Backend[] {
+    return this.#backends;
+  }
+
+  find(id: string): Backend | undefined {
+    return this.#backends.find((backend) => backend.id === id);
+  }
+
+  models(): readonly string[] {
+    return [...new Set(this.#backends.flatMap(({ models }) => models.map(({ name }) => name)))].sort();
+  }
+
+  served(model: string): ModelCopy | undefined {
+    return catalogOf(this.list()).get(model)?.served;
+  }
+
+  holders(model: string): readonly Backend[] {
+    return this.#backends.filter(({ models }) => models.some(({ name }) => name === model));
+  }
+
+  async refresh(name: string): Promise<void> {
+    this.refreshed.push(name);
+    await this.onRefresh(name);
+  }
+
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+}

@@ -1,0 +1,359 @@
+/** Backends that stand in for Ollama, and gateways in front of them with the entrance of a real node: one set for all tests. */
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import type { TestContext } from "node:test";
+import fastify, { LogController, type FastifyInstance, type FastifyServerOptions } from "fastify";
+import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
+import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
+import { AuditLog } from "../../../http/audit-log.ts";
+import { PeerGate } from "../../../cluster/peer-auth/peer-gate.ts";
+import { PeerSigner } from "../../../cluster/peer-auth/signer.ts";
+import { Guard } from "../../../http/access/guard.ts";
+import { Quotas } from "../../../http/access/quotas.ts";
+import type { AppDeps } from "../../../api/deps.ts";
+import { registerEntrance } from "../../../api/entrance.ts";
+import { followRoutes, registerErrorHandlers } from "../../../http/error-handlers.ts";
+import { requestIdOf, requestLog } from "../../../http/request.ts";
+import { Metrics } from "../../../metrics/metrics.ts";
+import { recordingLog } from "../../../node/testing/in-process-node.ts";
+import type { Store } from "../../../store/store.ts";
+import type { PeerWays } from "../../workload.ts";
+import { registerInferenceApi } from "../api/index.ts";
+import { catalogOf } from "../fleet/catalog.ts";
+import { modelKey, withTag } from "../model-name.ts";
+import { InferenceMetrics } from "../metrics.ts";
+import { BackendClient } from "../proxy/backend-client.ts";
+import { NoBackendError, UnknownModelError } from "../scheduling/errors.ts";
+import { liveSettings } from "../../live-settings.ts";
+import { inferenceSettings } from "../settings.ts";
+import type { Backend, Fleet, Outcome, Placement, PlacementRequest, Scheduler } from "../types.ts";
+
+/** A request as the stand-in had it. */
+export interface SeenRequest {
+  method: string;
+  url: string;
+  headers: IncomingMessage["headers"];
+  body: string;
+  /** Resolves when the connection ends before the answer was written. */
+  left: Promise<void>;
+}
+
+export type Answering = (request: SeenRequest, response: ServerResponse) => void;
+
+/** A model server of a test. */
+export interface StandIn {
+  url: string;
+  seen: SeenRequest[];
+  /** How it answers from now on. */
+  answer: Answering;
+  /** Ends its connections and listens no more. */
+  stop: () => Promise<void>;
+}
+
+/** Starts a stand-in that stops with the test. */
+export async function startStandIn(test: Pick<TestContext, "after">, answer: Answering): Promise<StandIn> {
+  const server = createServer((request, response) => {
+    const parts: Buffer[] = [];
+    request.on("data", (part: Buffer) => parts.push(part));
+    request.on("end", () => {
+      const left = new Promise<void>((resolve) => {
+        response.once("close", () => {
+          if (!response.writableFinished) resolve();
+        });
+      });
+      const { method = "", url = "", headers } = request;
+      if (url === "/api/version") {
+        response.end('{"version":"0.9.6"}');
+        return;
+      }
+      const seen = { method, url, headers, body: Buffer.concat(parts).toString(), left };
+      standIn.seen.push(seen);
+      standIn.answer(seen, response);
+    });
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const { port } = server.address() as AddressInfo;
+  const stop = async (): Promise<void> => {
+    server.closeAllConnections();
+    if (server.listening) await new Promise((resolve) => server.close(resolve));
+  };
+  const standIn: StandIn = { url: `http://127.0.0.1:${port}`, seen: [], answer, stop };
+  test.after(stop);
+  return standIn;
+}
+
+/** Answers with JSON. */
+export function json(value: unknown, status = 200): Answering {
+  return (_request, response) => {
+    response.writeHead(status, { "content-type": "application/json; charset=utf-8" }).end(JSON.stringify(value));
+  };
+}
+
+/** Answers with lines of JSON, each written by itself. */
+export function lines(...values: unknown[]): Answering {
+  return (_request, response) => {
+    response.writeHead(200, { "content-type": "application/x-ndjson" });
+    for (const value of values) response.write(`${JSON.stringify(value)}\n`);
+    response.end();
+  };
+}
+
+/** A backend of a test; it has the model `tiny:latest` unless something else is said. */
+export function backend(fields: Partial<Backend> & { url: string }): Backend {
+  const nodeId = fields.nodeId ?? "node-1";
+  const name = fields.name ?? "local";
+  return {
+    ...{ id: `${nodeId}/${name}`, nodeId, name, via: "direct", nodeUrl: "http://127.0.0.1:1", weight: 1 },
+    ...{ maxConcurrent: 1_000, version: "0.9.6", healthy: true, reason: null, models: [copyOf("tiny:latest")] },
+    ...{ offersBlocks: false, local: true, draining: false, inFlight: 0, load: 0, latencyMilliseconds: null },
+    ...{ breaker: "closed", warmth: 1 },
+    ...fields,
+  };
+}
+
+export function copyOf(name: string, fields: Partial<Backend["models"][number]> = {}): Backend["models"][number] {
+  return {
+    ...{ name, digest: "a".repeat(64), sizeBytes: 42, modifiedAt: "2026-03-01T10:00:00Z" },
+    ...{ details: { format: "gguf", family: "llama" }, loaded: null, ...fields },
+  };
+}
+
+/** A fleet that a test changes by hand. */
+export interface TestFleet extends Fleet {
+  backends: Backend[];
+  refreshed: string[];
+}
+
+export function testFleet(backends: Backend[]): TestFleet {
+  const fleet: TestFleet = {
+    backends,
+    refreshed: [],
+    list: () => fleet.backends,
+    find: (id) => fleet.backends.find((each) => each.id === id),
+    models: () => [...new Set(fleet.backends.flatMap(({ models }) => models.map(({ name }) => name)))].sort(),
+    holders: (model) => catalogOf(fleet.backends).get(modelKey(model))?.holders ?? [],
+    served: (model) => catalogOf(fleet.backends).get(modelKey(model))?.served,
+    refresh: (name) => {
+      fleet.refreshed.push(name);
+      return Promise.resolve();
+    },
+    onChange: () => () => undefined,
+  };
+  return fleet;
+}
+
+/** Takes the first holder that may be taken; remembers what was asked and how it ended. */
+export interface TestScheduler extends Scheduler {
+  asked: PlacementRequest[];
+  outcomes: { backend: string; outcome: Outcome }[];
+  /** Retries that are still allowed. */
+  budget: number;
+  /** Thrown instead of a placement, where it is set. */
+  refusal: Error | undefined;
+}
+
+export function testScheduler(fleet: Fleet): TestScheduler {
+  /** As the real one does, it leaves backends alone that said that they are busy. */
+  const busy = new Set<string>();
+  const scheduler: TestScheduler = {
+    asked: [],
+    outcomes: [],
+    budget: 10,
+    refusal: undefined,
+    queued: 0,
+    place: (request) => {
+      scheduler.asked.push(request);
+      if (scheduler.refusal !== undefined) return Promise.reject(scheduler.refusal);
+      const holders = fleet.holders(request.model);
+      if (holders.length === 0) return Promise.reject(new UnknownModelError(request.model, []));
+      const chosen = holders.find(({ id, healthy }) => healthy && !request.exclude.has(id) && !busy.has(id));
+      if (chosen === undefined) return Promise.reject(new NoBackendError(request.model, {}, 5));
+      let released = false;
+      const placement: Placement = {
+        backend: chosen,
+        queueMilliseconds: 0,
+        heard: () => undefined,
+        release: (outcome) => {
+          if (released) throw new Error("released twice");
+          released = true;
+          if (outcome.kind === "busy" || outcome.kind === "overloaded") busy.add(chosen.id);
+          scheduler.outcomes.push({ backend: chosen.id, outcome });
+        },
+      };
+      return Promise.resolve(placement);
+    },
+    mayRetry: () => {
+      scheduler.budget -= 1;
+      return scheduler.budget >= 0;
+    },
+    explain: () => ({
+      requestId: "",
+      at: 0,
+      model: "",
+      policy: "test",
+      priority: "normal",
+      chosen: "",
+      queueMilliseconds: 0,
+      candidates: [],
+    }),
+    decisions: () => [],
+  };
+  return scheduler;
+}
+
+export interface GatewayOptions {
+  backends: Backend[];
+  nodeId?: string;
+  /** Wire form. */
+  config?: Record<string, unknown>;
+  joinToken?: string;
+  store?: Pick<Store, "txn">;
+  now?: () => number;
+  /** Places for requests that other nodes pass on. */
+  places?: number;
+}
+
+/** A gateway that listens, and what it is made of. */
+export interface Gateway {
+  url: string;
+  app: FastifyInstance;
+  fleet: TestFleet;
+  scheduler: TestScheduler;
+  metrics: Metrics;
+  requests: InferenceMetrics;
+  quotas: Quotas;
+  records: Record<string, unknown>[];
+  loads: [string, number][];
+  /** Outcomes of requests that other nodes passed on. */
+  left: Outcome[];
+  /** Models that were to be forgotten or remembered, in order. */
+  kept: string[];
+  serving: { now: boolean };
+}
+
+const noStore: Pick<Store, "txn"> = { txn: () => Promise.reject(new Error("there is no store")) };
+
+/** Starts a gateway that stops with the test. */
+export async function startGateway(test: Pick<TestContext, "after">, options: GatewayOptions): Promise<Gateway> {
+  const { nodeId = "node-1", config: wire = {}, joinToken, store = noStore, now = Date.now, places = 100 } = options;
+  const config = readConfig({ system: "ollamamax", node: { id: nodeId }, ...wire });
+  const { log, records } = recordingLog();
+  const metrics = new Metrics("ollama_");
+  const requests = new InferenceMetrics(metrics, () => config.inference.genAiMetrics);
+  const quotas = new Quotas(store, now);
+  const signer =
+    joinToken === undefined ? undefined : new PeerSigner({ nodeId, cluster: "test", token: joinToken, now });
+  const server: FastifyServerOptions = {
+    loggerInstance: log,
+    logController: new LogController({ disableRequestLogging: true }),
+    childLoggerFactory: requestLog,
+    genReqId: requestIdOf,
+  };
+  const app: FastifyInstance = fastify(server);
+  app.setValidatorCompiler(validatorCompiler);
+  app.setSerializerCompiler(serializerCompiler);
+  followRoutes(app);
+  registerErrorHandlers(app);
+  const serving = { now: true };
+  const credentials = { adminToken: config.security.adminToken, apiKeys: config.security.apiKeys };
+  const nothing = (): void => undefined;
+  const deps = {
+    ...{ quotas, now, config: { current: config }, log },
+    meter: { started: nothing, left: nothing, answered: nothing },
+    load: { answered: nothing },
+    state: {
+      get serving() {
+        return serving.now;
+      },
+      phase: "starting",
+      reasons: ["starting: store"],
+    },
+    guard: new Guard({ security: config.security, credentials, boundToLoopback: true }, now),
+    audit: new AuditLog({ nodeId, settings: () => config.security.audit, log, now }),
+    formation: { gate: new PeerGate(signer, now) },
+  };
+  registerEntrance(app, deps as unknown as AppDeps);
+  const fleet = testFleet(options.backends);
+  const scheduler = testScheduler(fleet);
+  const loads: Gateway["loads"] = [];
+  const left: Outcome[] = [];
+  const kept: string[] = [];
+  let entered = 0;
+  const client = new BackendClient(signer === undefined ? undefined : peerWays(signer));
+  registerInferenceApi(app, {
+    ...{ nodeId, scheduler, fleet, metrics: requests, quotas, log, now },
+    settings: liveSettings(() => config, inferenceSettings),
+    client,
+    largestBlobBytes: () => 1_000_000,
+    enter: () => {
+      if (entered >= places) return undefined;
+      entered += 1;
+      const leave = (outcome: Outcome): void => {
+        entered -= 1;
+        left.push(outcome);
+      };
+      return { load: entered, heard: nothing, leave };
+    },
+    onLoad: (id, load) => loads.push([id, load]),
+    forget: (model) => {
+      kept.push(`forget ${model}`);
+      return Promise.resolve();
+    },
+    remember: (model) => {
+      kept.push(`remember ${model}`);
+      return Promise.resolve();
+    },
+  });
+  const url = await app.listen({ port: 0, host: "127.0.0.1" });
+  test.after(async () => {
+    await client.close();
+    app.server.closeAllConnections();
+    await app.close();
+  });
+  return { url, app, fleet, scheduler, metrics, requests, quotas, records, loads, left, kept, serving };
+}
+
+function readConfig(wire: Record<string, unknown>): NodeConfig {
+  const { value, errors } = readNodeConfig(wire);
+  if (value === undefined) throw new Error(errors.map(({ message }) => message).join("; "));
+  return value;
+}
+
+function peerWays(signer: PeerSigner): PeerWays {
+  return {
+    authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
+    tls: () => Promise.resolve({ minVersion: "TLSv1.2" }),
+  };
+}
+
+/** An answer, whole. */
+export interface TextAnswer {
+  status: number;
+  headers: Headers;
+  text: string;
+}
+
+/** Posts JSON, or a text as it is. */
+export async function post(
+  { url }: { url: string },
+  path: string,
+  body: unknown,
+  headers: Record<string, string> = {},
+): Promise<TextAnswer> {
+  const response = await fetch(url + path, {
+    method: "POST",
+    body: typeof body === "string" ? body : JSON.stringify(body),
+    headers: { "content-type": "application/json", ...headers },
+  });
+  return { status: response.status, headers: response.headers, text: await response.text() };
+}
+
+/** The error of an answer of Ollama's API. */
+export function errorIn({ text }: TextAnswer): string {
+  const { error } = JSON.parse(text) as { error: unknown };
+  if (typeof error !== "string") throw new Error(`no error in Ollama's shape: ${text}`);
+  return error;
+}
+
+/** A model name with its tag, for readable tests. */
+export const tiny = withTag("tiny");

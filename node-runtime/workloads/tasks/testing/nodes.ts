@@ -1,0 +1,119 @@
+/** A real embedded store, and workloads of several nodes on it, with a clock that a test moves. */
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
+import { pino } from "pino";
+import { Metrics } from "../../../metrics/metrics.ts";
+import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
+import { LateStore } from "../../../store/late-store.ts";
+import type { Entry, ReadOptions, Store } from "../../../store/store.ts";
+import { createTasksWorkload, type TasksWorkload } from "../index.ts";
+import { ledgerPrefix } from "../layout.ts";
+import { taskStatuses, type Task, type TaskStatus } from "../task.ts";
+
+/** A clock that stands still until a test moves it. */
+export interface TestClock {
+  time: number;
+}
+
+export interface TestNode {
+  readonly tasks: TasksWorkload;
+  readonly metrics: Metrics;
+}
+
+/** A node config whose `tasks` section holds the given options, in the names of files. */
+export function testConfig(tasks: Record<string, unknown> = {}, nodeId = "node-1", network: object = {}): NodeConfig {
+  const read = readNodeConfig({ system: "coordinator", node: { id: nodeId }, tasks, network });
+  if (!("value" in read) || read.value === undefined) throw new Error(JSON.stringify(read));
+  return read.value;
+}
+
+/** An empty store, removed after the test. */
+export async function openTestStore(test: TestContext): Promise<Store> {
+  const directory = await mkdtemp(join(tmpdir(), "quorumkit-tasks-"));
+  const store = await openEmbeddedStore({ directory });
+  test.after(async () => {
+    await store.close();
+    await rm(directory, { recursive: true, force: true });
+  });
+  return store;
+}
+
+/** A node on a store. Its background work is not started: a test sweeps by hand, or starts it. */
+export function makeNode(
+  store: Store,
+  options: {
+    nodeId?: string;
+    tasks?: Record<string, unknown>;
+    network?: object;
+    now?: () => number;
+    outOfStep?: () => boolean;
+    term?: () => number;
+  } = {},
+): TestNode {
+  const { nodeId = "node-1", tasks = {}, now = Date.now, outOfStep = () => false, term = () => 1 } = options;
+  const config = testConfig(tasks, nodeId, options.network);
+  const metrics = new Metrics("coordinator_");
+  const log = pino({ level: "silent" });
+  const context = { nodeId, config: () => config, store, metrics, log, now, outOfStep, term };
+  return { tasks: createTasksWorkload(context), metrics };
+}
+
+/** Counts tasks by reading all of them. */
+export async function recount(store: Store): Promise<Record<TaskStatus, number>> {
+  const counts = Object.fromEntries(taskStatuses.map((status) => [status, 0])) as Record<TaskStatus, number>;
+  const { entries } = await store.range({ prefix: "tasks/task/" });
+  for (const entry of entries) counts[(JSON.parse(entry.value) as Task).status] += 1;
+  return counts;
+}
+
+/** Every key that is not bookkeeping, without those of the log. */
+export async function indexKeys(store: Store): Promise<string[]> {
+  const { entries } = await store.range({ prefix: "tasks/", keysOnly: true });
+  return entries.map(({ key }) => key).filter((key) => !key.startsWith(ledgerPrefix) && !key.startsWith("tasks/log/"));
+}
+
+/** A read that a store was asked for. */
+export interface SeenRead {
+  /** The key, or where the range begins. */
+  readonly key: string;
+  readonly linearizable: boolean;
+  /** Reads that were under way when it began, and itself. */
+  readonly atOnce: number;
+  /** Entries with their values that it gave. */
+  readonly values: number;
+}
+
+/** The same store; each read is shown to `seen` after it was made and before it is answered. */
+export function watchReads(store: Store, seen: (read: SeenRead) => void | Promise<void>): Store {
+  let underWay = 0;
+  const watched = new LateStore();
+  watched.open(store);
+  const show = async (key: string, options: ReadOptions, reading: Promise<readonly (Entry | null)[]>) => {
+    const atOnce = (underWay += 1);
+    const values = (await reading).filter((entry) => entry !== null && entry.value !== "").length;
+    underWay -= 1;
+    await seen({ key, linearizable: options.consistency !== "stale", atOnce, values });
+  };
+  watched.get = async (key, options = {}) => {
+    const reading = store.get(key, options);
+    await show(
+      key,
+      options,
+      reading.then((entry) => [entry]),
+    );
+    return reading;
+  };
+  watched.range = async (options) => {
+    const reading = store.range(options);
+    await show(
+      "prefix" in options ? options.prefix : options.start,
+      options,
+      reading.then(({ entries }) => entries),
+    );
+    return reading;
+  };
+  return watched;
+}
