@@ -140,7 +140,7 @@ async function explained<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();
   } catch (error) {
-    const { explain } = await import("../toolchain/scripts.ts");
+    const { explain } = await import("../toolchain/installer/scripts.ts");
     throw explain(error);
   }
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Problem } from "../../toolchain/scripts.ts";
+import { Problem } from "../../toolchain/installer/scripts.ts";
 import { examineProgram } from "./examine.ts";
 
 test("a program that the environment names wrongly is mended there", async () => {

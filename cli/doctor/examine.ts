@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { engine, type ExistingContainer } from "../../components/provider/docker/engine.ts";
 import { connectKubernetes } from "../../components/provider/kubernetes/connection.ts";
 import type { TargetPlan } from "../stack.ts";
-import { Problem } from "../../toolchain/scripts.ts";
+import { Problem } from "../../toolchain/installer/scripts.ts";
 import { loadScript } from "../toolchain.ts";
 import {
   type Finding,

@@ -5,7 +5,7 @@ import { statfs } from "node:fs/promises";
 import { availableParallelism, totalmem } from "node:os";
 import { basename, delimiter, dirname, join } from "node:path";
 import process from "node:process";
-import { capture } from "../../toolchain/scripts.ts";
+import { capture } from "../../toolchain/installer/scripts.ts";
 import { fileNames } from "../../components/plan/clustered.ts";
 import { runDocker } from "../../components/provider/container/docker.ts";
 import { tryToBind } from "../../components/provider/core/ports.ts";

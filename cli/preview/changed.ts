@@ -5,7 +5,7 @@ import { isMap, readLocated } from "@quorumkit/schema";
 import { fromJson, readStackText, specKey } from "../../components/plan/stack-file/config.ts";
 import { projectNameAt } from "../../components/plan/stack-file/project.ts";
 import { sharedPathOf } from "../../components/plan/stack-file/shared-spec.ts";
-import { capture } from "../../toolchain/scripts.ts";
+import { capture } from "../../toolchain/installer/scripts.ts";
 import type { StackTexts } from "../stack.ts";
 
 /** What a commit has of files. */

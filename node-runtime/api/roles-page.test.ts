@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { readNodeConfig } from "@quorumkit/schema";
-import { openApiFiles } from "../../toolchain/write-openapi.ts";
+import { openApiFiles } from "../../toolchain/release/codegen/write-openapi.ts";
 import { grants } from "../http/access/permissions.ts";
 
 /** The cells of each line of the table that begins with this heading. */

@@ -5,7 +5,7 @@ import { request as requestPlain, type RequestOptions } from "node:http";
 import { request as requestSecure } from "node:https";
 import { readNodeConfig } from "@quorumkit/schema";
 import { grants } from "../../node-runtime/http/access/permissions.ts";
-import { openApiFiles } from "../../toolchain/write-openapi.ts";
+import { openApiFiles } from "../../toolchain/release/codegen/write-openapi.ts";
 
 /** The roles that there are by default. */
 const { roles } = readNodeConfig({ system: "coordinator", node: { id: "node-1" } }).value?.security.rbac ?? {

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { median } from "../../node-runtime/fault-tolerance/detection/statistics.ts";
-import { bundleRuntime } from "../../toolchain/bundle.ts";
+import { bundleRuntime } from "../../toolchain/release/bundle.ts";
 import {
   makeCluster,
   makePlace,

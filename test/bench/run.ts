@@ -11,7 +11,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, cpus, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { bundleRuntime } from "../../toolchain/bundle.ts";
+import { bundleRuntime } from "../../toolchain/release/bundle.ts";
 import { provideEtcd } from "../support/toolchain.ts";
 import { describeSoak, soak } from "../inference/soak.ts";
 import { describeCluster, measureCluster } from "./cluster.ts";

@@ -7,7 +7,7 @@ import { connect } from "node:tls";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { signedRequests } from "../../components/provider/cluster/node-api.ts";
 import { findNodes } from "../../components/provider/process/process-table.ts";
-import { keysAmong } from "../../toolchain/stack.mjs";
+import { keysAmong } from "../../toolchain/installer/stack.mjs";
 import { freePortBlock } from "../support/ports.ts";
 import { makeProject, type Project } from "../support/pulumi-project.ts";
 import { SteadyClient } from "../support/under-load.ts";

@@ -49,7 +49,7 @@ test("a member gets its etcd when it is started, and not in a preview", async ()
 
 test("plugins are put where every Pulumi finds them", async () => {
   await project.write("containers", { cluster: { name, system: "coordinator", target: { kind: "compose" } } });
-  const script = JSON.stringify(join(root, "toolchain", "stack.mjs"));
+  const script = JSON.stringify(join(root, "toolchain", "installer", "stack.mjs"));
   const request = JSON.stringify({ project: project.directory, stack: "containers" });
   const source = `import { installTools } from ${script}; console.log(await installTools(${request}));`;
   const env = {

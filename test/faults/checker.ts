@@ -1,4 +1,4 @@
-/** Asks the linearizability checker (toolchain/go/linearizability) about a history. */
+/** Asks the linearizability checker (toolchain/testing/go/linearizability) about a history. */
 import { attempt } from "../support/command.ts";
 import { provideChecker } from "../support/toolchain.ts";
 

@@ -7,7 +7,7 @@ import { provideTools, root } from "./toolchain.ts";
 
 /** Builds the package. Gives its tarball. */
 export async function packKit(): Promise<string> {
-  const printed = await run(process.execPath, [join(root, "toolchain", "kit", "build.ts")], { cwd: root });
+  const printed = await run(process.execPath, [join(root, "toolchain", "release", "kit", "build.ts")], { cwd: root });
   const file = /^packed (\S+)/m.exec(printed)?.[1];
   if (file === undefined) throw new Error(printed);
   return join(root, file);

@@ -11,7 +11,7 @@ import {
   signalProcess,
   waitUntilGone,
 } from "../../components/provider/process/process-table.ts";
-import type { Need } from "../../toolchain/provide.mjs";
+import type { Need } from "../../toolchain/installer/provide.mjs";
 import { runtimeDirectory } from "./runtime.ts";
 import { provideTools, root } from "./toolchain.ts";
 

@@ -9,11 +9,7 @@ import { delimiter, dirname, join, relative } from "node:path";
 import { cacheDirectory, publishDirectory, root, withLock } from "./toolchain.ts";
 
 /** Everything that the bundle is built from. The lock file stands for node_modules. */
-const sourcePatterns = [
-  "{node-runtime,schema}/**/*.*",
-  "toolchain/{bundle,lean-imports,places-in-bundle}.ts",
-  "{package-lock,tsconfig}.json",
-];
+const sourcePatterns = ["{node-runtime,schema}/**/*.*", "toolchain/release/*.ts", "{package-lock,tsconfig}.json"];
 
 /** Longer than any test run, so that no bundle is removed while a node runs from it. */
 const keepUnusedMilliseconds = 24 * 60 * 60 * 1000;
@@ -68,7 +64,7 @@ async function provideBundle(): Promise<string> {
 }
 
 async function buildBundle(directory: string, key: string): Promise<void> {
-  const { bundleRuntime } = await import("../../toolchain/bundle.ts");
+  const { bundleRuntime } = await import("../../toolchain/release/bundle.ts");
   const { entry, inputs } = await bundleRuntime(join(directory, "runtime"));
   const sources = listSources();
   // Either mistake would store a bundle under a key that does not describe it.

@@ -1,11 +1,11 @@
 /** What tests use of toolchain/: programs that are found, downloaded or built once, and the cache that they are in. */
 import { dirname, join } from "node:path";
-import { toolsDirectory } from "../../toolchain/cache.mjs";
+import { toolsDirectory } from "../../toolchain/installer/cache.mjs";
 
-export { contentKey, publishDirectory, withLock } from "../../toolchain/cache.mjs";
-export { ensureDebianPackages } from "../../toolchain/debian.mjs";
-export { root } from "../../toolchain/environment.mjs";
-export { provideEtcd, provideOllama, provideTools } from "../../toolchain/provide.mjs";
+export { contentKey, publishDirectory, withLock } from "../../toolchain/installer/cache.mjs";
+export { ensureDebianPackages } from "../../toolchain/installer/debian.mjs";
+export { root } from "../../toolchain/installer/environment.mjs";
+export { provideEtcd, provideOllama, provideTools } from "../../toolchain/installer/provide.mjs";
 export { provideActionlint, provideChecker, provideVersitygw } from "../../toolchain/testing/needs.mjs";
 
 /** A folder for one kind of thing that tests make once, beside the tools that were downloaded or built. */

@@ -1,12 +1,12 @@
 #!/usr/bin/env node
 // `npx pulumi …`: the Pulumi CLI, wherever it is from, in the environment that this project's stacks need.
 import process from "node:process";
-import { prepareBackend } from "../backend.mjs";
-import { root, toolEnvironment } from "../environment.mjs";
-import { runMain } from "../problem.mjs";
-import { capture, runInForeground } from "../process.mjs";
-import { findProject, stackNeeds } from "../project.mjs";
-import { provideTools } from "../provide.mjs";
+import { prepareBackend } from "../installer/backend.mjs";
+import { root, toolEnvironment } from "../installer/environment.mjs";
+import { runMain } from "../installer/problem.mjs";
+import { capture, runInForeground } from "../installer/process.mjs";
+import { findProject, stackNeeds } from "../installer/project.mjs";
+import { provideTools } from "../installer/provide.mjs";
 
 /** Commands that work without a backend, or choose it. */
 const withoutBackend = new Set([

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { capture, Problem } from "../scripts.ts";
+import { capture, Problem } from "../installer/scripts.ts";
 import { imageNames, type ImageTarget } from "./names.ts";
 import { sourceDate } from "./source-date.ts";
 

@@ -13,11 +13,19 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
-import { load, Problem, provideEtcd, provideNode, toolchainDirectory } from "../scripts.ts";
-import type { Parts } from "./parts.ts";
+import { pathToFileURL } from "node:url";
+import { Problem, provideEtcd, provideNode, toolchainDirectory } from "../installer/scripts.ts";
 import type { Inventory } from "./sbom/cyclonedx.ts";
 import { joinInventories } from "./sbom/document.ts";
 import { describeGoProgram, describeNode } from "./sbom/programs.ts";
+
+/** What is known of the parts. */
+export interface Parts {
+  /** The bundled program, with the packages that are in it. */
+  bundle: Inventory;
+  /** Version of the Node.js that runs it. */
+  node: string;
+}
 
 /** Where the package has what only the repository can make. */
 const packaged = join(toolchainDirectory, "image");
@@ -54,7 +62,9 @@ export async function makeContext(folder: string, parts: string = packaged): Pro
 async function provideParts(folder: string, directory: string): Promise<Parts> {
   const description = join(directory, "parts.json");
   if (!existsSync(description)) {
-    const { makeParts } = await load("image/parts.ts");
+    // The path is computed so that the package, which has no release/, does not bundle it.
+    const module = pathToFileURL(join(toolchainDirectory, "release", "image-parts.ts")).href;
+    const { makeParts } = (await import(module)) as { makeParts: (folder: string) => Promise<Parts> };
     return makeParts(folder);
   }
   cpSync(join(directory, "context"), folder, { recursive: true });

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import process from "node:process";
-import { withProgress } from "../scripts.ts";
+import { withProgress } from "../installer/scripts.ts";
 import { buildImage, checkEngine, copyFromImage, hasImage, type BuiltImage } from "./build.ts";
 import { makeContext } from "./context.ts";
 import { imageNames, imageTargets, type ImageTarget } from "./names.ts";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { toolchainDirectory } from "../scripts.ts";
+import { toolchainDirectory } from "../installer/scripts.ts";
 
 /** SOURCE_DATE_EPOCH, else the time of the last commit, also in the package; else 1970. In seconds. */
 export function sourceDate(): string {

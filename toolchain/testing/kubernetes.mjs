@@ -2,28 +2,28 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { contentKey, publishDirectory, toolsDirectory } from "../cache.mjs";
-import { root } from "../environment.mjs";
-import { findGo, moduleFolder } from "../go-build.mjs";
-import { locateKubernetes, namedKubernetesFolder } from "../locate.mjs";
-import { Problem } from "../problem.mjs";
-import { provideTool } from "../provide-tool.mjs";
-import { provideEtcd } from "../provide.mjs";
-import { corednsRelease, kubeconformRelease, kubernetesReleases, kubeRouterRelease } from "../releases.mjs";
-import { note, withProgress } from "../terminal.mjs";
+import { contentKey, publishDirectory, toolsDirectory } from "../installer/cache.mjs";
+import { findGo, moduleFolder } from "../installer/go-build.mjs";
+import { locateKubernetes, namedKubernetesFolder } from "../installer/locate.mjs";
+import { Problem } from "../installer/problem.mjs";
+import { provideTool } from "../installer/provide-tool.mjs";
+import { provideEtcd } from "../installer/provide.mjs";
+import { corednsRelease, kubeconformRelease, kubernetesReleases, kubeRouterRelease } from "./releases.mjs";
+import { note, withProgress } from "../installer/terminal.mjs";
+import { minimumGoVersion } from "../installer/tools.mjs";
 import {
   certManagerTool,
+  goModule,
   corednsTool,
   kubeconformTool,
   kubernetesTool,
   kubeRouterTool,
   metricsServerTool,
-  minimumGoVersion,
   podTool,
-} from "../tools.mjs";
+} from "./tools.mjs";
 
 /**
- * @typedef {import("../releases.mjs").Release} Release
+ * @typedef {import("../installer/releases.mjs").Release} Release
  * @typedef {Awaited<ReturnType<typeof provideKubernetes>>} KubernetesPrograms
  * @typedef {"prometheus-operator" | "cert-manager" | "gateway-api" | "vertical-pod-autoscaler"} CustomResources
  */
@@ -54,7 +54,7 @@ export async function provideKubernetes() {
     kubeRouter: join(router, "kube-router"),
     coredns: join(dns, "coredns"),
     metricsServer: join(metrics, "metrics-server"),
-    /** What pods run when a test only tries the cluster: toolchain/go/pod. */
+    /** What pods run when a test only tries the cluster: toolchain/testing/go/pod. */
     pod: join(pod, "pod"),
   };
 }
@@ -81,7 +81,7 @@ async function provideControlPlane() {
 }
 
 /**
- * @param {import("../tools.mjs").Tool} tool @param {Release | Release[] | null} [release] @returns {Promise<string>} its
+ * @param {import("../installer/tools.mjs").Tool} tool @param {Release | Release[] | null} [release] @returns {Promise<string>} its
  * folder
  */
 async function provide(tool, release = null) {
@@ -128,7 +128,7 @@ export async function provideCustomResources(wanted) {
 /** @param {CustomResources} name @returns {Promise<string>} */
 async function provideDefinitions(name) {
   const { module, list = moduleList, folder, files } = sources[name];
-  const pinned = join(root, "toolchain", "go", list);
+  const pinned = goModule(list);
   const settings = [module, folder, files.source, withoutTemplate.toString()];
   const directory = join(toolsDirectory(), `definitions-${name}-${contentKey([pinned], settings)}`);
   if (existsSync(directory)) return directory;

@@ -1,12 +1,12 @@
 /** What phases of the tests need beside Debian's packages, and how it gets into the environment of their tests. */
 import { join } from "node:path";
 import process from "node:process";
-import { pinnedPath, toolEnvironment } from "../environment.mjs";
-import { executableName, locateCompose, locateDockerCli } from "../locate.mjs";
-import { provideBuilt, provideTool } from "../provide-tool.mjs";
-import { provideEtcd, provideOllama, provideTools } from "../provide.mjs";
-import { composeRelease } from "../releases.mjs";
-import { actionlintTool, checkerTool, composeTool, dockerCliTool, versitygwTool } from "../tools.mjs";
+import { pinnedPath, toolEnvironment } from "../installer/environment.mjs";
+import { executableName, locateCompose, locateDockerCli } from "../installer/locate.mjs";
+import { provideBuilt, provideTool } from "../installer/provide-tool.mjs";
+import { provideEtcd, provideOllama, provideTools } from "../installer/provide.mjs";
+import { composeRelease } from "./releases.mjs";
+import { actionlintTool, checkerTool, composeTool, dockerCliTool, versitygwTool } from "./tools.mjs";
 import { provideKubeconform, provideKubernetes } from "./kubernetes.mjs";
 
 /** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "ollama" | "versitygw" | "actionlint"} Need */
@@ -52,7 +52,7 @@ export async function provideActionlint() {
   return process.env.QUORUMKIT_ACTIONLINT || provideOwn(actionlintTool);
 }
 
-/** @param {import("../tools.mjs").Tool} tool that is always built @returns {Promise<string>} the program */
+/** @param {import("../installer/tools.mjs").Tool} tool that is always built @returns {Promise<string>} the program */
 async function provideOwn(tool) {
   return join(await provideBuilt(tool, []), executableName(tool.name));
 }

@@ -1,7 +1,7 @@
 import { join, relative, resolve } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { capture } from "../process.mjs";
+import { capture } from "../installer/process.mjs";
 
 /** So many of the slowest tests are told. */
 const told = 3;

@@ -47,7 +47,7 @@ export const parts = {
     debian: ["iproute2"],
   },
   cluster: {
-    folders: ["node-runtime", "node-runtime/cluster", "toolchain/bundle.system.test.ts"],
+    folders: ["node-runtime", "node-runtime/cluster", "toolchain/release/bundle.system.test.ts"],
     needs: ["etcd"],
   },
   "load-balancer": {
@@ -100,6 +100,7 @@ export const parts = {
     folders: [
       ...["components/resources/docker", "components/targets/compose", "components/provider/docker"],
       ...["components/provider/container", "examples/containers", "toolchain/image", "node-runtime/Dockerfile"],
+      ...["toolchain/release/image-parts.ts", "toolchain/release/build-images.ts"],
     ],
     needs: ["pulumi", "docker", "etcd", "compose", "ollama", "versitygw"],
     debian: ["docker.io", "debootstrap"],

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { root } from "../environment.mjs";
+import { root } from "../installer/environment.mjs";
 import { listParts, listSteps, listTestFiles, partOf, parts, partsFor } from "./parts.mjs";
 import { temporaryFolder } from "./temporary.mjs";
 

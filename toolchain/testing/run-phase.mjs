@@ -1,11 +1,11 @@
 /** Runs one phase of the tests and prints how it went. */
 import { join } from "node:path";
 import process from "node:process";
-import { ensureDebianPackages } from "../debian.mjs";
-import { pinnedNode, root } from "../environment.mjs";
-import { Problem } from "../problem.mjs";
-import { capture } from "../process.mjs";
-import { formatDuration, style } from "../terminal.mjs";
+import { ensureDebianPackages } from "../installer/debian.mjs";
+import { pinnedNode, root } from "../installer/environment.mjs";
+import { Problem } from "../installer/problem.mjs";
+import { capture } from "../installer/process.mjs";
+import { formatDuration, style } from "../installer/terminal.mjs";
 import { provideNeeds } from "./needs.mjs";
 import { runNodeTests } from "./node-tests.mjs";
 
@@ -17,7 +17,7 @@ import { runNodeTests } from "./node-tests.mjs";
  *   wrapper?: string }} Phase
  * @typedef {import("./node-tests.mjs").Outcome} Outcome
  * @typedef {import("./node-tests.mjs").Failure} Failure
- * @typedef {ReturnType<typeof import("../terminal.mjs").startProgress>} Progress
+ * @typedef {ReturnType<typeof import("../installer/terminal.mjs").startProgress>} Progress
  */
 
 /** A test that takes as long as this is named when its phase is through: where the time goes is what one wants to know then. */

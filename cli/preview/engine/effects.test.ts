@@ -6,7 +6,10 @@ import { judgeEvents } from "./judge.ts";
 import { step } from "./testing/events.ts";
 
 test("the deletion of every resource that the kit's clusters have is judged by a rule", () => {
-  const list = readFileSync(join(import.meta.dirname, "../../../toolchain/resource-list/resources.txt"), "utf8");
+  const list = readFileSync(
+    join(import.meta.dirname, "../../../toolchain/testing/resource-list/resources.txt"),
+    "utf8",
+  );
   const clusters = list.split(/\n\n/).map((block) => [...block.matchAll(/^\s*orders(-\S+)\s+(\S+)$/gm)]);
   assert.ok(clusters.flat().length > 100);
   for (const resources of clusters) {

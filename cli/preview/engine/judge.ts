@@ -4,7 +4,7 @@ import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { refusalNote } from "../../../components/provider/core/handler.ts";
 import { pullNote } from "../../../components/provider/docker/docker-host.ts";
 import { unknownValue } from "../../../components/provider/core/values.ts";
-import type { StateResource } from "../../../toolchain/deletion.mjs";
+import type { StateResource } from "../../../toolchain/installer/deletion.mjs";
 import { judgeClusters, listed } from "../clusters.ts";
 import { doubts, type Finding, type OptionChange, type StackPreview, summarize } from "../report.ts";
 import { clustersOf, containerType } from "./clusters-of.ts";

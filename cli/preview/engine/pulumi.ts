@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { byStateVariable } from "../../../components/provider/core/by-state.ts";
-import { capture } from "../../../toolchain/scripts.ts";
+import { capture } from "../../../toolchain/installer/scripts.ts";
 
 /** Pulumi, and the project that it runs in. */
 export interface Pulumi {

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { isMap } from "@quorumkit/schema";
 import { hasEncrypted, isEncrypted, readStackText } from "../../../components/plan/stack-file/config.ts";
 import { secretSignature, signatureKey, textsIn } from "../../../components/provider/core/values.ts";
-import type { StateResource } from "../../../toolchain/deletion.mjs";
+import type { StateResource } from "../../../toolchain/installer/deletion.mjs";
 import { askPulumi, type Pulumi } from "./pulumi.ts";
 import { kindOf, nameOf } from "./steps.ts";
 

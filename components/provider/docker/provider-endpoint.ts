@@ -44,7 +44,7 @@ export async function findOtherEngine(
   return `${given} leads to ${leads}, while ${option} is ${dockerHost}. Set both to the same engine`;
 }
 
-/** What the Docker provider speaks at most that is built where none can be downloaded (toolchain/go/provider-docker). */
+/** What the Docker provider speaks at most that is built where none can be downloaded (toolchain/installer/go/provider-docker). */
 const builtApi = 41;
 
 /** Why an engine may refuse Pulumi's Docker provider, which says no more than two numbers then; undefined where it won't. */

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, beforeEach, test } from "node:test";
 import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
-import { Problem } from "../../../toolchain/scripts.ts";
+import { Problem } from "../../../toolchain/installer/scripts.ts";
 import { providePrograms } from "./programs.ts";
 
 const directory = await mkdtemp(join(tmpdir(), "quorumkit-programs-"));

@@ -11,7 +11,7 @@ import { launcherFor } from "../../common/programs.ts";
 import { BackupError } from "../errors.ts";
 import type { StateOwner } from "../types.ts";
 
-/** The bundle has no bin/ directory: its entry point is at the top (toolchain/bundle.ts). */
+/** The bundle has no bin/ directory: its entry point is at the top (toolchain/release/bundle.ts). */
 export const nodeCommand = fileURLToPath(
   new URL(
     import.meta.url.endsWith(".ts") ? "../../bin/quorumkit-node.ts" : "../../quorumkit-node.mjs",

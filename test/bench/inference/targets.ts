@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { bundleRuntime } from "../../../toolchain/bundle.ts";
+import { bundleRuntime } from "../../../toolchain/release/bundle.ts";
 import { freePorts } from "../../support/ports.ts";
 import { ensureDebianPackages } from "../../support/toolchain.ts";
 import { until } from "../../support/until.ts";

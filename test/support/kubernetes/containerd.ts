@@ -6,7 +6,7 @@ import { run } from "../command.ts";
 import { until } from "../until.ts";
 import { type Machine, tail } from "./machine.ts";
 
-/** The image of toolchain/go/pod: what holds every pod, and what tests may run in pods of their own. */
+/** The image of toolchain/testing/go/pod: what holds every pod, and what tests may run in pods of their own. */
 export const podImage = "docker.io/quorumkit-test/pod:1";
 
 /** Writes an image of one program into a file as `docker save` does. It runs as nobody. @returns the file */

@@ -1,0 +1,40 @@
+/** Runs the commands of package.json, which all read their options in one way. */
+import { parseArgs } from "node:util";
+import { Problem, runMain } from "../installer/problem.mjs";
+
+/**
+ * @typedef {Record<string, any>} Values
+ * @typedef {{ name: string, help: string, options?: Record<string, { type: "string" | "boolean", default?: string | boolean }>,
+ *   positionals?: boolean }} Command `name` is as its user types it, e.g. `npm start`
+ */
+
+/**
+ * Prints the help where that is asked for, else does the work. An option that is unknown or malformed is named.
+ *
+ * @param {Command} command @param {(values: Values, positionals: string[]) => Promise<number>} work its result is the exit code
+ */
+export function runCommand(command, work) {
+  return runMain(async () => {
+    const { values, positionals } = readOptions(command);
+    if (!values.help) return work(values, positionals);
+    console.log(command.help);
+    return 0;
+  });
+}
+
+/** @param {Command} command @returns {{ values: Values, positionals: string[] }} */
+function readOptions({ name, options, positionals: allowPositionals = false }) {
+  const step = `Reading the options of ${name}`;
+  /** @type {{ values: Values, positionals: string[] }} */
+  let parsed;
+  try {
+    parsed = parseArgs({ options: { help: { type: "boolean" }, ...options }, allowPositionals });
+  } catch (error) {
+    throw new Problem(step, /** @type {Error} */ (error).message, [`see the options: ${name} -- --help`]);
+  }
+  const { stack } = parsed.values;
+  if (stack !== undefined && !/^\w[\w.-]*(\/\w[\w.-]*){0,2}$/.test(stack)) {
+    throw new Problem(step, `"${stack}" can't be the name of a stack`, ["use letters, digits, '-', '_' and '.'"]);
+  }
+  return parsed;
+}

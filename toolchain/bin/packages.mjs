@@ -1,0 +1,66 @@
+/** Installs the npm packages of this repository, for the commands that need them. */
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import process from "node:process";
+import { root } from "../installer/environment.mjs";
+import { Problem } from "../installer/problem.mjs";
+import { capture } from "../installer/process.mjs";
+import { startProgress } from "../installer/terminal.mjs";
+import { minimumNodeVersion } from "../installer/tools.mjs";
+import { isAtLeast } from "../installer/versions.mjs";
+
+const lockFile = join(root, "package-lock.json");
+
+/** Keeps the hash of the lock file that was installed. */
+const hashFile = join(root, "node_modules", ".quorumkit-lock-hash");
+
+/** Runs `npm ci`, which also gets the pinned Node.js, when the packages aren't what package-lock.json says. */
+export async function ensurePackages() {
+  if (!isAtLeast(process.version, minimumNodeVersion)) {
+    throw new Problem("Starting", `Node.js is ${process.version}, older than ${minimumNodeVersion}`, [
+      "install a newer Node.js: https://nodejs.org",
+    ]);
+  }
+  if (packagesAreInstalled()) return;
+  const progress = startProgress("installing the npm packages");
+  // npm runs on the Node.js that is outside node_modules: it is about to replace the one inside.
+  const path = (process.env.PATH ?? "").split(delimiter).filter((folder) => !folder.includes("node_modules"));
+  const result = await capture("npm", ["ci", "--no-audit", "--no-fund", "--loglevel=error"], {
+    cwd: root,
+    env: { ...process.env, PATH: path.join(delimiter) },
+  });
+  if (result.code !== 0) {
+    progress.clear();
+    const reason = result.stderr.trim().split("\n").slice(-12).join("\n") || `npm ci ended with ${result.code}`;
+    throw new Problem("Installing the npm packages (npm ci)", reason, [
+      "if the registry could not be reached: check the network and `npm config get registry`, then run this again",
+      "if npm isn't installed: install it with Node.js, https://nodejs.org",
+    ]);
+  }
+  writeFileSync(hashFile, `${lockHash()}\n`);
+  progress.succeed("installed the npm packages");
+}
+
+/** @returns {boolean} */
+function packagesAreInstalled() {
+  if (!existsSync(join(root, "node_modules", ".bin", "node"))) return false;
+  if (!existsSync(hashFile)) return npmRecordAgrees();
+  return readFileSync(hashFile, "utf8").trim() === lockHash();
+}
+
+/** Whether npm's own record of what is in node_modules agrees with the lock file, as after `npm install` by hand. */
+function npmRecordAgrees() {
+  const record = join(root, "node_modules", ".package-lock.json");
+  if (!existsSync(record)) return false;
+  const [installed, packages] = [record, lockFile].map((file) => JSON.parse(readFileSync(file, "utf8")).packages);
+  return Object.entries(packages).every(([path, wanted]) => {
+    if (!path.includes("node_modules/") || wanted.link) return true;
+    const found = installed[path];
+    return found ? found.version === wanted.version : Boolean(wanted.optional || wanted.devOptional || wanted.peer);
+  });
+}
+
+function lockHash() {
+  return createHash("sha256").update(readFileSync(lockFile)).digest("hex");
+}

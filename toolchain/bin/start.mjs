@@ -1,0 +1,29 @@
+// `npm start`: from a fresh clone to a running node.
+import { root } from "../installer/environment.mjs";
+import { runCommand } from "./options.mjs";
+import { ensurePackages } from "./packages.mjs";
+import { checkStackFile } from "../installer/project.mjs";
+import { startStack } from "../installer/stack.mjs";
+
+const help = `npm start [-- options]: installs what is missing, then runs \`pulumi up\` for one stack.
+
+  --stack NAME   the stack to bring up, stacks/Pulumi.NAME.yaml (default: dev)
+  --json         print the stack's outputs as JSON on stdout, and everything else on stderr
+  --yes          do not ask before the update deletes data, or resources that quorumkit does not own
+  --help         print this
+
+Run it again at any time: it changes only what differs, and starts a node that has died. Stop: npm run stop`;
+
+const options = /** @type {const} */ ({
+  stack: { type: "string", default: "dev" },
+  json: { type: "boolean", default: false },
+  yes: { type: "boolean", default: false },
+});
+
+await runCommand({ name: "npm start", help, options }, async ({ stack, json, yes }) => {
+  checkStackFile(stack, root);
+  await ensurePackages();
+  const stop = stack === "dev" ? "npm run stop" : `npm run stop -- --stack ${stack}`;
+  console.log(await startStack({ project: root, stack, stop, json, yes }));
+  return 0;
+});

@@ -1,0 +1,26 @@
+// `npm run stop`: takes down what `npm start` brought up.
+import { root } from "../installer/environment.mjs";
+import { runCommand } from "./options.mjs";
+import { ensurePackages } from "./packages.mjs";
+import { stopStack } from "../installer/stack.mjs";
+
+const help = `npm run stop [-- options]: runs \`pulumi destroy\` for one stack.
+
+The data of its nodes is kept unless the stack was deployed with keep_data: false. Before it deletes data, or resources
+that quorumkit does not own, it lists them and asks. Without a terminal it lists them and proceeds.
+
+  --stack NAME   the stack to take down (default: dev)
+  --yes          do not ask
+  --help         print this`;
+
+const options = /** @type {const} */ ({
+  stack: { type: "string", default: "dev" },
+  yes: { type: "boolean", default: false },
+});
+
+await runCommand({ name: "npm run stop", help, options }, async ({ stack, yes }) => {
+  await ensurePackages();
+  const start = stack === "dev" ? "npm start" : `npm start -- --stack ${stack}`;
+  console.log(await stopStack({ project: root, stack, start, yes }));
+  return 0;
+});

@@ -1,0 +1,81 @@
+// `npm run test:system`: the long tests, on real engines, ending with the line `N passed, N failed`.
+import { existsSync } from "node:fs";
+import { randomInt } from "node:crypto";
+import process from "node:process";
+import { root } from "../installer/environment.mjs";
+import { runCommand } from "./options.mjs";
+import { ensurePackages } from "./packages.mjs";
+import { Problem } from "../installer/problem.mjs";
+import { capture } from "../installer/process.mjs";
+import { startProgress } from "../installer/terminal.mjs";
+import { listParts, partOf, partsFor } from "../testing/parts.mjs";
+import { printTotals, runPhase } from "../testing/run-phase.mjs";
+
+const help = `npm run test:system [-- PART…|FILE…]: runs the long tests, on real engines: all parts one after the other,
+those named, or single files. A part installs or builds only the tools that it needs, and prints its time and its notes.
+
+  --changed   run the parts for what differs from the main branch, committed or not
+  --list      print the parts
+  --help      print this
+
+TEST_SEED repeats the choices of a run; it prints its seed. With CI=true a skipped test counts as failed.`;
+
+/** @typedef {import("../testing/run-phase.mjs").Phase} Phase */
+
+/** @param {string[]} args @returns {Promise<string[]>} the lines that git prints */
+async function git(...args) {
+  const result = await capture("git", args, { cwd: root });
+  if (result.code === 0) return result.stdout.split("\n").filter(Boolean);
+  throw new Problem("Looking for what has changed", result.stderr.trim(), ["name the parts instead"]);
+}
+
+/** The files that differ from where this branch left the main one; on the main branch itself, from what is published of it. */
+async function changedFiles() {
+  const branches = await git(
+    "for-each-ref",
+    "--format=%(refname:short)",
+    "refs/remotes/origin/main",
+    "refs/heads/main",
+  );
+  const [main = "HEAD"] = branches.sort((a, b) => b.length - a.length);
+  const [base = "HEAD"] = await git("merge-base", main, "HEAD");
+  return [...(await git("diff", "--name-only", base)), ...(await git("ls-files", "--others", "--exclude-standard"))];
+}
+
+/** @param {Phase[]} parts @param {string[]} names of parts and files @returns {Phase[]} */
+function choose(parts, names) {
+  const files = names.filter((name) => existsSync(name) && name.endsWith(".ts"));
+  const unknown = names.filter((name) => !files.includes(name) && !parts.some((part) => part.name === name));
+  if (unknown.length > 0) {
+    throw new Problem("Choosing the parts", `there is no part or test file ${unknown.join(", ")}`, [
+      `choose from: ${parts.map(({ name }) => name).join(", ")}`,
+    ]);
+  }
+  return parts.flatMap((part) => {
+    if (names.includes(part.name)) return [part];
+    const own = files.filter((file) => partOf(file) === part.name);
+    return own.length > 0 ? [{ ...part, files: own }] : [];
+  });
+}
+
+const options = /** @type {const} */ ({ list: { type: "boolean" }, changed: { type: "boolean" } });
+
+await runCommand({ name: "npm run test:system", help, options, positionals: true }, async (values, wanted) => {
+  const all = listParts(root);
+  if (values.list) {
+    for (const { name } of all) console.log(name);
+    return 0;
+  }
+  const named = [...wanted, ...(values.changed ? partsFor(await changedFiles()) : [])];
+  const parts = named.length > 0 || values.changed ? choose(all, named) : all;
+  if (parts.length === 0) console.log("no part is for what has changed");
+  await ensurePackages();
+  const env = { TEST_SEED: process.env.TEST_SEED ?? String(randomInt(2 ** 31)) };
+  console.log(`TEST_SEED=${env.TEST_SEED}`);
+  const progress = startProgress("running", process.stdout);
+  const results = [];
+  for (const phase of parts)
+    results.push({ phase, outcome: await runPhase(phase, { progress, env, withNotes: true }) });
+  progress.clear();
+  return printTotals(results);
+});

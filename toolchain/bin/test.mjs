@@ -1,0 +1,51 @@
+// `npm test`: what every change has to pass, ending with the line `N passed, N failed`.
+import process from "node:process";
+import { root } from "../installer/environment.mjs";
+import { runCommand } from "./options.mjs";
+import { ensurePackages } from "./packages.mjs";
+import { Problem } from "../installer/problem.mjs";
+import { startProgress } from "../installer/terminal.mjs";
+import { printTotals, runPhase } from "../testing/run-phase.mjs";
+import { runTwice } from "../testing/run-phase.mjs";
+import { listSteps } from "../testing/parts.mjs";
+
+const help = `npm test [-- STEP…]: installs what is missing, then checks types, format and lint, runs the unit tests, and
+founds a cluster by a real \`pulumi up\` (smoke). Name steps to run only those.
+
+  --help   print this
+
+With CI=true a skipped test counts as failed.
+The long tests, on real engines: npm run test:system -- --help`;
+
+/** @typedef {import("../testing/run-phase.mjs").Phase} Phase @typedef {import("../testing/run-phase.mjs").Outcome} Outcome */
+
+/** Property tests draw the same few cases in each run: an old fault doesn't stop a change that has nothing to do with it. */
+const { TEST_SEED = "1", TEST_CASES = "10" } = process.env;
+
+await runCommand({ name: "npm test", help, positionals: true }, async (_values, wanted) => {
+  const { beside, smoke } = listSteps(root);
+  const names = [...beside.flat(), smoke].map(({ name }) => name);
+  const unknown = wanted.filter((name) => !names.includes(name));
+  if (unknown.length > 0) {
+    throw new Problem("Choosing the steps", `there is no step ${unknown.join(", ")}`, [
+      `choose from: ${names.join(", ")}`,
+      "the long tests are parts of: npm run test:system",
+    ]);
+  }
+  const isWanted = (/** @type {Phase} */ { name }) => wanted.length === 0 || wanted.includes(name);
+  await ensurePackages();
+  const progress = startProgress("running", process.stdout);
+  /** @type {{ phase: Phase, outcome: Outcome }[]} */
+  const results = [];
+  const run = async (/** @type {Phase} */ phase) => {
+    const once = () => runPhase(phase, { progress, env: { TEST_SEED, TEST_CASES } });
+    results.push({ phase, outcome: await (phase === smoke ? runTwice(once) : once()) });
+  };
+  const runAll = async (/** @type {Phase[]} */ phases) => {
+    for (const phase of phases.filter(isWanted)) await run(phase);
+  };
+  await Promise.all(beside.map(runAll));
+  await runAll([smoke]);
+  progress.clear();
+  return printTotals(results);
+});

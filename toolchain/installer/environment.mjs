@@ -1,0 +1,48 @@
+import { existsSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import process from "node:process";
+import { fileURLToPath } from "node:url";
+
+/** The repository's root. */
+export const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
+
+/** @returns {string} the pinned Node.js, which runs everything but these scripts */
+export function pinnedNode() {
+  return join(root, "node_modules", "node", "bin", process.platform === "win32" ? "node.exe" : "node");
+}
+
+/** @param {string} directory @returns {string[]} where the programs of its packages are, and of those around it */
+function packagePrograms(directory) {
+  const folder = join(directory, "node_modules", ".bin");
+  const above = dirname(directory) === directory ? [] : packagePrograms(dirname(directory));
+  return existsSync(folder) ? [folder, ...above] : above;
+}
+
+/**
+ * PATH with the programs of a project's packages first. Among those of this repository is the pinned Node.js.
+ *
+ * @param {NodeJS.ProcessEnv} env @param {string[]} folders that come next @param {string} project its directory
+ * @returns {string}
+ */
+export function pinnedPath(env, folders = [], project = root) {
+  return [...packagePrograms(project), ...folders, env.PATH ?? ""].join(delimiter);
+}
+
+/**
+ * The environment of Pulumi and of everything that calls it. The project's own Node.js comes first on PATH, so that it runs
+ * the program; QUORUMKIT_PULUMI names the CLI, and the wrapper in node_modules/.bin runs that one without searching again.
+ * QUORUMKIT_ETCD names the etcd that nodes start.
+ *
+ * @param {import("./provide.mjs").ProvidedTools} tools @param {NodeJS.ProcessEnv} env
+ * @param {string} project its directory @returns {NodeJS.ProcessEnv}
+ */
+export function toolEnvironment(tools, env = process.env, project = root) {
+  return {
+    ...env,
+    PATH: pinnedPath(env, tools.pluginFolders, project),
+    PULUMI_SKIP_UPDATE_CHECK: env.PULUMI_SKIP_UPDATE_CHECK ?? "true",
+    QUORUMKIT_PULUMI: tools.cli,
+    ...(tools.etcd === undefined ? {} : { QUORUMKIT_ETCD: tools.etcd }),
+    ...(tools.ollama === undefined ? {} : { QUORUMKIT_OLLAMA: tools.ollama }),
+  };
+}

@@ -1,0 +1,115 @@
+import { chmodSync, cpSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import process from "node:process";
+import { fileURLToPath } from "node:url";
+import { executableName } from "./locate.mjs";
+import { capture } from "./process.mjs";
+import { minimumGoVersion } from "./tools.mjs";
+import { isAtLeast } from "./versions.mjs";
+
+const modules = join(dirname(fileURLToPath(import.meta.url)), "go");
+const goSettings = {
+  ...{ CGO_ENABLED: "0", GOTOOLCHAIN: "local", GOFLAGS: "-mod=readonly -buildvcs=false" },
+  // Most compilations end before their garbage would matter: collecting it takes an eighth of a build's time.
+  ...{ GOGC: "off", GOMEMLIMIT: "2GiB" },
+};
+
+/** Of programs with parts in C or C++, for which Go's own flags ask for what a debugger needs. */
+const cgoSettings = { CGO_ENABLED: "1", CGO_CFLAGS: "-O2", CGO_CXXFLAGS: "-O2" };
+
+/** @param {import("./tools.mjs").GoBuild} build @returns {string} the folder of its Go module */
+export function sourceFolder(build) {
+  return resolve(modules, build.folder);
+}
+
+/** @param {import("./tools.mjs").GoBuild} build @returns {string[]} the flags of `go build` */
+export function buildFlags(build) {
+  // What a debugger would need isn't linked (-s -w), so it isn't compiled either: a twentieth of a build's time.
+  const ldflags = ["-s", "-w", build.ldflags].filter(Boolean).join(" ");
+  const noDebugging = "-dwarf=false";
+  return [
+    ...["-trimpath", `-gcflags=all=${noDebugging}`],
+    ...(build.unoptimized ?? []).map((packages) => `-gcflags=${packages}=-N -l ${noDebugging}`),
+    ...["-ldflags", ldflags],
+  ];
+}
+
+/**
+ * The installed Go, or why there is none that can build the pinned modules.
+ *
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {Promise<{ version: string, missing?: undefined } | { version?: undefined, missing: string }>}
+ */
+export async function findGo(env = process.env) {
+  const result = await capture("go", ["env", "GOVERSION"], { env: { ...env, GOTOOLCHAIN: "local" }, timeout: 20_000 });
+  if (result.code !== 0) return { missing: "Go isn't installed (no `go` on PATH)" };
+  const version = result.stdout.trim();
+  if (!isAtLeast(version, minimumGoVersion)) return { missing: `Go is ${version}, older than ${minimumGoVersion}` };
+  return { version };
+}
+
+/**
+ * The folder of a module's files, which is not to be changed. It is fetched where it isn't there, and has to be what the
+ * go.sum in `cwd` says.
+ *
+ * @param {string} module one that the go.mod there requires @param {string} cwd @returns {Promise<string>}
+ */
+export async function moduleFolder(module, cwd) {
+  const result = await capture("go", ["mod", "download", "-json", module], {
+    cwd,
+    env: { ...process.env, ...goSettings },
+  });
+  const answer = /** @type {{ Dir?: string, Error?: string }} */ (result.stdout ? JSON.parse(result.stdout) : {});
+  if (result.code === 0 && answer.Dir) return answer.Dir;
+  throw new Error(`fetching the Go module ${module}: ${answer.Error ?? errorLines(result.stderr)}`);
+}
+
+/** @param {string} text @returns {string} the lines of Go's output that say what went wrong */
+function errorLines(text) {
+  const lines = text.split("\n").filter((line) => line.trim() && !/^go: (downloading|extracting|finding)/.test(line));
+  return lines.slice(-8).join("\n");
+}
+
+/**
+ * Builds one pinned Go program into a folder.
+ *
+ * @param {import("./tools.mjs").GoBuild} build @param {string} folder @param {(text: string) => void} onProgress
+ */
+export async function goBuild(build, folder, onProgress) {
+  const env = { ...process.env, ...goSettings, ...(build.cgo ? cgoSettings : {}) };
+  const cwd = join(folder, `source-${basename(build.folder)}`);
+  cpSync(sourceFolder(build), cwd, { recursive: true });
+  for (const { module, path } of build.fromModules ?? []) {
+    const copy = join(cwd, basename(path));
+    cpSync(join(await moduleFolder(module, cwd), path), copy);
+    // Modules are read-only, and these copies are removed.
+    chmodSync(copy, 0o644);
+  }
+
+  let fetched = 0;
+  const list = ["list", "-deps", ...buildFlags(build), "-f", "{{if .Stale}}{{.ImportPath}}{{end}}", build.package];
+  const stale = await capture("go", list, {
+    cwd,
+    env,
+    onLine: (line, stream) => {
+      if (stream === "stderr" && line.startsWith("go: downloading")) onProgress(`${++fetched} Go modules fetched`);
+    },
+  });
+  if (stale.code !== 0) throw new Error(`fetching its Go modules: ${errorLines(stale.stderr)}`);
+
+  const total = stale.stdout.split("\n").filter(Boolean).length;
+  let compiled = 0;
+  const tell = () => onProgress(compiled < total - 1 ? `${compiled} of ${total} packages` : "linking");
+  tell();
+  const output = join(folder, executableName(build.binary));
+  const result = await capture("go", ["build", "-v", ...buildFlags(build), "-o", output, build.package], {
+    cwd,
+    env,
+    onLine: (line, stream) => {
+      if (stream !== "stderr" || !/^[\w./-]+$/.test(line)) return;
+      compiled++;
+      tell();
+    },
+  });
+  if (result.code !== 0) throw new Error(`go build ended with ${result.code}: ${errorLines(result.stderr)}`);
+}

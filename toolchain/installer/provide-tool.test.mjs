@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import process from "node:process";
+import { test } from "node:test";
+import { toolsDirectory } from "./cache.mjs";
+import { provideFromConda } from "./provide-tool.mjs";
+import { provideTool } from "./provide-tool.mjs";
+import { temporaryFolder } from "../testing/temporary.mjs";
+import { dockerCliTool, versitygwTool } from "../testing/tools.mjs";
+
+/**
+ * An environment with a micromamba that notes its arguments.
+ *
+ * @param {import("node:test").TestContext} context @param {string} script what it does then
+ */
+function withMicromamba(context, script) {
+  const home = temporaryFolder(context);
+  const program = join(home, "micromamba");
+  writeFileSync(program, `#!/bin/sh\necho "$@" >> "${home}/calls"\n${script}\n`, { mode: 0o755 });
+  const env = { PATH: `${home}:/usr/bin:/bin`, XDG_CACHE_HOME: home };
+  return { env, calls: () => readFileSync(join(home, "calls"), "utf8").trim().split("\n") };
+}
+
+test("a tool of conda-forge is installed once", async (context) => {
+  const { env, calls } = withMicromamba(context, 'mkdir -p "$4/bin"; echo docker > "$4/bin/docker"');
+  const { folder = "" } = await provideFromConda(dockerCliTool, env);
+  assert.equal(readFileSync(join(folder, "docker"), "utf8"), "docker\n");
+  assert.deepEqual(await provideFromConda(dockerCliTool, env), { folder });
+  assert.equal(calls().length, 1);
+  assert.match(calls()[0] ?? "", /^create --yes --prefix \S+ --override-channels --channel conda-forge docker-cli=28$/);
+});
+
+test("what was installed is taken the next time, before a release is asked for", async (context) => {
+  const { env } = withMicromamba(context, 'mkdir -p "$4/bin"');
+  const { folder } = await provideFromConda(dockerCliTool, env);
+  const before = process.env["XDG_CACHE_HOME"];
+  process.env["XDG_CACHE_HOME"] = env.XDG_CACHE_HOME;
+  context.after(() => {
+    if (before === undefined) delete process.env["XDG_CACHE_HOME"];
+    else process.env["XDG_CACHE_HOME"] = before;
+  });
+  let isAsked = false;
+  const release = {
+    archive: "docker-28.tgz",
+    url: "",
+    get checksumsUrl() {
+      isAsked = true;
+      return "";
+    },
+  };
+  assert.equal(await provideTool(dockerCliTool, release), folder);
+  assert.ok(!isAsked);
+});
+
+test("a tool that can't be installed leaves nothing behind, and a reason", async (context) => {
+  const { env } = withMicromamba(context, "echo 'no such package' >&2; exit 1");
+  assert.deepEqual(await provideFromConda(dockerCliTool, env), { reason: "conda-forge: no such package" });
+  const none = { ...env, PATH: dirname(process.execPath) };
+  assert.match((await provideFromConda(dockerCliTool, none)).reason ?? "", /no micromamba on PATH/);
+  assert.deepEqual(readdirSync(toolsDirectory(env)), []);
+  assert.deepEqual(await provideFromConda(versitygwTool, env), {});
+});

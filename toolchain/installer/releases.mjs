@@ -1,0 +1,50 @@
+/** Where the official releases of the tools lie. */
+
+/**
+ * @typedef {(version: string, platform: string, architecture: string) => Release | undefined} Finder knows the platform and
+ *   the architecture as `process` names them; undefined where none is published
+ * @typedef {{ archive: string, url: string, checksumsUrl: string, program?: string }} Release where `program` is given, what
+ *   is published is no archive but the program itself, which gets this name
+ */
+
+/** @type {Finder} */
+export const pulumiRelease = (version, platform, architecture) => {
+  const systems = { linux: "linux", darwin: "darwin", win32: "windows" };
+  const system = systems[/** @type {keyof typeof systems} */ (platform)];
+  if (system === undefined || !["x64", "arm64"].includes(architecture)) return undefined;
+  const archive = `pulumi-v${version}-${system}-${architecture}.${system === "windows" ? "zip" : "tar.gz"}`;
+  const base = "https://get.pulumi.com/releases/sdk";
+  return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/pulumi-${version}-checksums.txt` };
+};
+
+/** @type {Finder} */
+export const etcdRelease = (version, platform, architecture) => {
+  const published = {
+    "linux-x64": "linux-amd64",
+    "linux-arm64": "linux-arm64",
+    "darwin-x64": "darwin-amd64",
+    "darwin-arm64": "darwin-arm64",
+    "win32-x64": "windows-amd64",
+  };
+  const target = published[/** @type {keyof typeof published} */ (`${platform}-${architecture}`)];
+  if (target === undefined) return undefined;
+  const archive = `etcd-v${version}-${target}.${platform === "linux" ? "tar.gz" : "zip"}`;
+  const base = `https://github.com/etcd-io/etcd/releases/download/v${version}`;
+  return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/SHA256SUMS` };
+};
+
+// Its libraries for graphics cards aren't kept, only the program.
+/** @type {Finder} */
+export const ollamaRelease = (version, platform, architecture) => {
+  const processor = linuxProcessor(platform, architecture);
+  const archive = platform === "darwin" ? "ollama-darwin.tgz" : processor && `ollama-linux-${processor}.tgz`;
+  if (archive === undefined) return undefined;
+  const base = `https://github.com/ollama/ollama/releases/download/v${version}`;
+  return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/sha256sum.txt` };
+};
+
+/** @param {string} platform @param {string} architecture @returns {"amd64" | "arm64" | undefined} as Go names it */
+export function linuxProcessor(platform, architecture) {
+  const processors = /** @type {const} */ ({ x64: "amd64", arm64: "arm64" });
+  return platform === "linux" ? processors[/** @type {keyof typeof processors} */ (architecture)] : undefined;
+}

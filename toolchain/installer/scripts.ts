@@ -1,0 +1,47 @@
+/**
+ * The scripts here (*.mjs) for programs in TypeScript. They are plain JavaScript for any Node.js from 18, since they run before
+ * packages are installed; the package has them beside its programs, which load them as they are.
+ */
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
+
+/** Those that are loaded, by their names. */
+export interface Scripts {
+  "backend.mjs": typeof import("./backend.mjs");
+  "cache.mjs": typeof import("./cache.mjs");
+  "environment.mjs": typeof import("./environment.mjs");
+  "locate.mjs": typeof import("./locate.mjs");
+  "problem.mjs": typeof import("./problem.mjs");
+  "process.mjs": typeof import("./process.mjs");
+  "project.mjs": typeof import("./project.mjs");
+  "provide.mjs": typeof import("./provide.mjs");
+  "stack.mjs": typeof import("./stack.mjs");
+  "terminal.mjs": typeof import("./terminal.mjs");
+  "tools.mjs": typeof import("./tools.mjs");
+}
+
+/** The folder `toolchain`, in a checkout or in the package. It is searched for because this module may run from a bundle. */
+export const toolchainDirectory = findToolchain(import.meta.dirname);
+
+export const { contentKey } = await load("cache.mjs");
+export const { provideEtcd, provideNode, provideOllama } = await load("provide.mjs");
+export const { Problem, runMain } = await load("problem.mjs");
+export const { capture } = await load("process.mjs");
+export const { sendProgressTo, withProgress } = await load("terminal.mjs");
+
+export async function load<Name extends keyof Scripts>(name: Name): Promise<Scripts[Name]> {
+  return (await import(pathToFileURL(join(toolchainDirectory, "installer", name)).href)) as Scripts[Name];
+}
+
+/** An error whose message also says what to do, where that is known. */
+export function explain(error: unknown): unknown {
+  return error instanceof Problem ? new Error(error.describe(), { cause: error }) : error;
+}
+
+function findToolchain(from: string): string {
+  const directory = join(from, "toolchain");
+  if (existsSync(join(directory, "installer", "tools.mjs"))) return directory;
+  if (dirname(from) === from) throw new Error("the scripts of the toolchain are missing: install quorumkit again");
+  return findToolchain(dirname(from));
+}

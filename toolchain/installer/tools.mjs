@@ -1,0 +1,121 @@
+/**
+ * The tools this project runs, each at one pinned version. The modules under `go/` say how each is built where its
+ * official release can't be reached; their versions are the last that a Go module proxy serves whole, so leave them.
+ *
+ * @typedef {{ module: string, path: string }} ModuleFile a file of a Go module
+ * @typedef {{ binary: string, folder: string, package: string, ldflags?: string, fromModules?: ModuleFile[],
+ *   cgo?: boolean, unoptimized?: string[] }} GoBuild `folder` is absolute or relative to `go/`;
+ *   `fromModules` are copied beside the sources, which embed them; `cgo`
+ *   needs gcc and g++; `unoptimized` are packages that are compiled faster than they run
+ * @typedef {{ name: string, version: string, builds: GoBuild[], install: string, condaPackages?: string[] }} Tool
+ *   `condaPackages` are what conda-forge has of it
+ */
+
+/**
+ * The Pulumi CLI with its Node.js language host. Both lie in one folder, as in the official release: the CLI looks for
+ * the language host beside itself, and warns when it finds it anywhere else.
+ *
+ * @type {Tool & { minimumVersion: string }}
+ */
+export const pulumiTool = {
+  name: "pulumi",
+  version: "3.259.0",
+  minimumVersion: "3.200.0",
+  builds: [
+    {
+      binary: "pulumi",
+      folder: "pulumi",
+      package: "github.com/pulumi/pulumi/pkg/v3/cmd/pulumi",
+      ldflags: "-X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=3.259.0",
+    },
+    {
+      binary: "pulumi-language-nodejs",
+      folder: "language-nodejs",
+      package: "github.com/pulumi/pulumi/sdk/v3/nodejs/cmd/pulumi-language-nodejs",
+    },
+  ],
+  install: "curl -fsSL https://get.pulumi.com | sh -s -- --version 3.259.0",
+};
+
+/**
+ * The Docker provider; its version is that of the npm package `@pulumi/docker`.
+ *
+ * @type {Tool}
+ */
+export const dockerPlugin = {
+  name: "pulumi-resource-docker",
+  version: "4.11.2",
+  builds: [{ binary: "pulumi-resource-docker", folder: "provider-docker", package: "." }],
+  install: "pulumi plugin install resource docker 4.11.2",
+};
+
+/**
+ * The Kubernetes provider; its version is that of the npm package `@pulumi/kubernetes`.
+ *
+ * @type {Tool}
+ */
+export const kubernetesPlugin = {
+  name: "pulumi-resource-kubernetes",
+  version: "4.25.0",
+  builds: [
+    {
+      binary: "pulumi-resource-kubernetes",
+      folder: "provider-kubernetes",
+      package: ".",
+      // Half of all that is compiled, and what runs of it registers types.
+      unoptimized: ["github.com/pulumi/pulumi-kubernetes/sdk/v4/..."],
+      fromModules: [
+        {
+          module: "github.com/pulumi/pulumi-kubernetes/provider/v4",
+          path: "cmd/pulumi-resource-kubernetes/schema.json",
+        },
+      ],
+    },
+  ],
+  install: "pulumi plugin install resource kubernetes 4.25.0",
+};
+
+/**
+ * etcd 3.6 with its tools, which lie beside it. Members of a cluster talk to each other, so all of them are 3.6.
+ *
+ * @type {Tool & { minorVersion: string }}
+ */
+export const etcdTool = {
+  name: "etcd",
+  version: "3.6.17",
+  minorVersion: "3.6",
+  builds: [
+    { binary: "etcd", folder: "etcd", package: "go.etcd.io/etcd/server/v3" },
+    { binary: "etcdctl", folder: "etcd", package: "go.etcd.io/etcd/etcdctl/v3" },
+    { binary: "etcdutl", folder: "etcd", package: "go.etcd.io/etcd/etcdutl/v3" },
+  ],
+  install: "https://github.com/etcd-io/etcd/releases/tag/v3.6.17, or your package manager",
+};
+
+/**
+ * The model server of the system ollamamax. Built here it works on the processor alone; a graphics card needs the
+ * official release.
+ *
+ * @type {Tool & { minimumVersion: string }}
+ */
+export const ollamaTool = {
+  name: "ollama",
+  version: "0.9.6",
+  minimumVersion: "0.9.0",
+  builds: [
+    {
+      binary: "ollama",
+      folder: "ollama",
+      package: "github.com/ollama/ollama",
+      ldflags: "-X github.com/ollama/ollama/version.Version=0.9.6",
+      cgo: true,
+    },
+  ],
+  install: "https://ollama.com/download, or your package manager",
+};
+
+/** The oldest Go that builds the modules under `go/` (their `go` directive). */
+export const minimumGoVersion = "1.26.0";
+
+/** The oldest Node.js that these scripts run on; the rest runs on the pinned one in node_modules. */
+export const minimumNodeVersion = "18.3.0";

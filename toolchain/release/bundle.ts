@@ -1,0 +1,137 @@
+/**
+ * `node toolchain/release/bundle.ts`: puts the node program, with everything it needs, into dist/runtime/. That folder runs
+ * anywhere that Node.js 24 does, without node_modules: container images and hosts get it.
+ */
+import { createHash } from "node:crypto";
+import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { dirname, extname, join, relative, sep } from "node:path";
+import process from "node:process";
+import { build } from "esbuild";
+import { leanImports, leanText } from "./lean-imports.ts";
+import { keepPlaces, placesPreamble } from "./places-in-bundle.ts";
+
+const root = join(import.meta.dirname, "..", "..");
+const source = join(root, "node-runtime");
+const defaultOutput = join(root, "dist", "runtime");
+
+/** Program files of the bundle: by what they are made from. A worker thread needs a file of its own. */
+const entries = {
+  "bin/quorumkit-node.ts": "quorumkit-node.mjs",
+  "index.ts": "index.mjs",
+  "common/loop-guard-thread.ts": "common/loop-guard-thread.js",
+  "store/embedded/worker.ts": "store/embedded/worker.js",
+  "p2p/worker/worker.ts": "p2p/worker/worker.js",
+  "http/access/password-worker.ts": "http/access/password-worker.js",
+  "backup/repository/passphrase-worker.ts": "backup/repository/passphrase-worker.js",
+} as const;
+
+/** What a bundle holds. */
+export interface RuntimeBundle {
+  directory: string;
+  /** Path of the program that starts a node. */
+  entry: string;
+  /** Size of all files together. */
+  bytes: number;
+  /** Modules that it was made from, as paths from the repository's root. */
+  inputs: string[];
+}
+
+/** Makes the bundle in a folder, which is emptied first. */
+export async function bundleRuntime(directory: string = defaultOutput): Promise<RuntimeBundle> {
+  rmSync(directory, { recursive: true, force: true });
+  const inputs = new Set<string>();
+  for (const [top, files] of Map.groupBy(Object.entries(entries), ([, to]) => dirname(to))) {
+    for (const input of await bundleFolder(top, files, directory)) inputs.add(input);
+  }
+  copyStatusPage(join(directory, "status-page"));
+  writeManifest(join(directory, "package.json"));
+  writeTypes(join(directory, "index.d.mts"));
+  const entry = join(directory, entries["bin/quorumkit-node.ts"]);
+  chmodSync(entry, 0o755);
+  return { directory, entry, bytes: sizeOf(directory), inputs: [...inputs].sort() };
+}
+
+/** Bundles the program files of one folder. Gives the modules of which something is left in them. */
+async function bundleFolder(
+  folder: string,
+  files: readonly (readonly [string, string])[],
+  directory: string,
+): Promise<string[]> {
+  const top = relative(join(directory, folder), directory).replaceAll(sep, "/");
+  const extension = extname(files[0]?.[1] ?? "");
+  const { metafile } = await build({
+    // The bundle names modules by their paths from here: it is the same wherever it is made.
+    absWorkingDir: root,
+    metafile: true,
+    entryPoints: files.map(([from, to]) => ({ in: join(source, from), out: to.slice(0, -extension.length) })),
+    outdir: directory,
+    outExtension: { ".js": extension },
+    bundle: true,
+    // What only some nodes import (an engine, the client of S3) stays out of the memory of others. The parts lie beside
+    // the program, so that the folder that they count from is the same.
+    splitting: top === "",
+    chunkNames: "part-[name]-[hash]",
+    platform: "node",
+    target: "node24",
+    format: "esm",
+    logLevel: "warning",
+    // V8 keeps a program's text in memory, at two bytes a letter where one letter of a comment isn't ASCII. Names stay as
+    // they are, for stack traces; `keepNames` would set one on each closure of each request.
+    minifyWhitespace: true,
+    lineLimit: 200,
+    legalComments: "external",
+    plugins: [keepPlaces(source, leanText), leanImports],
+    banner: { js: placesPreamble(top) },
+  });
+  return Object.values(metafile.outputs).flatMap(({ inputs }) =>
+    Object.keys(inputs).filter((input) => (inputs[input]?.bytesInOutput ?? 0) > 0 && isFile(input)),
+  );
+}
+
+/** What a plug-in has made up is named `namespace:path`. */
+function isFile(input: string): boolean {
+  return !/^[\w-]+:/.test(input);
+}
+
+function copyStatusPage(directory: string): void {
+  cpSync(join(source, "status-page"), directory, { recursive: true, filter: (path) => !/\.test\.[^/]*$/.test(path) });
+}
+
+/**
+ * Its version is what the node says of itself, and `type` makes the worker's file a module. The version ends with a digest
+ * of the program: by it an update sees that a node runs an earlier one, also between two releases.
+ */
+function writeManifest(file: string): void {
+  const directory = dirname(file);
+  const digest = createHash("sha256");
+  for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" }).sort()) {
+    if (/\.m?js$/.test(name)) digest.update(readFileSync(join(directory, name)));
+  }
+  const {
+    name,
+    version: release,
+    license,
+    engines,
+  } = JSON.parse(readFileSync(join(source, "package.json"), "utf8")) as Partial<Record<string, unknown>>;
+  const version = `${String(release)}+${digest.digest("hex").slice(0, 8)}`;
+  const bin = { "quorumkit-node": entries["bin/quorumkit-node.ts"] };
+  const program = { main: entries["index.ts"], types: "index.d.mts", bin };
+  writeFileSync(file, `${JSON.stringify({ name, version, license, type: "module", engines, ...program }, null, 2)}\n`);
+}
+
+/** For programs that run a node themselves. They have the schema from the package `quorumkit`. */
+function writeTypes(file: string): void {
+  const text = readFileSync(join(source, "published.ts"), "utf8");
+  writeFileSync(file, text.replace("@quorumkit/schema", "quorumkit/schema"));
+}
+
+function sizeOf(directory: string): number {
+  return readdirSync(directory, { recursive: true, encoding: "utf8" })
+    .map((name) => statSync(join(directory, name)))
+    .reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0);
+}
+
+if (import.meta.main) {
+  const { directory, bytes } = await bundleRuntime();
+  console.log(`built ${relative(process.cwd(), directory)} (${(bytes / 1024 / 1024).toFixed(1)} MiB)`);
+}

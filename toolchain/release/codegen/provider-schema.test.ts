@@ -1,0 +1,32 @@
+/** The package schema that the provider serves. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { schemaFile } from "../../../components/provider/core/server.ts";
+import { handlers } from "../../../components/provider/registry.ts";
+import { providerSchema } from "./provider-schema.ts";
+
+const text = providerSchema();
+const { resources } = JSON.parse(text) as { resources: Record<string, { inputProperties: Record<string, unknown> }> };
+
+test("it is fresh", () => {
+  assert.equal(readFileSync(schemaFile, "utf8"), text, "run `npm run generate`");
+});
+
+test("it has every resource of the provider", () => {
+  assert.deepEqual(Object.keys(resources).sort(), [...handlers.keys()].sort());
+});
+
+for (const [type, handler] of handlers) {
+  test(`${type} checks every input that its schema names`, async () => {
+    const names = Object.keys(resources[type]?.inputProperties ?? {});
+    const context = { urn: "", log: () => Promise.resolve(), signal: new AbortController().signal };
+    // No input may be a symbol, so one that isn't refused is unknown to the handler.
+    const failures = await handler.check?.(
+      context,
+      undefined,
+      Object.fromEntries(names.map((name) => [name, Symbol()])),
+    );
+    assert.deepEqual(failures?.map(({ property }) => property).sort(), names.sort());
+  });
+}

@@ -1,0 +1,211 @@
+/**
+ * The Pulumi package schema of the kit's provider, by which `pulumi import` writes code. It is read from the sources of the
+ * resource classes: only these have the texts, and the types of the outputs. What is secret, and what replaces a resource,
+ * is known to the handlers. `npm run generate` writes it.
+ */
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import ts from "typescript";
+import { schemaFile } from "../../../components/provider/core/server.ts";
+import { handlers } from "../../../components/provider/registry.ts";
+import { version } from "../../../components/version.ts";
+
+const components = join(import.meta.dirname, "..", "..", "..", "components");
+
+/** A type of a Pulumi schema. */
+interface TypeSpec {
+  type?: string;
+  $ref?: string;
+  items?: TypeSpec;
+  additionalProperties?: TypeSpec;
+}
+
+interface PropertySpec extends TypeSpec {
+  description?: string;
+  secret?: true;
+  willReplaceOnChanges?: true;
+}
+
+interface ObjectSpec {
+  type: "object";
+  description?: string;
+  properties: Record<string, PropertySpec>;
+  required: string[];
+}
+
+interface ResourceSpec extends ObjectSpec {
+  inputProperties: Record<string, PropertySpec>;
+  requiredInputs: string[];
+}
+
+type Declaration = ts.InterfaceDeclaration | ts.TypeAliasDeclaration;
+
+/** Reads the resource classes, and the types that these name. */
+class SchemaReader {
+  readonly types: Record<string, ObjectSpec> = {};
+  readonly #statements: readonly ts.Statement[];
+  readonly #declarations: ReadonlyMap<string, Declaration>;
+
+  constructor(files: readonly string[]) {
+    this.#statements = files.flatMap((file) => [
+      ...ts.createSourceFile(file, readFileSync(file, "utf8"), ts.ScriptTarget.Latest, true).statements,
+    ]);
+    this.#declarations = new Map(
+      this.#statements
+        .filter((statement) => ts.isInterfaceDeclaration(statement) || ts.isTypeAliasDeclaration(statement))
+        .map((declaration) => [declaration.name.text, declaration]),
+    );
+  }
+
+  /** The resources by their type tokens. */
+  resources(): Record<string, ResourceSpec> {
+    const classes = this.#statements.filter((statement) => ts.isClassDeclaration(statement));
+    return Object.fromEntries(
+      classes.flatMap((declaration) => {
+        const token = tokenOf(declaration);
+        return token === undefined ? [] : [[token, this.#resource(declaration, token)]];
+      }),
+    );
+  }
+
+  #resource(declaration: ts.ClassDeclaration, token: string): ResourceSpec {
+    const name = declaration.name?.text ?? "";
+    const outputs = declaration.members
+      .filter((member) => ts.isPropertyDeclaration(member))
+      .filter(({ modifiers }) => modifiers?.some(({ kind }) => kind === ts.SyntaxKind.DeclareKeyword));
+    const args = this.#object(this.#declarations.get(`${name}Args`), name);
+    const all = this.#properties(outputs, name);
+    for (const properties of [args.properties, all.properties]) markProperties(properties, token);
+    return {
+      ...documentation(declaration),
+      type: "object",
+      // The state has the inputs too.
+      properties: { ...all.properties, ...args.properties },
+      required: [...new Set([...all.required, ...args.required])],
+      inputProperties: args.properties,
+      requiredInputs: args.required,
+    };
+  }
+
+  #object(node: ts.Node | undefined, name: string): ObjectSpec {
+    if (node === undefined) throw new Error(`${name}: its type is in none of the files that are read`);
+    if (ts.isTypeReferenceNode(node)) return this.#object(this.#declarations.get(node.typeName.getText()), name);
+    if (ts.isIntersectionTypeNode(node)) {
+      const parts = node.types.map((part) => this.#object(part, name));
+      return {
+        type: "object",
+        properties: Object.assign({}, ...parts.map(({ properties }) => properties)) as ObjectSpec["properties"],
+        required: parts.flatMap(({ required }) => required),
+      };
+    }
+    if (!ts.isInterfaceDeclaration(node) && !ts.isTypeLiteralNode(node)) {
+      throw new Error(`${name}: ${node.getText()} is no object`);
+    }
+    return { ...documentation(node), ...this.#properties(node.members.filter(ts.isPropertySignature), name) };
+  }
+
+  #properties(members: readonly (ts.PropertySignature | ts.PropertyDeclaration)[], owner: string): ObjectSpec {
+    const nameOf = ({ name }: (typeof members)[number]) => name.getText();
+    const entries = members.map((member): [string, PropertySpec] => {
+      const name = nameOf(member);
+      const type = this.#type(member.type, `${owner}${name.charAt(0).toUpperCase()}${name.slice(1)}`);
+      return [name, { ...type, ...documentation(member) }];
+    });
+    const required = members.filter(({ questionToken }) => questionToken === undefined).map(nameOf);
+    return { type: "object", properties: Object.fromEntries(entries), required };
+  }
+
+  /** `name` is for an object that has none of its own. */
+  #type(node: ts.TypeNode | undefined, name: string): TypeSpec {
+    switch (node?.kind) {
+      case ts.SyntaxKind.StringKeyword:
+        return { type: "string" };
+      case ts.SyntaxKind.NumberKeyword:
+        return { type: "number" };
+      case ts.SyntaxKind.BooleanKeyword:
+        return { type: "boolean" };
+    }
+    if (node === undefined) return anything;
+    if (ts.isParenthesizedTypeNode(node)) return this.#type(node.type, name);
+    if (ts.isArrayTypeNode(node)) return { type: "array", items: this.#type(node.elementType, name) };
+    if (ts.isLiteralTypeNode(node) && ts.isStringLiteral(node.literal)) return { type: "string" };
+    if (ts.isUnionTypeNode(node)) {
+      const types = node.types
+        .filter(({ kind }) => kind !== ts.SyntaxKind.UndefinedKeyword)
+        .map((type) => this.#type(type, name));
+      const [first = anything] = types;
+      return types.every(({ type }) => type === first.type && type !== undefined) ? first : anything;
+    }
+    if (ts.isTypeReferenceNode(node)) return this.#reference(node, name);
+    if (ts.isTypeLiteralNode(node) || ts.isIntersectionTypeNode(node)) return this.#named(node, name);
+    return anything;
+  }
+
+  #reference(node: ts.TypeReferenceNode, name: string): TypeSpec {
+    const referred = node.typeName.getText();
+    const value = node.typeArguments?.at(-1);
+    if (referred === "pulumi.Input" || referred === "pulumi.Output") return this.#type(value, name);
+    if (referred === "Record") return { type: "object", additionalProperties: this.#type(value, name) };
+    const declaration = this.#declarations.get(referred);
+    if (declaration !== undefined && ts.isTypeAliasDeclaration(declaration))
+      return this.#type(declaration.type, referred);
+    return this.#named(declaration, referred);
+  }
+
+  #named(node: ts.Node | undefined, name: string): TypeSpec {
+    const token = `quorumkit:index:${name}`;
+    this.types[token] = this.#object(node, name);
+    return { $ref: `#/types/${token}` };
+  }
+}
+
+const anything: TypeSpec = { $ref: "pulumi.json#/Any" };
+
+/** The type token of a resource class. */
+function tokenOf({ members }: ts.ClassDeclaration): string | undefined {
+  const property = members.find((member) => member.name?.getText() === "__pulumiType");
+  return property !== undefined && ts.isPropertyDeclaration(property) && property.initializer !== undefined
+    ? (JSON.parse(property.initializer.getText()) as string)
+    : undefined;
+}
+
+function documentation(node: ts.Node): { description?: string } {
+  const [comment] = ts.getJSDocCommentsAndTags(node).filter(ts.isJSDoc);
+  const text = ts.getTextOfJSDocComment(comment?.comment);
+  return text === undefined ? {} : { description: text.replaceAll(/\s+/g, " ") };
+}
+
+function markProperties(properties: Record<string, PropertySpec>, token: string): void {
+  const handler = handlers.get(token);
+  if (handler === undefined) throw new Error(`the provider has no resource ${token}`);
+  for (const [name, property] of Object.entries(properties)) {
+    if (handler.secrets.includes(name)) property.secret = true;
+    if (handler.replacing.includes(name)) property.willReplaceOnChanges = true;
+  }
+}
+
+function byName<Value>(values: Readonly<Record<string, Value>>): Record<string, Value> {
+  return Object.fromEntries(Object.entries(values).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** The text of the schema. */
+export function providerSchema(): string {
+  const reader = new SchemaReader(
+    globSync(["resources/host/*.ts", "plan/service.ts"], { cwd: components }).map((file) => join(components, file)),
+  );
+  const resources = reader.resources();
+  const schema = {
+    name: "quorumkit",
+    version,
+    description: "Clusters that must not lose data",
+    // The classes are exported flat, whatever the module in their tokens.
+    meta: { moduleFormat: "^()" },
+    language: { nodejs: { packageName: "@quorumkit/components" } },
+    // By name, so that a class may move to another file.
+    resources: byName(resources),
+    types: byName(reader.types),
+  };
+  return `${JSON.stringify(schema, null, 2)}\n`;
+}
+
+if (import.meta.main) writeFileSync(schemaFile, providerSchema());

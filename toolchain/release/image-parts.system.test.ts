@@ -1,0 +1,30 @@
+/**
+ * What the images are built from, as the package `quorumkit` has it: the same as in the repository, so the layers are the
+ * same.
+ */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { bundleRuntime } from "./bundle.ts";
+import { makeContext } from "../image/context.ts";
+import { writeImageParts } from "./image-parts.ts";
+import { contentKey } from "../installer/scripts.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "quorumkit-image-parts-"));
+
+after(() => {
+  rmSync(folder, { recursive: true, force: true });
+});
+
+test("the package builds the images from what the repository does", async () => {
+  const kit = join(folder, "kit");
+  const parts = join(kit, "toolchain", "image");
+  const { inputs } = await bundleRuntime(join(kit, "runtime"));
+  writeImageParts(parts, inputs);
+  const [packaged, checkout] = [join(folder, "packaged"), join(folder, "checkout")];
+  await makeContext(packaged, parts);
+  await makeContext(checkout);
+  assert.equal(contentKey([packaged], []), contentKey([checkout], []));
+});

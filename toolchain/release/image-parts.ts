@@ -1,0 +1,50 @@
+/** What goes into the images and is known in the repository only. The package `quorumkit` takes it along. */
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { bundleRuntime } from "./bundle.ts";
+import type { Parts } from "../image/context.ts";
+import { describeBundle } from "../image/sbom/programs.ts";
+import { sourceDate } from "../image/source-date.ts";
+
+const root = join(import.meta.dirname, "..", "..");
+
+/** What runs while an image is built. */
+const scripts = [
+  "debian-packages.ts",
+  "make-root.ts",
+  "finish-root.sh",
+  "fix-times.sh",
+  "install-runtime.sh",
+  "sbom/cyclonedx.ts",
+  "sbom/document.ts",
+  "sbom/write.ts",
+] as const;
+
+/** Puts the bundled program, the Dockerfile and its scripts into a folder. */
+export async function makeParts(folder: string): Promise<Parts> {
+  const { inputs } = await bundleRuntime(join(folder, "runtime"));
+  copyBuild(folder);
+  return describeParts(inputs);
+}
+
+/**
+ * Fills `toolchain/image` of the package, whose `runtime` is the bundled program.
+ * @param inputs what `bundleRuntime` says that it was made from
+ */
+export function writeImageParts(directory: string, inputs: readonly string[]): void {
+  rmSync(directory, { recursive: true, force: true });
+  copyBuild(join(directory, "context"));
+  writeFileSync(join(directory, "parts.json"), `${JSON.stringify(describeParts(inputs))}\n`);
+  writeFileSync(join(directory, "source-date"), `${sourceDate()}\n`);
+}
+
+function copyBuild(folder: string): void {
+  for (const name of scripts) cpSync(join(root, "toolchain", "image", name), join(folder, "scripts", name));
+  writeFileSync(join(folder, "scripts", "package.json"), '{ "type": "module" }\n');
+  cpSync(join(root, "node-runtime", "Dockerfile"), join(folder, "Dockerfile"));
+}
+
+function describeParts(inputs: readonly string[]): Parts {
+  const manifest = readFileSync(join(root, "node_modules", "node", "package.json"), "utf8");
+  return { bundle: describeBundle(root, inputs), node: (JSON.parse(manifest) as { version: string }).version };
+}

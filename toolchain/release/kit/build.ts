@@ -1,0 +1,48 @@
+/**
+ * `npm run build`: makes the package `quorumkit`. dist/kit is what it holds, dist/quorumkit-VERSION.tgz is the package for
+ * `npm install`. With `--unpacked` only the first, which is what npm needs of a clone that it was given as a git URL.
+ */
+import { execFileSync } from "node:child_process";
+import { cpSync, rmSync, statSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import process from "node:process";
+import { bundleRuntime } from "../bundle.ts";
+import { writeImageParts } from "../image-parts.ts";
+import { buildLibraries } from "./library.ts";
+import { publishedManifest, writeFormerNames, writeJson } from "./manifest.ts";
+import { copyToKit, kit, root } from "./places.ts";
+import { buildPrograms } from "./programs.ts";
+
+/** Makes dist/kit. */
+async function buildKit(): Promise<void> {
+  rmSync(kit, { recursive: true, force: true });
+  await buildLibraries();
+  const [{ inputs }] = await Promise.all([bundleRuntime(join(kit, "runtime")), buildPrograms()]);
+  // Programs of the package use the scripts that get tools as they are.
+  copyToKit(["toolchain/installer/*.mjs", "toolchain/installer/go/**/*.*"]);
+  writeImageParts(join(kit, "toolchain", "image"), inputs);
+  writeFormerNames();
+}
+
+/** Packs it with a manifest that has nothing of the repository's own. Gives the file. */
+function pack(): string {
+  const output = dirname(kit);
+  const place = join(output, "package");
+  rmSync(place, { recursive: true, force: true });
+  const manifest = publishedManifest();
+  const files = (manifest["files"] as string[]).filter((name) => !name.startsWith("!"));
+  for (const name of [...files, "README.md", "LICENSE"])
+    cpSync(join(root, name), join(place, name), { recursive: true });
+  writeJson(join(place, "package.json"), manifest);
+  const packed = execFileSync("npm", ["pack", "--json", "--pack-destination", output, place], { encoding: "utf8" });
+  rmSync(place, { recursive: true });
+  const [{ filename }] = JSON.parse(packed) as [{ filename: string }];
+  return join(output, filename);
+}
+
+await buildKit();
+console.log(`built ${relative(process.cwd(), kit)}`);
+if (!process.argv.includes("--unpacked")) {
+  const file = pack();
+  console.log(`packed ${relative(process.cwd(), file)} (${(statSync(file).size / 1e6).toFixed(1)} MB)`);
+}

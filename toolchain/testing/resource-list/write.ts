@@ -1,0 +1,8 @@
+/** `node toolchain/testing/resource-list/write.ts`: writes the list anew, without what is gone. */
+import { compare } from "./compare.ts";
+import { lookAtAll, readList, writeList } from "./files.ts";
+import { componentName } from "./variants.ts";
+
+const { list, gone } = compare(await readList(), await lookAtAll(), componentName);
+await writeList(list);
+if (gone.length > 0) console.log(`${gone.length} resources are no longer in the list: see git diff`);

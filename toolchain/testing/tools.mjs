@@ -1,0 +1,226 @@
+/** The pinned tools that only tests run. The modules under `go/` build them if no release can be downloaded. */
+import { fileURLToPath } from "node:url";
+
+/** @typedef {import("../installer/tools.mjs").Tool} Tool */
+
+/** @param {string} name @returns {string} the folder of a Go module under `go/` */
+export const goModule = (name) => fileURLToPath(new URL(`go/${name}`, import.meta.url));
+
+/**
+ * Docker Compose as a program of its own, which tests start the written compose.yaml with.
+ *
+ * @type {Tool & { minimumVersion: string }}
+ */
+export const composeTool = {
+  name: "docker-compose",
+  version: "2.40.0",
+  minimumVersion: "2.24.0",
+  builds: [
+    {
+      binary: "docker-compose",
+      folder: goModule("compose"),
+      package: "github.com/docker/compose/v2/cmd",
+      ldflags: "-X github.com/docker/compose/v2/internal.Version=v2.40.0",
+    },
+  ],
+  install: "https://docs.docker.com/compose/install, or your package manager",
+  condaPackages: ["docker-compose=2.40"],
+};
+
+/**
+ * The docker command that knows `docker stack config`, which tests check the written swarm stack with.
+ *
+ * @type {Tool & { minimumVersion: string }}
+ */
+export const dockerCliTool = {
+  name: "docker-cli",
+  version: "28.5.0",
+  minimumVersion: "25.0.0",
+  builds: [
+    {
+      binary: "docker",
+      folder: goModule("docker-cli"),
+      package: "github.com/docker/cli/cmd/docker",
+      ldflags: "-X github.com/docker/cli/cli/version.Version=28.5.0",
+    },
+  ],
+  install: "https://docs.docker.com/engine/install/binaries, or your package manager",
+  condaPackages: ["docker-cli=28"],
+};
+
+/**
+ * Judges the histories that the fault tests record. It is this repository's own, so it is always built.
+ *
+ * @type {Tool}
+ */
+export const checkerTool = {
+  name: "linearizability-checker",
+  version: "(porcupine 1.3.1)",
+  builds: [{ binary: "linearizability-checker", folder: goModule("linearizability"), package: "." }],
+  install:
+    "go build in toolchain/testing/go/linearizability, and name the program by QUORUMKIT_LINEARIZABILITY_CHECKER",
+};
+
+/**
+ * Writes the code that `pulumi import` prints, for its test. The Node.js language host of an official release does so
+ * itself; the one that can be built is older than that.
+ *
+ * @type {Tool}
+ */
+export const importCodeTool = {
+  name: "import-code",
+  version: "(Pulumi 3.259.0)",
+  builds: [{ binary: "pulumi-language-nodejs", folder: goModule("import-code"), package: "." }],
+  install: "go build in toolchain/testing/go/import-code",
+};
+
+/**
+ * Kubernetes, which tests bring up on this machine.
+ *
+ * @type {Tool & { minorVersion: string }}
+ */
+export const kubernetesTool = {
+  name: "kubernetes",
+  version: "1.33.3",
+  minorVersion: "1.33",
+  builds: ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"].map(
+    (binary) => ({
+      binary,
+      folder: goModule("kubernetes"),
+      package: `k8s.io/kubernetes/cmd/${binary}`,
+      ldflags: ["gitVersion=v1.33.3", "gitMajor=1", "gitMinor=33"]
+        .map((setting) => `-X k8s.io/component-base/version.${setting}`)
+        .join(" "),
+    }),
+  ),
+  install: "https://kubernetes.io/releases/download, the programs of 1.33 in one folder on PATH",
+  condaPackages: ["kubernetes-server=1.33", "kubernetes-node=1.33", "kubernetes-client=1.33"],
+};
+
+/**
+ * The firewall of that Kubernetes, which does what NetworkPolicies say.
+ *
+ * @type {Tool}
+ */
+export const kubeRouterTool = {
+  name: "kube-router",
+  version: "2.1.0",
+  builds: [
+    {
+      binary: "kube-router",
+      folder: goModule("kube-router"),
+      package: "github.com/cloudnativelabs/kube-router/v2/cmd/kube-router",
+    },
+  ],
+  install:
+    "https://github.com/cloudnativelabs/kube-router/releases/tag/v2.1.0, and name its folder by QUORUMKIT_KUBERNETES",
+};
+
+/**
+ * The names of that Kubernetes: CoreDNS with the plugins that it needs.
+ *
+ * @type {Tool}
+ */
+export const corednsTool = {
+  name: "coredns",
+  version: "1.12.4",
+  builds: [{ binary: "coredns", folder: goModule("coredns"), package: "." }],
+  install: "https://github.com/coredns/coredns/releases/tag/v1.12.4, and name its folder by QUORUMKIT_KUBERNETES",
+};
+
+/**
+ * What pods and nodes of that Kubernetes use.
+ *
+ * @type {Tool}
+ */
+export const metricsServerTool = {
+  name: "metrics-server",
+  version: "0.7.2",
+  builds: [
+    {
+      binary: "metrics-server",
+      folder: goModule("metrics-server"),
+      package: "sigs.k8s.io/metrics-server/cmd/metrics-server",
+      ldflags: "-X sigs.k8s.io/metrics-server/pkg/version.gitVersion=v0.7.2",
+    },
+  ],
+  install:
+    "https://github.com/kubernetes-sigs/metrics-server/releases/tag/v0.7.2, and name its folder by QUORUMKIT_KUBERNETES",
+};
+
+/**
+ * What pods of that Kubernetes run when a test only tries them. It is this repository's own, so it is always built.
+ *
+ * @type {Tool}
+ */
+export const podTool = {
+  name: "pod",
+  version: "(of this repository)",
+  builds: [{ binary: "pod", folder: goModule("pod"), package: "." }],
+  install: "go build in toolchain/testing/go/pod, and name its folder by QUORUMKIT_KUBERNETES",
+};
+
+/**
+ * Issues certificates in that Kubernetes: the controllers of cert-manager in a program of this repository, so that it is
+ * always built.
+ *
+ * @type {Tool}
+ */
+export const certManagerTool = {
+  name: "cert-manager",
+  version: "1.17.2",
+  builds: [{ binary: "cert-manager", folder: goModule("cert-manager"), package: "." }],
+  install: "go build in toolchain/testing/go/cert-manager, and name its folder by QUORUMKIT_KUBERNETES",
+};
+
+/**
+ * Judges manifests without a cluster.
+ *
+ * @type {Tool}
+ */
+export const kubeconformTool = {
+  name: "kubeconform",
+  version: "0.7.0",
+  builds: [
+    {
+      binary: "kubeconform",
+      folder: goModule("kubeconform"),
+      package: "github.com/yannh/kubeconform/cmd/kubeconform",
+      ldflags: "-X main.version=v0.7.0",
+    },
+  ],
+  install: "https://github.com/yannh/kubeconform/releases/tag/v0.7.0, and name its folder by QUORUMKIT_KUBERNETES",
+};
+
+/**
+ * An S3 service in a folder, which tests store backups in.
+ *
+ * @type {Tool}
+ */
+export const versitygwTool = {
+  name: "versitygw",
+  version: "1.8.0",
+  builds: [
+    {
+      binary: "versitygw",
+      folder: goModule("versitygw"),
+      package: "github.com/versity/versitygw/cmd/versitygw",
+      ldflags: "-X main.Version=v1.8.0",
+    },
+  ],
+  install: "https://github.com/versity/versitygw/releases/tag/v1.8.0, and name the program by QUORUMKIT_VERSITYGW",
+};
+
+/**
+ * Checks workflows of GitHub. Only the tests of the examples need it.
+ *
+ * @type {Tool}
+ */
+export const actionlintTool = {
+  name: "actionlint",
+  version: "1.7.12",
+  builds: [
+    { binary: "actionlint", folder: goModule("actionlint"), package: "github.com/rhysd/actionlint/cmd/actionlint" },
+  ],
+  install: "https://github.com/rhysd/actionlint/releases/tag/v1.7.12, and name the program by QUORUMKIT_ACTIONLINT",
+};
