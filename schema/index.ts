@@ -107,4 +107,16 @@ export {
 export { taskMetrics } from "./workloads/tasks/metrics.ts";
 export { vectorMetrics } from "./workloads/vectors/metrics.ts";
 export type { WorkloadDefinition } from "./workloads/definition.ts";
-export { getWorkload, type WorkloadName, workloads } from "./workloads/index.ts";
+export {
+  containerDataDirectory,
+  type EngineDeployment,
+  engineProblem,
+  type EngineSpec,
+  engineTitle,
+  engineUrl,
+  engineVariable,
+  isDeployed,
+  volumePath,
+  type VolumeSpec,
+} from "./workloads/engine.ts";
+export { type Engine, type EngineKind, engines, getWorkload, type WorkloadName, workloads } from "./workloads/index.ts";

@@ -1,6 +1,7 @@
 /** How a workload is declared: plain data and pure functions, which shared code reads instead of naming a workload. */
 import type { z } from "zod";
 import type { MetricDefinition } from "../metrics/definition.ts";
+import type { EngineSpec, VolumeSpec } from "./engine.ts";
 
 /** The system that runs a workload: what users select with `system`. */
 export interface SystemDefinition<Name extends string = string> {
@@ -43,10 +44,15 @@ interface WorkloadShape {
   clusterOptions?: Readonly<Record<string, z.ZodObject>>;
   /** Its metrics, whose names get the system's prefix. */
   metrics: Readonly<Record<string, MetricDefinition>>;
+  engine?: { kind: string };
 }
 
 /** Everything that a workload declares. */
 export interface WorkloadDefinition extends WorkloadShape {
+  /** The server that runs as a sidecar of each member. */
+  engine?: EngineSpec;
+  /** The volumes of each member, in addition to its data volume and those of its engine. */
+  volumes?: readonly VolumeSpec[];
   /** Metrics whose names a standard defines, and which therefore get no prefix. */
   standardMetrics?: Readonly<Record<string, MetricDefinition>>;
 }

@@ -1,6 +1,7 @@
 /** The registry of workloads. To add one, create its folder and list it here. */
 import { artifactsWorkload } from "./artifacts/index.ts";
 import type { WorkloadDefinition } from "./definition.ts";
+import type { EngineSpec } from "./engine.ts";
 import { inferenceWorkload } from "./inference/index.ts";
 import { tasksWorkload } from "./tasks/index.ts";
 import { vectorsWorkload } from "./vectors/index.ts";
@@ -17,11 +18,20 @@ export type WorkloadName = RegisteredWorkload["name"];
 /** The name of a system. */
 export type SystemName = RegisteredWorkload["system"]["name"];
 
+/** The role of a registered engine, for example `model-server`. */
+export type EngineKind = Extract<RegisteredWorkload, { engine: unknown }>["engine"]["kind"];
+
+/** The engine of a registered workload. */
+export type Engine = EngineSpec<EngineKind>;
+
 /** A registered workload as shared code sees it. */
-export type Workload = WorkloadDefinition & { name: WorkloadName; system: { name: SystemName } };
+export type Workload = WorkloadDefinition & { name: WorkloadName; system: { name: SystemName }; engine?: Engine };
 
 /** All workloads. */
 export const workloads: readonly Workload[] = registry;
+
+/** The engines of all workloads. */
+export const engines: readonly Engine[] = workloads.flatMap(({ engine }) => engine ?? []);
 
 /** Returns the workload that a system runs. */
 export function getWorkload(system: SystemName): Workload {

@@ -1,4 +1,5 @@
 import type { TypedWorkload } from "../definition.ts";
+import { ollama } from "./engine.ts";
 import { genAiMetrics, inferenceMetrics } from "./metrics.ts";
 import { modelServers } from "./model-servers.ts";
 import { inference } from "./options.ts";
@@ -10,6 +11,7 @@ const shape = {
   options: inference,
   clusterOptions: { modelServers },
   metrics: inferenceMetrics,
+  engine: ollama,
 } as const;
 
 /** The workload `inference`: LLM inference on Ollama model servers. */

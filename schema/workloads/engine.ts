@@ -1,0 +1,139 @@
+/** How a workload declares its volumes and its engine: a third-party server that runs as a sidecar of each member. */
+import type { ClusterSpec } from "../cluster-spec.ts";
+import { type Problem, show } from "../kit/problems.ts";
+import type { NodeConfig } from "../node-config.ts";
+
+/** The directory `<data directory>/<name>` of each member. Container targets mount a separate volume there. */
+export interface VolumeSpec {
+  /** A plural noun for its contents, for example `models`. Messages use it too. */
+  name: string;
+  /** The options behind {@link claim}, as in files, for messages. */
+  options: { size: string; keep: string };
+  /** Its size, and whether it is kept when the cluster is destroyed. */
+  claim: (spec: ClusterSpec) => { size: string; keep: boolean };
+}
+
+/** The options of the node config that control the engine. */
+export interface EngineSettings {
+  /** Whether the node runs the engine as its child process. */
+  managed: boolean;
+  /** Path of the executable. Default: the one in {@link engineVariable}, else the one on the PATH. */
+  binary?: string | undefined;
+  /** The loopback port of the child process. */
+  port: number;
+  startTimeout: string;
+}
+
+/** The options of the cluster spec that control how targets deploy the engine. */
+export interface EngineDeployment {
+  /** `beside`: the target deploys it. `external`: it does not. `auto`: it does on Compose and Kubernetes. */
+  placement: "auto" | "beside" | "external";
+  image: string;
+  requests: { cpu: string; memory: string };
+  limits: { cpu: string; memory: string };
+  gpus?: {
+    count: number;
+    /** Docker only: specific devices instead of a count. */
+    deviceIds: readonly string[];
+    /** Docker's device driver. */
+    driver: string;
+    /** Kubernetes' extended resource and RuntimeClass. */
+    resource: string;
+    runtimeClass?: string | undefined;
+  };
+}
+
+/** What a target decides for one instance of the engine. */
+export interface EngineContext {
+  /** The address and port to listen on. */
+  host: string;
+  port: number;
+  /** A private, writable directory for files that need not be kept. */
+  home: string;
+  /** The parent directory of its volumes. */
+  dataDirectory: string;
+  /** Undefined if it is a child process of the node. */
+  container?: EngineDeployment;
+}
+
+/** Where a node reaches its engine. */
+export interface EngineLocation extends Pick<EngineSettings, "managed" | "port"> {
+  /** Undefined if this node has no engine of its own: it is a gateway, or the engine is external. */
+  url: string | undefined;
+}
+
+/** A log line of the engine, as the node logs it. */
+export interface EngineLogRecord {
+  level: "debug" | "warn" | "error";
+  message: string;
+}
+
+/** An engine. Each target renders this declaration: as a child process, a Docker container or a container of the pod. */
+export interface EngineSpec<Kind extends string = string> {
+  /** The product, as a DNS label, for example `ollama`. It names the containers. */
+  name: string;
+  /** Its role, for example `model-server`. It names the override key, the child and the port, and appears in messages. */
+  kind: Kind;
+  /** The name of the executable on the PATH. */
+  binary: string;
+  /** How to get the executable, for the error that says it is missing. */
+  installHint: string;
+  /** The port that it listens on in a container. */
+  port: number;
+  /** Its health check: an HTTP path for the node, and a command for container runtimes. */
+  probe: { path: string; command: readonly string[] };
+  /** The volumes that it shares with its node. They exist only if the target deploys the engine. */
+  volumes: readonly VolumeSpec[];
+  /** The paths, as in files, of {@link settings}, of {@link deployment}, and of the option that gets the engine's URL. */
+  options: { settings: string; deployment: string; url: string };
+  settings: (config: NodeConfig) => EngineSettings;
+  deployment: (spec: ClusterSpec) => EngineDeployment;
+  /** The arguments of its executable or image, and its environment. On Kubernetes all members get those of the first. */
+  command: (config: NodeConfig, context: EngineContext) => { args: string[]; env: Record<string, string> };
+  /** Writes the location to the node config, which is how the node learns it on every target. */
+  configure: (config: NodeConfig, location: EngineLocation, spec: ClusterSpec) => NodeConfig;
+  /** Its own checks of a spec whose target deploys it. */
+  validate?: (spec: ClusterSpec) => Problem[];
+  /** Default: every line is a debug record. */
+  parseLog?: (line: string) => EngineLogRecord;
+}
+
+/** The data directory of a node in a container. Its engine sees the shared volumes at the same paths. */
+export const containerDataDirectory = "/var/lib/quorumkit";
+
+/** The path of a volume, in a container by default. */
+export function volumePath({ name }: Pick<VolumeSpec, "name">, dataDirectory = containerDataDirectory): string {
+  return `${dataDirectory}/${name}`;
+}
+
+/** Whether the target deploys the engine as a sidecar of each member. */
+export function isDeployed({ deployment }: Pick<EngineSpec, "deployment">, spec: ClusterSpec): boolean {
+  const { placement } = deployment(spec);
+  return placement === "auto" ? ["compose", "kubernetes"].includes(spec.target.kind) : placement === "beside";
+}
+
+export function engineUrl(port: number, host = "127.0.0.1"): string {
+  return `http://${host}:${port}`;
+}
+
+/** What messages call the engine, for example `model server`. */
+export function engineTitle({ kind }: Pick<EngineSpec, "kind">): string {
+  return kind.replaceAll("-", " ");
+}
+
+/** The environment variable with the path of the executable, for example `QUORUMKIT_OLLAMA`. */
+export function engineVariable({ name }: Pick<EngineSpec, "name">): string {
+  return `QUORUMKIT_${name.toUpperCase().replaceAll("-", "_")}`;
+}
+
+/** An error about an option that keeps the target from deploying the engine. */
+export function engineProblem(
+  { kind }: Pick<EngineSpec, "kind">,
+  path: string,
+  got: unknown,
+  want: string,
+  reason?: string,
+): Problem {
+  const message = `${path} must be ${want}, got ${show(got)}${reason === undefined ? "" : `: ${reason}`}`;
+  return { severity: "error", path, message, got, want, rule: `${kind}s-can-be-made` };
+}

@@ -1,0 +1,103 @@
+/** Ollama, the engine of the inference workload. */
+import type { ClusterSpec } from "../../cluster-spec.ts";
+import { parseDuration } from "../../kit/duration.ts";
+import type { Problem } from "../../kit/problems.ts";
+import type { NodeConfig } from "../../node-config.ts";
+import {
+  type EngineLocation,
+  type EngineLogRecord,
+  engineProblem,
+  type EngineSpec,
+  engineUrl,
+  isDeployed,
+  volumePath,
+  type VolumeSpec,
+} from "../engine.ts";
+
+/** The name of the backend that is the node's own Ollama. */
+export const localBackend = "local";
+
+/** OLLAMA_MODELS. The node reads and writes it too, to copy models between nodes. */
+export const modelsVolume: VolumeSpec = {
+  name: "models",
+  options: { size: "model_servers.requests.storage", keep: "model_servers.keep_models" },
+  claim: ({ modelServers }) => ({ size: modelServers.requests.storage, keep: modelServers.keepModels }),
+};
+
+/** Ollama's default, in milliseconds. */
+const defaultKeepAlive = 300_000;
+
+export const ollama: EngineSpec<"model-server"> = {
+  name: "ollama",
+  kind: "model-server",
+  binary: "ollama",
+  installHint: "Install Ollama (https://ollama.com/download)",
+  port: 11_434,
+  probe: { path: "/api/version", command: ["ollama", "list"] },
+  volumes: [modelsVolume],
+  options: { settings: "inference.model_server", deployment: "model_servers", url: "inference.backends" },
+  settings: ({ inference }) => inference.modelServer,
+  deployment: ({ modelServers }) => modelServers,
+  command: ({ inference }, { host, port, home, dataDirectory, container }) => {
+    const keepAlive = parseDuration(inference.keepAlive);
+    const hidesGpus = container?.gpus?.count === 0 && container.gpus.deviceIds.length === 0;
+    const env = {
+      ...(keepAlive === defaultKeepAlive ? {} : { OLLAMA_KEEP_ALIVE: `${keepAlive}ms` }),
+      ...inference.modelServer.environment,
+      // The image requests all GPUs, and would get them if NVIDIA's runtime is the default.
+      ...(hidesGpus ? { NVIDIA_VISIBLE_DEVICES: "void" } : {}),
+      HOME: home,
+      OLLAMA_HOST: `${host}:${port}`,
+      OLLAMA_MODELS: volumePath(modelsVolume, dataDirectory),
+    };
+    return { args: ["serve"], env };
+  },
+  configure: (config, location, spec) => {
+    const modelServer = { ...config.inference.modelServer, managed: location.managed, port: location.port };
+    return {
+      ...config,
+      inference: { ...config.inference, modelServer, backends: listBackends(config, location, spec) },
+    };
+  },
+  validate,
+  parseLog,
+};
+
+/** If the target deploys Ollama, a member gets it as its first backend, and a gateway has no backends. */
+function listBackends(
+  { node, inference: { backends } }: NodeConfig,
+  { managed, url }: EngineLocation,
+  spec: ClusterSpec,
+): NodeConfig["inference"]["backends"] {
+  const deployed = isDeployed(ollama, spec);
+  if (deployed && node.role === "gateway") return [];
+  if (url === undefined) return backends;
+  const local = backends.find(({ name }) => name === localBackend);
+  if (!deployed) return backends.map((backend) => (backend === local ? { ...backend, url } : backend));
+  const { weight, maxConcurrent } = local ?? { weight: 1, maxConcurrent: 2 };
+  const models = managed ? {} : { modelsDirectory: volumePath(modelsVolume) };
+  return [{ name: localBackend, weight, maxConcurrent, url, ...models }, ...backends.filter((each) => each !== local)];
+}
+
+/** The target overwrites the URL and directory of the local backend, so the spec must not set different ones. */
+function validate({ inference }: ClusterSpec): Problem[] {
+  const own = [engineUrl(ollama.port), engineUrl(inference.modelServer.port)];
+  return inference.backends.flatMap(({ name, url, modelsDirectory }, index) => {
+    if (name !== localBackend || (own.includes(url) && modelsDirectory === undefined)) return [];
+    const path = `inference.backends.${index}.${modelsDirectory === undefined ? "url" : "models_directory"}`;
+    const reason = "local is the model server that the target makes beside the node; give another one another name";
+    return [engineProblem(ollama, path, modelsDirectory ?? url, "left out", reason)];
+  });
+}
+
+/** INFO records are verbose: Ollama writes many at each start and each model load. */
+const levels = { DEBUG: "debug", INFO: "debug", WARN: "warn", ERROR: "error" } as const;
+
+/** Ollama's own records are `time=… level=INFO source=… msg="…"`. Request logs and llama.cpp use other formats. */
+function parseLog(line: string): EngineLogRecord {
+  const name = /\blevel=(DEBUG|INFO|WARN|ERROR)\b/.exec(line)?.[1] as keyof typeof levels | undefined;
+  if (name === undefined)
+    return { level: /^(?:Error|panic|fatal error): /.test(line) ? "error" : "debug", message: line };
+  const [, quoted, bare = ""] = /\bmsg=(?:"((?:[^"\\]|\\.)*)"|(\S+))/.exec(line) ?? [];
+  return { level: levels[name], message: quoted ?? bare };
+}
