@@ -139,7 +139,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
     exitWith: (code) => (exitCode = code),
   };
   try {
-    const program = build(surroundings, colours);
+    const program = buildProgram(surroundings, colours);
     program.commands.forEach((command) => command.hook("preAction", () => void (name = command.name())));
     await program.parseAsync([...args], { from: "user" });
     return exitCode;
@@ -152,7 +152,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
 }
 
 /** What a command is made of is loaded when it runs. */
-function build(surroundings: Surroundings, colours: Terminal["colours"]): Command {
+export function buildProgram(surroundings: Surroundings, colours: Terminal["colours"]): Command {
   const program = new Command("quorumkit")
     .description("Clusters that must not lose data: starts a project for one, checks it, and runs its nodes.")
     .version(version, "-V, --version", "print the version")

@@ -1,0 +1,100 @@
+/** Lists the names that a TypeScript program can reach through the entry points of the package. */
+import { join } from "node:path";
+import ts from "typescript";
+
+const entryPoints = {
+  quorumkit: "components/index.ts",
+  "quorumkit/alerts": "alerts/index.ts",
+  "quorumkit/aws": "components/aws/index.ts",
+  "quorumkit/dashboards": "dashboards/index.ts",
+  "quorumkit/policy": "policy/index.ts",
+  "quorumkit/schema": "schema/index.ts",
+  "@quorumkit/node-runtime": "node-runtime/index.ts",
+};
+
+/** Large SDKs whose types contribute none of our names. Leaving them unresolved saves most of the time. */
+const skippedModules = /^(@aws-sdk|@grafana|@kubernetes|@libp2p|@peculiar|@pulumi\/(aws|docker|kubernetes))/;
+
+function createProgram(root: string): ts.Program {
+  const options = { module: ts.ModuleKind.NodeNext, target: ts.ScriptTarget.ES2024, strict: true, types: [] };
+  const host = ts.createCompilerHost(options);
+  const cache = ts.createModuleResolutionCache(root, (name) => name, options);
+  host.jsDocParsingMode = ts.JSDocParsingMode.ParseForTypeInfo;
+  host.resolveModuleNameLiterals = (literals, file) =>
+    literals.map(({ text }) =>
+      skippedModules.test(text)
+        ? { resolvedModule: undefined }
+        : ts.resolveModuleName(text, file, options, host, cache, undefined, ts.ModuleKind.ESNext),
+    );
+  const files = Object.values(entryPoints).map((file) => join(root, file));
+  return ts.createProgram(files, options, host);
+}
+
+/** Options are left out: they have a list of their own, and would be repeated under every component and function. */
+function isListedMember(member: ts.Symbol): boolean {
+  const declaration = member.declarations?.[0];
+  if (declaration === undefined || /^(#|__)/.test(member.name)) return false;
+  if (/\/(node_modules|generated)\//.test(declaration.getSourceFile().fileName)) return false;
+  const isOption = ts.isObjectLiteralElement(declaration) && declaration.getSourceFile().fileName.includes("/schema/");
+  return !isOption && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Private) === 0;
+}
+
+/** Returns each export and the members of its parameters, results and fields, such as `quorumkit Plan.nodes`. */
+export function listExports(root: string): string[] {
+  const program = createProgram(root);
+  const checker = program.getTypeChecker();
+  const exported = Object.entries(entryPoints).flatMap(([entryPoint, file]) => {
+    const source = program.getSourceFile(join(root, file));
+    const module = source && checker.getSymbolAtLocation(source);
+    if (module === undefined) throw new Error(`entry point ${file} is missing`);
+    return checker.getExportsOfModule(module).map((alias) => ({
+      path: `${entryPoint} ${alias.name}`,
+      symbol: alias.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(alias) : alias,
+    }));
+  });
+  const exportedTypes = new Set(
+    exported.map(({ symbol }) => symbol).filter(({ flags }) => flags & ts.SymbolFlags.Type),
+  );
+  const names: string[] = [];
+
+  function visit(path: string, type: ts.Type, ancestors: readonly ts.Type[]): void {
+    if (ancestors.includes(type) || ancestors.length > 8) return;
+    // An exported type is listed once, under its own name.
+    const owners = [type.aliasSymbol, type.getSymbol()];
+    if (ancestors.length > 0 && owners.some((owner) => owner !== undefined && exportedTypes.has(owner))) return;
+    const descend = (suffix: string, child: ts.Type): void => {
+      visit(path + suffix, child, [...ancestors, type]);
+    };
+    if (type.isUnion()) {
+      for (const variant of type.types) {
+        if (variant.isStringLiteral() && ancestors.length === 0) names.push(`${path}=${variant.value}`);
+        descend("", variant);
+      }
+    }
+    if ((type.flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection)) === 0) return;
+    const isContainer = /^(Array|ReadonlyArray|Promise)$/.test(type.getSymbol()?.name ?? "");
+    const elements = isContainer ? checker.getTypeArguments(type as ts.TypeReference) : (type.aliasTypeArguments ?? []);
+    if (isContainer || type.aliasSymbol?.name === "Output") {
+      for (const element of elements) descend("", element);
+      return;
+    }
+    for (const { type: value } of checker.getIndexInfosOfType(type)) descend(".*", value);
+    for (const signature of [...type.getCallSignatures(), ...type.getConstructSignatures()]) {
+      for (const [index, parameter] of signature.parameters.entries()) {
+        descend(`(${index})`, checker.getTypeOfSymbol(parameter));
+      }
+      descend("()", signature.getReturnType());
+    }
+    for (const member of type.getProperties().filter(isListedMember)) {
+      names.push(`${path}.${member.name}`);
+      descend(`.${member.name}`, checker.getTypeOfSymbol(member));
+    }
+  }
+
+  for (const { path, symbol } of exported) {
+    names.push(path);
+    if (symbol.flags & ts.SymbolFlags.Type) visit(path, checker.getDeclaredTypeOfSymbol(symbol), []);
+    if (symbol.flags & ts.SymbolFlags.Value) visit(path, checker.getTypeOfSymbol(symbol), []);
+  }
+  return names;
+}
