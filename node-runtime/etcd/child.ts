@@ -2,7 +2,7 @@
 import { connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
-import { type ChildProcess, startProcess } from "../common/child-process.ts";
+import { type ChildProcess, startProcess } from "../process/child-process.ts";
 import { EtcdClient, type EtcdTls } from "../store/etcd/client.ts";
 import { readMaterial } from "../tls/material.ts";
 import type { EtcdBinary } from "./binary.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { recordingLog } from "../node/testing/in-process-node.ts";
-import { ProcessOutput } from "../common/child-process.ts";
+import { ProcessOutput } from "../process/child-process.ts";
 import { diagnose, LogRelay } from "./diagnose.ts";
 import { testPlan } from "./testing/managed-etcd.ts";
 

@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 import { z } from "zod";
 import { parseJson } from "../common/calls.ts";
-import { longestLine, type ProcessEnd } from "../common/child-process.ts";
+import { longestLine, type ProcessEnd } from "../process/child-process.ts";
 import { EtcdError, type EtcdErrorCode } from "./errors.ts";
 import type { EtcdPlan } from "./plan.ts";
 

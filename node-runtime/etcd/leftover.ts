@@ -6,7 +6,7 @@ import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "pino";
 import { exists } from "../common/files.ts";
-import { endProcess, notedProcess, noteProcess, type ProcessIdentity } from "../common/process-identity.ts";
+import { endProcess, notedProcess, noteProcess, type ProcessIdentity } from "../process/process-identity.ts";
 import { EtcdError, fileError } from "./errors.ts";
 import type { EtcdPlan } from "./plan.ts";
 

@@ -14,7 +14,7 @@ import { recordingLog } from "../node/testing/in-process-node.ts";
 import { locateEtcd } from "./binary.ts";
 import { recordProcess, stopLeftover } from "./leftover.ts";
 import { startManagedEtcd } from "./managed-etcd.ts";
-import { identify, waitUntilGone } from "../common/process-identity.ts";
+import { identify, waitUntilGone } from "../process/process-identity.ts";
 import { readEtcdTls } from "./child.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { atEnd, startTestEtcd, TestAuthority, testDirectory, testPlan, untilState } from "./testing/managed-etcd.ts";

@@ -7,7 +7,7 @@ import { createServer, isIP } from "node:net";
 import { dirname } from "node:path";
 import { commonHostOf } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import type { PauseLimits } from "../common/child-process.ts";
+import type { PauseLimits } from "../process/child-process.ts";
 import { replaceFile } from "../common/files.ts";
 import { type DirectoryLock, lockDirectory } from "../store/embedded/lock.ts";
 import { readMaterial } from "../tls/material.ts";

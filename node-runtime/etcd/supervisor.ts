@@ -1,7 +1,7 @@
 /** Keeps one etcd running: a loop of start, watch, wait and start again. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
-import { type ChildProcess, type PauseLimits, RestartPauses } from "../common/child-process.ts";
+import { type ChildProcess, type PauseLimits, RestartPauses } from "../process/child-process.ts";
 import type { EtcdBinary } from "./binary.ts";
 import { spawnEtcd, untilServing, untilTakingPart } from "./child.ts";
 import { diagnose, foreignMember, foreignMemberPattern, LogRelay } from "./diagnose.ts";

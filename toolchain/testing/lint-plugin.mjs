@@ -6,7 +6,20 @@ const layers = {
   "": ["schema", "alerts", "dashboards", "node-runtime", "components", "policy", "cli"],
   "components/": ["plan", "resources", "services", "provider", "targets"],
   "node-runtime/": [
-    ...["common", "config", "tls", "metrics", "store", "etcd", "http", "load", "cluster", "p2p", "workloads"],
+    ...[
+      "common",
+      "process",
+      "config",
+      "tls",
+      "metrics",
+      "store",
+      "etcd",
+      "http",
+      "load",
+      "cluster",
+      "p2p",
+      "workloads",
+    ],
     ...["backup", "regions", "fault-tolerance", "recovery", "api", "node", "balancer", "cli"],
   ],
 };

@@ -10,7 +10,7 @@ import { isManagedMember, viewOf } from "../../cluster/formation/view.ts";
 import { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { readPeerTls } from "../../cluster/peer-auth/peer-tls.ts";
 import { PeerSigner } from "../../cluster/peer-auth/signer.ts";
-import { notedProcess } from "../../common/process-identity.ts";
+import { notedProcess } from "../../process/process-identity.ts";
 import { processFile } from "../../etcd/leftover.ts";
 import { lockDirectory, type DirectoryLock } from "../../store/embedded/lock.ts";
 import { BackupError } from "../errors.ts";

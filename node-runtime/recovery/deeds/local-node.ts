@@ -7,7 +7,7 @@ import { holderOf } from "../../backup/restore/guard.ts";
 import { recoveryDirectory } from "../../backup/settings.ts";
 import { formationPath, memberPath } from "../../cluster/formation/records.ts";
 import { exists } from "../../common/files.ts";
-import { identify, type ProcessIdentity, waitUntilGone } from "../../common/process-identity.ts";
+import { identify, type ProcessIdentity, waitUntilGone } from "../../process/process-identity.ts";
 import { lockDirectory } from "../../store/embedded/lock.ts";
 import type { NodeAsker } from "../gather/ask.ts";
 import { removeNode, untilReady } from "./cluster-calls.ts";

@@ -3,7 +3,7 @@ import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { recordingLog, temporaryDirectory } from "../../../node/testing/in-process-node.ts";
-import { ProcessOutput } from "../../../common/child-process.ts";
+import { ProcessOutput } from "../../../process/child-process.ts";
 import { locateOllama, takeLine } from "./child.ts";
 
 test("the config goes before QUORUMKIT_OLLAMA, and that before the PATH", async (t) => {

@@ -1,8 +1,8 @@
 /** One process of the model server: its program, its environment, what it writes, and the processes of its models. */
 import { readdir, readFile } from "node:fs/promises";
 import type { Logger } from "pino";
-import { type ChildProcess, longestLine, startProcess } from "../../../common/child-process.ts";
-import { identify, type ProcessIdentity, signalAndWait } from "../../../common/process-identity.ts";
+import { type ChildProcess, longestLine, startProcess } from "../../../process/child-process.ts";
+import { identify, type ProcessIdentity, signalAndWait } from "../../../process/process-identity.ts";
 import { type Environment, locateProgram } from "../../../common/programs.ts";
 
 /** The node can't run its model server; the message names the option and the fix. */

@@ -4,7 +4,7 @@ import { writeFile } from "node:fs/promises";
 import { test, type TestContext } from "node:test";
 import process from "node:process";
 import { freePorts } from "../../../../test/support/ports.ts";
-import { identify, noteProcess } from "../../../common/process-identity.ts";
+import { identify, noteProcess } from "../../../process/process-identity.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../../node/testing/in-process-node.ts";
 import { inferenceSettings } from "../settings.ts";
 import { ModelServer, type ModelServerPhase, type ModelServerState, stopLeftover } from "./model-server.ts";
