@@ -83,6 +83,7 @@ export class FaultTolerance {
     });
     const usage = new UsageMeter(() => engine()?.pid());
     this.#metrics = faultToleranceMetrics(metrics, {
+      engineNames: sources.engines.map(({ name }) => name),
       enabled: (feature) => this.#settings.features[feature],
       healthScore: () => this.healing.health?.score ?? null,
       successRate: () => this.watches.tracker.successRate,

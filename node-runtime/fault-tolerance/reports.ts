@@ -105,6 +105,7 @@ export class DetectionReports {
 
 /** What the gauges look at, at each scrape. */
 interface FaultToleranceGaugeSources {
+  engineNames: readonly string[];
   enabled: (feature: Feature) => boolean;
   /** Null while it isn't measured. */
   healthScore: () => number | null;
@@ -123,7 +124,9 @@ const refusalReasons: readonly RefusalReason[] = ["budget", "cooldown", "quorum"
 export function faultToleranceMetrics(metrics: Metrics, sources: FaultToleranceGaugeSources) {
   registerGauges(metrics, sources);
   const latency = metrics.histogram(nodeMetrics.healingLatency);
-  for (const { target } of Object.values(actionKinds)) latency.zero({ target });
+  for (const target of [...Object.values(actionKinds).map((kind) => kind.target), ...sources.engineNames]) {
+    latency.zero({ target });
+  }
   const refused = metrics.counter(nodeMetrics.healingRefused);
   for (const reason of refusalReasons) refused.inc({ reason }, 0);
   const retries = metrics.counter(nodeMetrics.retries);

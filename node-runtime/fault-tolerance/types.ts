@@ -14,7 +14,7 @@ import type { HealingMeter } from "../metrics/healing-meter.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import type { P2pView } from "../p2p/view.ts";
 import type { Store } from "../store/store.ts";
-import type { WorkloadHealing } from "../workloads/workload.ts";
+import type { SupervisedEngine } from "../workloads/workload.ts";
 
 /** What is measured of a node. Higher is worse for each of them. */
 export const signalNames = [
@@ -108,7 +108,7 @@ export interface FaultToleranceSources {
   readonly engine: () => Engine | undefined;
   /** Of a lone node too; undefined until the node has joined. */
   readonly cluster: () => Cluster | undefined;
-  readonly workload: () => WorkloadHealing | undefined;
+  readonly engines: readonly SupervisedEngine[];
   /** Milliseconds since the epoch. */
   readonly now: () => number;
 }

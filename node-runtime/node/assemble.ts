@@ -200,7 +200,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     store: () => store.opened,
     engine: () => parts.engine,
     cluster: () => joinedCluster(deps),
-    workload: () => (slot.available ? slot.workload.healing : undefined),
+    engines: slot.available ? (slot.workload.engines ?? []) : [],
   });
 
   const deps: AppDeps = {

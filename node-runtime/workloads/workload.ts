@@ -8,6 +8,7 @@ import type { RequestParts } from "../cluster/peer-auth/signer.ts";
 import type { Quotas } from "../http/access/quotas.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import type { P2pView } from "../p2p/view.ts";
+import type { ProcessSupervisor } from "../process/supervisor.ts";
 import type { Store } from "../store/store.ts";
 
 /** How a workload speaks to the other nodes of the cluster. */
@@ -43,12 +44,14 @@ export interface WorkloadContext {
   term: () => number;
 }
 
-/** What self-healing may do with a workload's servers on this node. */
-export interface WorkloadHealing {
-  /** Milliseconds for which the model server that the node runs has not answered though its process is there; 0: it answers. */
-  modelServerSilence(): number;
-  /** Resolves when it answers again. Undefined where the node runs none. */
-  readonly restartModelServer?: (reason: string, signal: AbortSignal) => Promise<void>;
+/** A workload's engine, as self-healing sees it. */
+export interface SupervisedEngine {
+  /** In snake_case. It names the health check, the `target` label of metrics, and the action `restart-<name>`. */
+  readonly name: string;
+  /** Undefined if something else runs the engine, such as Docker or Kubernetes. */
+  readonly supervisor: Pick<ProcessSupervisor, "state" | "restart"> | undefined;
+  /** Whether the latest health check of the engine failed. */
+  isUnresponsive(): boolean;
 }
 
 /** A workload that runs in the node. */
@@ -64,8 +67,8 @@ export interface Workload {
   stop(): Promise<void>;
   /** Adds the routes of the workload. Called once, before the server listens. */
   routes(app: FastifyInstance): void;
-  /** Absent where there is nothing to heal. */
-  readonly healing?: WorkloadHealing;
+  /** Self-healing restarts an engine that runs but does not respond. */
+  readonly engines?: readonly SupervisedEngine[];
   /** The workload's part of `/api/v1/health/detailed`. */
   health(): Promise<HealthCheck[]>;
   /** What it is doing now, for the status page and `/api/health/operations`, snake_case. */

@@ -9,10 +9,7 @@ import { createInterface } from "node:readline";
 import { test, type TestContext } from "node:test";
 import { identify } from "../../node-runtime/process/process-identity.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
-import {
-  ModelServer,
-  type ModelServerState,
-} from "../../node-runtime/workloads/inference/model-server/model-server.ts";
+import { createModelServer } from "../../node-runtime/workloads/inference/model-server/model-server.ts";
 import { inferenceSettings } from "../../node-runtime/workloads/inference/settings.ts";
 import { provideTinyModel } from "../support/ollama/tiny-model.ts";
 import { freePorts } from "../support/ports.ts";
@@ -150,20 +147,17 @@ async function managed(t: TestContext) {
 
 test("a managed Ollama that is killed comes back by itself, with its models", async (t) => {
   const { directory, url, settings } = await managed(t);
-  const states: ModelServerState[] = [];
-  const server = new ModelServer({
+  const server = createModelServer({
     settings: () => settings,
     dataDirectory: directory,
     environment: process.env,
     log: recordingLog().log,
-    onRestart: () => undefined,
-    onState: (state) => states.push(state),
   });
   t.after(() => server.stop());
   const running = (): Promise<number> =>
     until("it runs", limit, () => {
       const { phase, pid } = server.state;
-      return Promise.resolve(phase === "running" && pid !== null ? pid : undefined);
+      return Promise.resolve(phase === "running" ? pid : undefined);
     });
   await server.start();
   const pid = await running();
@@ -194,10 +188,8 @@ test("a managed Ollama that outlived its node is ended by the next one", async (
   await once(node, "exit");
   assert.notEqual(await identify(pid), undefined);
   const { log, records } = recordingLog();
-  const server = new ModelServer({
+  const server = createModelServer({
     ...{ settings: () => settings, dataDirectory: directory, environment: process.env, log },
-    onRestart: () => undefined,
-    onState: () => undefined,
   });
   t.after(() => server.stop());
   await server.start();

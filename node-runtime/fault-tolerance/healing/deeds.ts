@@ -4,8 +4,8 @@ import { runInNewContext } from "node:vm";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { EngineCare } from "../../cluster/engine-care.ts";
 import type { Store } from "../../store/store.ts";
-import type { WorkloadHealing } from "../../workloads/workload.ts";
-import type { ActionName, Candidate } from "./types.ts";
+import type { SupervisedEngine } from "../../workloads/workload.ts";
+import { type BuiltInAction, type Candidate, isBuiltIn, restartAction } from "./types.ts";
 
 let collect: (() => void) | undefined;
 
@@ -29,7 +29,7 @@ interface DeedSources {
   cluster: () => Cluster | undefined;
   care: () => EngineCare | undefined;
   p2p: { restart: (signal: AbortSignal) => Promise<void> };
-  workload: () => WorkloadHealing | undefined;
+  engines: readonly SupervisedEngine[];
 }
 
 export type Deed = (candidate: Candidate, signal: AbortSignal) => Promise<string>;
@@ -44,7 +44,16 @@ export class Deeds {
     this.#sources = sources;
   }
 
-  readonly all: Readonly<Record<ActionName, Deed>> = {
+  readonly run: Deed = async (candidate, signal) => {
+    const { action, reason } = candidate;
+    if (isBuiltIn(action)) return this.#builtIn[action](candidate, signal);
+    const engine = this.#sources.engines.find(({ name }) => restartAction(name) === action);
+    if (engine?.supervisor === undefined) throw new Error("this node does not run the engine");
+    await engine.supervisor.restart(reason, signal);
+    return `the ${engine.name.replaceAll("_", " ")} answers again`;
+  };
+
+  readonly #builtIn: Readonly<Record<BuiltInAction, Deed>> = {
     "restart-etcd": async ({ reason }, signal) => {
       await this.#care().restart(reason, signal);
       return "etcd answers again";
@@ -52,12 +61,6 @@ export class Deeds {
     "restart-p2p": async (_candidate, signal) => {
       await this.#sources.p2p.restart(signal);
       return "the worker of peer-to-peer runs again";
-    },
-    "restart-model-server": async ({ reason }, signal) => {
-      const restart = this.#sources.workload()?.restartModelServer;
-      if (restart === undefined) throw new Error("this node runs no model server");
-      await restart(reason, signal);
-      return "the model server answers again";
     },
     "reclaim-space": (_candidate, signal) =>
       this.#care().reclaimSpace(signal, () => {

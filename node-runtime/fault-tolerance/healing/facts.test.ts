@@ -17,7 +17,7 @@ test("commits that waited for a store that was away are no trouble once it is ba
     loop: { delay: { meanMilliseconds: 0, maximumMilliseconds: 0 } },
     samples: () => [],
     detection: () => ({ predictions: [], suspicions: [] }) as never,
-    workload: () => undefined,
+    engines: [],
     now: () => 0,
   });
   const look = async (commits: number, milliseconds: number) => {

@@ -6,7 +6,7 @@ import type { LoopDelay } from "../../common/event-loop.ts";
 import { within } from "../../common/phases.ts";
 import type { P2pView } from "../../p2p/view.ts";
 import type { Store, StoreStatus } from "../../store/store.ts";
-import type { WorkloadHealing } from "../../workloads/workload.ts";
+import type { SupervisedEngine } from "../../workloads/workload.ts";
 import { type DetectionView, type SignalName, signalNames, type SignalSample } from "../types.ts";
 import type { CheckName, CheckScore, HealthFacts, HealthScore, PartState } from "./types.ts";
 
@@ -22,7 +22,7 @@ interface FactSources {
   /** Oldest first. */
   samples: () => readonly SignalSample[];
   detection: () => DetectionView;
-  workload: () => WorkloadHealing | undefined;
+  engines: readonly SupervisedEngine[];
   now: () => number;
 }
 
@@ -33,7 +33,7 @@ const recentSamples = 3;
 /** Nothing of it rejects: what can't be read isn't known. */
 export class FactsReader {
   readonly #sources: FactSources;
-  #p2pSilentSince: number | undefined;
+  readonly #silentSince = new Map<string, number>();
   /** Bytes in use of the database at the look before. */
   #inUse = Infinity;
   /** Commits up to the look before, and the mean time of its latest. */
@@ -44,7 +44,7 @@ export class FactsReader {
   }
 
   async read(): Promise<HealthFacts> {
-    const { nodeId, care, cluster, call, loop, detection, workload, now } = this.#sources;
+    const { nodeId, care, cluster, call, loop, detection, engines, now } = this.#sources;
     const own = care();
     const engine = own?.look() ?? { state: "ended" };
     const [{ storeProblem, commitMilliseconds }, p2p, database] = await Promise.all([
@@ -54,14 +54,18 @@ export class FactsReader {
     ]);
     const view = detection();
     const voters = call()?.reports.filter(({ member }) => !member.learner) ?? [];
-    const silence = workload()?.modelServerSilence() ?? 0;
     return {
       at: now(),
       storeProblem,
       commitMilliseconds,
       engine: engine.state === "ended" ? { state: "rests" } : engine,
       p2p,
-      modelServer: silence > 0 ? { state: "silent", milliseconds: silence } : { state: "answers" },
+      engines: Object.fromEntries(
+        engines.map((each) => [
+          each.name,
+          this.#track(each.name, each.supervisor?.state.serving === true, each.isUnresponsive()),
+        ]),
+      ),
       loop: loop.delay,
       signals: latestOf(this.#sources.samples().slice(-recentSamples)),
       noSpace: own?.noSpace === true,
@@ -102,16 +106,18 @@ export class FactsReader {
   /** A worker that runs listens somewhere; one that hangs can't say where. */
   async #p2p(): Promise<PartState> {
     const status = await this.#sources.p2p.status().catch(() => undefined);
-    if (status?.worker?.phase !== "running") {
-      this.#p2pSilentSince = undefined;
-      return { state: "rests" };
+    return this.#track("p2p", status?.worker?.phase === "running", status?.listening.length === 0);
+  }
+
+  /** Measures how long a running component has been unresponsive. */
+  #track(name: string, running: boolean, unresponsive: boolean): PartState {
+    const since = this.#silentSince.get(name) ?? performance.now();
+    if (!running || !unresponsive) {
+      this.#silentSince.delete(name);
+      return { state: running ? "answers" : "rests" };
     }
-    if (status.listening.length > 0) {
-      this.#p2pSilentSince = undefined;
-      return { state: "answers" };
-    }
-    this.#p2pSilentSince ??= performance.now();
-    return { state: "silent", milliseconds: performance.now() - this.#p2pSilentSince };
+    this.#silentSince.set(name, since);
+    return { state: "silent", milliseconds: performance.now() - since };
   }
 
   async #database(care: EngineCare | undefined): Promise<Pick<HealthFacts, "reclaimable" | "hollow">> {
@@ -178,7 +184,7 @@ export function healthScore(facts: HealthFacts): HealthScore {
     storeCheck(facts),
     partCheck("engine", "its etcd", facts.engine),
     partCheck("p2p", "the worker of peer-to-peer", facts.p2p),
-    partCheck("model_server", "its model server", facts.modelServer),
+    ...Object.entries(facts.engines).map(([name, part]) => partCheck(name, `its ${name.replaceAll("_", " ")}`, part)),
     worse(
       measured(
         "event_loop",
@@ -225,7 +231,7 @@ function quotaCheck({ signals, noSpace }: HealthFacts): CheckScore {
   );
 }
 
-function partCheck(name: CheckName, what: string, part: PartState): CheckScore {
+function partCheck(name: string, what: string, part: PartState): CheckScore {
   if (part.state !== "silent" || part.milliseconds < stuckMilliseconds) return well(name);
   return { name, score: 0, overLimit: true, reason: `${what} runs and has not answered for ${ms(part.milliseconds)}` };
 }
@@ -257,7 +263,7 @@ function worse(left: CheckScore, right: CheckScore): CheckScore {
   return { ...(right.score < left.score ? right : left), overLimit };
 }
 
-function well(name: CheckName): CheckScore {
+function well(name: string): CheckScore {
   return { name, score: 1, overLimit: false, reason: null };
 }
 

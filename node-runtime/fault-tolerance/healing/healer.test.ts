@@ -7,7 +7,7 @@ import { Metrics } from "../../metrics/metrics.ts";
 import { DisruptionBudget, type BudgetStore } from "../../cluster/disruption-budget.ts";
 import type { Deed } from "./deeds.ts";
 import { Healer } from "./healer.ts";
-import { actionKinds, type ActionName, type Candidate, type HealingResult } from "./types.ts";
+import { type ActionName, type Candidate, type HealingResult } from "./types.ts";
 
 const limits = { recoveryTimeout: 30_000, healingInterval: 60_000 };
 const never = new AbortController().signal;
@@ -58,15 +58,10 @@ function setUp(options: { calls?: RollCall[]; deed?: Deed; store?: BudgetStore |
   const metrics = new Metrics("test_");
   const healer = new Healer({
     nodeId: "node-1",
-    deeds: Object.fromEntries(
-      (Object.keys(actionKinds) as ActionName[]).map((name) => [
-        name,
-        (each: Candidate, signal: AbortSignal) => {
-          done.push(name);
-          return deed(each, signal);
-        },
-      ]),
-    ) as Record<ActionName, Deed>,
+    run: (each, signal) => {
+      done.push(each.action);
+      return deed(each, signal);
+    },
     budget: new DisruptionBudget({ nodeId: "node-1", now: () => 0 }),
     rollCall: () => Promise.resolve(calls.length > 1 ? (calls.shift() as RollCall) : (calls[0] as RollCall)),
     budgetStore: () => (store === undefined ? undefined : { store, close: () => undefined }),

@@ -12,11 +12,11 @@ import {
 import type { RollCall } from "../../cluster/membership/roll-call.ts";
 import type { HealingMeter, HealingSign } from "../../metrics/healing-meter.ts";
 import type { Deed } from "./deeds.ts";
-import { actionKinds, type ActionName, type Candidate, type HealingResult, type RefusalReason } from "./types.ts";
+import { getActionKind, type ActionName, type Candidate, type HealingResult, type RefusalReason } from "./types.ts";
 
 interface HealerOptions {
   readonly nodeId: string;
-  readonly deeds: Readonly<Record<ActionName, Deed>>;
+  readonly run: Deed;
   readonly budget: DisruptionBudget;
   /** Asks all members. @throws where nobody can be asked */
   readonly rollCall: () => Promise<RollCall>;
@@ -76,7 +76,7 @@ export class Healer {
 
   async #attempt(candidate: Candidate, limits: HealerLimits, stop: AbortSignal): Promise<HealingResult | undefined> {
     const { meter, onRefused, onResult, now } = this.#options;
-    const { target, strategy, disruptive } = actionKinds[candidate.action];
+    const { target, strategy, disruptive } = getActionKind(candidate.action);
     const signal = AbortSignal.any([stop, AbortSignal.timeout(limits.recoveryTimeout)]);
     let hold: { release: () => Promise<void> } | undefined;
     try {
@@ -97,7 +97,7 @@ export class Healer {
     try {
       record?.failed();
       record?.started();
-      const detail = await orAborted(this.#options.deeds[candidate.action](candidate, signal), signal);
+      const detail = await orAborted(this.#options.run(candidate, signal), signal);
       record?.serves();
       ended = result("succeeded", detail);
     } catch (error) {
@@ -115,7 +115,7 @@ export class Healer {
     signal: AbortSignal,
   ): Promise<{ release: () => Promise<void> } | undefined> {
     const { budget, rollCall, budgetStore } = this.#options;
-    const { target } = actionKinds[candidate.action];
+    const { target } = getActionKind(candidate.action);
     const call = await orAborted(rollCall(), signal);
     this.#requireTrouble(candidate, call);
     // Nobody else could be disrupted at the same time, and nobody could decide on it either.
@@ -169,7 +169,7 @@ export class Healer {
   #requireQuorum({ action, cause }: Candidate, call: RollCall): void {
     // The only voter can never be spared, and copying the little that is in use is a short pause.
     if (cause === "hollow" && call.quorum.voters === 1) return;
-    const nodeId = actionKinds[action].costs === "member" ? this.#options.nodeId : null;
+    const nodeId = getActionKind(action).costs === "member" ? this.#options.nodeId : null;
     const permit = quorumPermits(call, nodeId);
     if (!permit.permitted) throw new RefusedError("quorum", permit.reason);
   }
@@ -238,9 +238,9 @@ export class SupervisedHealing {
     const action = actions[sign.target];
     // What self-healing does itself it tells itself.
     const running = healer.running?.candidate.action;
-    if (action === undefined || (running !== undefined && actionKinds[running].target === sign.target)) return;
+    if (action === undefined || (running !== undefined && getActionKind(running).target === sign.target)) return;
     const begun = this.#begun.get(sign.target);
-    const { target, strategy } = actionKinds[action];
+    const { target, strategy } = getActionKind(action);
     const result = { at: now(), action, target, strategy, reason: `${sign.target} had ended` } as const;
     if (sign.kind === "success") {
       this.#begun.delete(sign.target);

@@ -4,7 +4,7 @@ import { readNodeConfig } from "@quorumkit/schema";
 import { faultToleranceSettings } from "../settings.ts";
 import type { Healer } from "./healer.ts";
 import { Healing } from "./healing.ts";
-import { actionKinds, type Candidate, type HealingResult, type HealthFacts } from "./types.ts";
+import { getActionKind, type Candidate, type HealingResult, type HealthFacts } from "./types.ts";
 
 const { value: config } = readNodeConfig({ system: "coordinator", node: { id: "node-1" } });
 const silent: HealthFacts = {
@@ -12,7 +12,7 @@ const silent: HealthFacts = {
   storeProblem: null,
   engine: { state: "silent", milliseconds: 6_000 },
   p2p: { state: "rests" },
-  modelServer: { state: "answers" },
+  engines: {},
   loop: { meanMilliseconds: 0, maximumMilliseconds: 0 },
   commitMilliseconds: null,
   signals: {},
@@ -39,7 +39,7 @@ function setUp(outcome: "succeeded" | "failed" | "refused") {
         healing.refused(candidate, "quorum", "the others are gone");
         return Promise.resolve(undefined);
       }
-      const { target, strategy } = actionKinds[candidate.action];
+      const { target, strategy } = getActionKind(candidate.action);
       const common = { at: now, action: candidate.action, target, strategy, reason: candidate.reason };
       return Promise.resolve<HealingResult>({ ...common, outcome, detail: "", milliseconds: 5 });
     },

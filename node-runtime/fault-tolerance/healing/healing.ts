@@ -9,10 +9,9 @@ import { Deeds } from "./deeds.ts";
 import { FactsReader, healthScore } from "./facts.ts";
 import { Healer, SupervisedHealing } from "./healer.ts";
 import {
-  actionKinds,
+  getActionKind,
   type Candidate,
   type HealingResult,
-  type HealingTarget,
   type HealthFacts,
   type HealthScore,
   type PlanRefusal,
@@ -45,7 +44,7 @@ const shownResults = 20;
 export class Healing {
   readonly outcomes = new Outcomes();
   readonly #options: HealingOptions;
-  readonly #history = new Map<HealingTarget, TargetHistory>();
+  readonly #history = new Map<string, TargetHistory>();
   /** Refusals that were logged, by action and reason: said once, not at every look. */
   #saidRefused = new Set<string>();
   readonly #refused = new Map<RefusalReason, number>();
@@ -146,7 +145,7 @@ export class Healing {
     const limits = { recoveryTimeout, healingInterval: healing.interval };
     const result = await healer.attempt(candidate, limits, this.#stop.signal);
     if (result === undefined || this.#stop.signal.aborted) return;
-    const { target } = actionKinds[candidate.action];
+    const { target } = getActionKind(candidate.action);
     const succeeded = result.outcome === "succeeded";
     const failures = succeeded ? 0 : (this.#history.get(target)?.failures ?? 0) + 1;
     this.#history.set(target, { endedAt: elapsed(), failures });
@@ -176,13 +175,13 @@ interface HealingWays {
 
 /** Makes the parts of self-healing and joins them. */
 export function makeHealing(sources: FaultToleranceSources, ways: HealingWays): HealingParts {
-  const { nodeId, store, cluster, engine, workload, p2p, loop, meter, now, restartP2p } = sources;
+  const { nodeId, store, cluster, engine, engines, p2p, loop, meter, now, restartP2p } = sources;
   const { detection, settings, log, onRefused, onResult } = ways;
   const care = () => engine()?.care;
-  const deeds = new Deeds({ store, cluster, workload, care, p2p: { restart: restartP2p } });
+  const deeds = new Deeds({ store, cluster, engines, care, p2p: { restart: restartP2p } });
   const budget = new DisruptionBudget({ nodeId, now });
   const healer = new Healer({
-    ...{ nodeId, deeds: deeds.all, budget, meter, log, now, onResult },
+    ...{ nodeId, run: deeds.run, budget, meter, log, now, onResult },
     rollCall: () => cluster()?.rollCall() ?? Promise.reject(new Error("the node has not joined its cluster yet")),
     budgetStore: () => budgetStore(sources),
     onRefused: (candidate, reason, detail) => {
@@ -191,7 +190,7 @@ export function makeHealing(sources: FaultToleranceSources, ways: HealingWays): 
   });
   const healing = new Healing({
     facts: new FactsReader({
-      ...{ nodeId, store, care, p2p, loop, now, workload },
+      ...{ nodeId, store, care, p2p, loop, now, engines },
       call: () => engine()?.cluster?.latestCall,
       cluster: () => engine()?.cluster,
       samples: () => detection().collector.samples(),

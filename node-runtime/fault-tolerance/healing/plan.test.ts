@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { strategies, type Strategy } from "../settings.ts";
 import type { Prediction } from "../types.ts";
-import { actionKinds, type ActionName, type Candidate, type HealingTarget, type HealthFacts } from "./types.ts";
+import { actionKinds, getActionKind, type ActionName, type Candidate, type HealthFacts } from "./types.ts";
 import { candidatesFor, planHealing, type PlanInput, type TargetHistory } from "./plan.ts";
 import { healthScore } from "./facts.ts";
 
@@ -12,7 +12,7 @@ const calm: HealthFacts = {
   storeProblem: null,
   engine: { state: "answers" },
   p2p: { state: "answers" },
-  modelServer: { state: "answers" },
+  engines: {},
   loop: { meanMilliseconds: 1, maximumMilliseconds: 10 },
   commitMilliseconds: 5,
   signals: {},
@@ -47,7 +47,9 @@ test("each trouble has its remedy", () => {
   assert.deepEqual(actionsOf({ engine: { state: "silent", milliseconds: 6_000 } }), ["restart-etcd"]);
   assert.deepEqual(actionsOf({ engine: { state: "silent", milliseconds: 4_000 } }), []);
   assert.deepEqual(actionsOf({ p2p: { state: "silent", milliseconds: 6_000 } }), ["restart-p2p"]);
-  assert.deepEqual(actionsOf({ modelServer: { state: "silent", milliseconds: 6_000 } }), ["restart-model-server"]);
+  assert.deepEqual(actionsOf({ engines: { model_server: { state: "silent", milliseconds: 6_000 } } }), [
+    "restart-model-server",
+  ]);
   assert.deepEqual(actionsOf({ noSpace: true }), ["reclaim-space"]);
   assert.deepEqual(actionsOf({ noSpace: true, leads: false }), []);
   const stalled = { loop: { meanMilliseconds: 10, maximumMilliseconds: 4_500 } };
@@ -65,7 +67,7 @@ test("what all nodes may suffer from at once takes nothing out of service", () =
   };
   assert.deepEqual(actionsOf({ ...busy, leads: false }), ["collect-garbage"]);
   const stopping: ActionName[] = ["restart-etcd", "restart-model-server", "defragment"];
-  assert.ok(stopping.every((action) => actionKinds[action].disruptive));
+  assert.ok(stopping.every((action) => getActionKind(action).disruptive));
 });
 
 test("a database that is mostly empty is written anew, without any other trouble", () => {
@@ -114,7 +116,7 @@ test("a target that was tried three times in vain rests for recovery_timeout", (
 
 test("a disruption that helped only for a while is not repeated before recovery_timeout is over", () => {
   const planned = (action: ActionName, since: number) => {
-    const { target } = actionKinds[action];
+    const { target } = getActionKind(action);
     const history = new Map([[target, { endedAt: input.now - since, failures: 0 }]]);
     return planHealing({ ...input, candidates: [candidate(action)], history });
   };
@@ -142,7 +144,7 @@ test("whatever is due: one attempt at most, none that is switched off or too soo
   );
   fc.assert(
     fc.property(candidates, history, switches, (due, past, on) => {
-      const known = new Map(Object.entries(past)) as Map<HealingTarget, TargetHistory>;
+      const known = new Map(Object.entries(past)) as Map<string, TargetHistory>;
       const { attempt, refused } = planHealing({
         ...input,
         candidates: due,
@@ -150,7 +152,7 @@ test("whatever is due: one attempt at most, none that is switched off or too soo
         settings: { ...settings, strategies: on },
       });
       const ok = ({ action }: Candidate): boolean => {
-        const { target, strategy, disruptive } = actionKinds[action];
+        const { target, strategy, disruptive } = getActionKind(action);
         const tried = known.get(target);
         const since = tried === undefined ? Infinity : input.now - tried.endedAt;
         const often = tried?.failures === 0 ? disruptive : (tried?.failures ?? 0) >= 3;

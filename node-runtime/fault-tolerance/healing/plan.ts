@@ -2,17 +2,17 @@
 import type { Strategy } from "../settings.ts";
 import type { SignalName } from "../types.ts";
 import {
-  actionKinds,
+  getActionKind,
   type ActionName,
   type Candidate,
   type CheckName,
   type CheckScore,
   type HealingPlan,
-  type HealingTarget,
   type HealthFacts,
   type HealthScore,
   type PlanRefusal,
   type Refusal,
+  restartAction,
 } from "./types.ts";
 
 interface PlanSettings {
@@ -38,7 +38,7 @@ export interface PlanInput {
   /** The most pressing first. */
   readonly candidates: readonly Candidate[];
   readonly settings: PlanSettings;
-  readonly history: ReadonlyMap<HealingTarget, TargetHistory>;
+  readonly history: ReadonlyMap<string, TargetHistory>;
   /** Chance that an action helps, as far as that was learned. */
   readonly rate: (action: Candidate["action"]) => number;
   readonly now: number;
@@ -56,7 +56,7 @@ export function planHealing({ candidates, settings, history, rate, now }: PlanIn
     (left, right) =>
       left.score - right.score ||
       rate(right.action) - rate(left.action) ||
-      Number(actionKinds[left.action].disruptive) - Number(actionKinds[right.action].disruptive),
+      Number(getActionKind(left.action).disruptive) - Number(getActionKind(right.action).disruptive),
   );
   return { attempt, refused };
 }
@@ -67,7 +67,7 @@ function refusalOf(
   history: PlanInput["history"],
   now: number,
 ): PlanRefusal | undefined {
-  const { target, strategy, disruptive } = actionKinds[action];
+  const { target, strategy, disruptive } = getActionKind(action);
   if (!strategies[strategy]) return "switched-off";
   const known = history.get(target);
   if (known === undefined) return undefined;
@@ -91,7 +91,6 @@ const remedies: Readonly<Record<CheckName, readonly ActionName[]>> = {
   store: [],
   engine: ["restart-etcd"],
   p2p: ["restart-p2p"],
-  model_server: ["restart-model-server"],
   // Requests for models go by how soon each server answers: taking one away would help nobody while all nodes are busy.
   event_loop: ["move-leadership"],
   commits: ["move-leadership"],
@@ -120,7 +119,8 @@ export function candidatesFor(facts: HealthFacts, health: HealthScore, settings:
   const found: Candidate[] = health.checks.flatMap((check) => {
     const cause = check.score < threshold ? "health" : proactive && check.overLimit ? "limit" : undefined;
     if (cause === undefined) return [];
-    return remedies[check.name].map((action) => ({ action, cause, score: check.score, reason: reasonOf(check) }));
+    const actions = check.name in facts.engines ? [restartAction(check.name)] : remedies[check.name as CheckName];
+    return actions.map((action) => ({ action, cause, score: check.score, reason: reasonOf(check) }));
   });
   if (predictive) {
     for (const { signal, confidence, reason } of facts.predictions) {

@@ -8,7 +8,6 @@ export type CheckName =
   | "store"
   | "engine"
   | "p2p"
-  | "model_server"
   | "event_loop"
   | "commits"
   | "memory"
@@ -18,7 +17,8 @@ export type CheckName =
   | "suspicions";
 
 export interface CheckScore {
-  readonly name: CheckName;
+  /** A `CheckName`, or the name of an engine of the workload. */
+  readonly name: string;
   /** 1 is well. */
   readonly score: number;
   /** Over its soft limit: enable_proactive acts on it before it hurts. */
@@ -49,7 +49,8 @@ export interface HealthFacts {
   readonly storeProblem: { readonly code: string; readonly message: string } | null | undefined;
   readonly engine: PartState;
   readonly p2p: PartState;
-  readonly modelServer: PartState;
+  /** The engines of the workload, by name. */
+  readonly engines: Readonly<Record<string, PartState>>;
   readonly loop: LoopDelay;
   /** Mean time of the latest commits, in ms, where they stay slow; null where there were none. */
   readonly commitMilliseconds: number | null;
@@ -83,8 +84,6 @@ interface ActionKind {
 export const actionKinds = {
   "restart-etcd": { target: "etcd", strategy: "service_restart", disruptive: true, costs: "member" },
   "restart-p2p": { target: "p2p", strategy: "service_restart", disruptive: false, costs: "nothing" },
-  // One at a time: what keeps one from answering may hold up all.
-  "restart-model-server": { target: "model_server", strategy: "service_restart", disruptive: true, costs: "nothing" },
   // While the alarm is up nothing can be written, the budget neither: the leader alone does it, member by member.
   "reclaim-space": { target: "space", strategy: "resource_reallocation", disruptive: false, costs: "nothing" },
   compact: { target: "history", strategy: "resource_reallocation", disruptive: false, costs: "nothing" },
@@ -93,9 +92,24 @@ export const actionKinds = {
   "move-leadership": { target: "leadership", strategy: "load_redistribution", disruptive: true, costs: "nothing" },
   "fail-over": { target: "leadership", strategy: "failover", disruptive: true, costs: "nothing" },
 } as const satisfies Record<string, ActionKind>;
-export type ActionName = keyof typeof actionKinds;
-/** The part that is healed, a label of metrics. */
-export type HealingTarget = (typeof actionKinds)[ActionName]["target"];
+export type BuiltInAction = keyof typeof actionKinds;
+export type ActionName = BuiltInAction | `restart-${string}`;
+
+/** The action that restarts an engine of the workload. */
+export function restartAction(engine: string): ActionName {
+  return `restart-${engine.replaceAll("_", "-")}`;
+}
+
+export function isBuiltIn(action: ActionName): action is BuiltInAction {
+  return action in actionKinds;
+}
+
+export function getActionKind(action: ActionName): ActionKind {
+  if (isBuiltIn(action)) return actionKinds[action];
+  const target = action.slice("restart-".length).replaceAll("-", "_");
+  // Engines restart one at a time, because the cause may affect all of them.
+  return { target, strategy: "service_restart", disruptive: true, costs: "nothing" };
+}
 
 /** Something that could be done now. */
 export interface Candidate {
@@ -125,7 +139,7 @@ export interface HealingPlan {
 export interface HealingResult {
   readonly at: number;
   readonly action: ActionName;
-  readonly target: HealingTarget;
+  readonly target: string;
   readonly strategy: Strategy;
   readonly outcome: "succeeded" | "failed" | "refused";
   readonly reason: string;

@@ -1,10 +1,7 @@
 /** What is checked of the workload, and what it is doing. */
 import type { HealthCheck } from "../../common/health-check.ts";
-import type { WorkloadHealing } from "../workload.ts";
+import type { ProcessState } from "../../process/supervisor.ts";
 import type { RecentFigures } from "./figures.ts";
-import type { LiveFleet } from "./fleet/fleet.ts";
-import type { ModelServer, ModelServerState } from "./model-server/model-server.ts";
-import { managedName } from "./settings.ts";
 import type { Backend, Fleet, Scheduler } from "./types.ts";
 
 export interface HealthParts {
@@ -14,7 +11,7 @@ export interface HealthParts {
   queueLimit: () => number;
   figures: () => RecentFigures;
   /** Undefined where the node runs none. */
-  modelServer: () => ModelServerState | undefined;
+  modelServer: () => ProcessState | undefined;
 }
 
 /** Share of the queue limit from which on the queue is degraded. */
@@ -70,27 +67,11 @@ export function describeInference({ fleet, scheduler, figures, modelServer }: He
       requests_per_second: requestsPerSecond,
       tokens_per_second: tokensPerSecond,
       models: fleet.models().length,
-      ...(server === undefined ? {} : { model_server: server }),
+      ...(server === undefined ? {} : { model_server: describeProcess(server) }),
     },
   };
 }
 
-/** What self-healing may do with the model servers of this node. */
-export function healingOf(
-  nodeId: string,
-  fleet: Pick<LiveFleet, "find">,
-  modelServer: ModelServer | undefined,
-): WorkloadHealing {
-  let silentSince: number | undefined;
-  return {
-    modelServerSilence: () => {
-      const silent =
-        modelServer?.state.phase === "running" && fleet.find(`${nodeId}/${managedName}`)?.healthy === false;
-      silentSince = silent ? (silentSince ?? performance.now()) : undefined;
-      return silentSince === undefined ? 0 : performance.now() - silentSince;
-    },
-    ...(modelServer === undefined
-      ? {}
-      : { restartModelServer: (reason, signal) => modelServer.restart(reason, signal) }),
-  };
+function describeProcess({ phase, pid, reason }: ProcessState): Record<string, unknown> {
+  return { phase, pid: pid ?? null, reason: phase === "backing-off" ? (reason?.message ?? null) : null };
 }

@@ -6,16 +6,16 @@ import type { Workload, WorkloadContext } from "../workload.ts";
 import { registerInferenceApi } from "./api/index.ts";
 import { jsonFetcher } from "./fleet/ask.ts";
 import { ClusterFleet } from "./fleet/fleet.ts";
-import { checkInference, describeInference, healingOf, type HealthParts } from "./health.ts";
+import { checkInference, describeInference, type HealthParts } from "./health.ts";
 import { InferenceMetrics, registerServerMetrics } from "./metrics.ts";
-import { ModelServer } from "./model-server/model-server.ts";
+import { createModelServer } from "./model-server/model-server.ts";
 import { createModelKeeping } from "./models/index.ts";
 import { knock } from "./proxy/attempt.ts";
 import { BackendClient } from "./proxy/backend-client.ts";
 import { Figures, followRequests } from "./figures.ts";
 import { inferenceRoutes } from "./routes.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
-import { inferenceSettings, nodeUrlOf } from "./settings.ts";
+import { inferenceSettings, managedName, nodeUrlOf } from "./settings.ts";
 
 export function createInferenceWorkload(context: WorkloadContext): Workload {
   const { nodeId, config, store, metrics, log, peers, quotas, now, p2p } = context;
@@ -41,15 +41,12 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   });
   const restarted = registerServerMetrics(metrics);
   const modelServer = settings().modelServer.managed
-    ? new ModelServer({
-        ...{ settings, dataDirectory, log },
-        environment: process.env,
-        onRestart: restarted,
-        onState: ({ phase }) => {
-          if (phase === "running") void fleet.refresh("local");
-        },
-      })
+    ? createModelServer({ settings, dataDirectory, log, environment: process.env })
     : undefined;
+  modelServer?.subscribe(({ phase }, previous) => {
+    if (phase === "starting" && previous.phase === "backing-off") restarted();
+    if (phase === "running") void fleet.refresh("local");
+  });
   let unsubscribe: (() => void) | undefined;
   const health: HealthParts = {
     ...{ nodeId, fleet, scheduler },
@@ -87,7 +84,13 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
         remember: (model) => keeping.remember(model),
       });
     },
-    healing: healingOf(nodeId, fleet, modelServer),
+    engines: [
+      {
+        name: "model_server",
+        supervisor: modelServer,
+        isUnresponsive: () => fleet.find(`${nodeId}/${managedName}`)?.healthy === false,
+      },
+    ],
     health: () => Promise.resolve(checkInference(health)),
     activity: () => Promise.resolve(describeInference(health)),
   };

@@ -1,10 +1,10 @@
 /** A process that runs a managed model server and nothing else, to be killed: `DATA_DIRECTORY PORT BINARY`. Writes the pid. */
 import process from "node:process";
 import { recordingLog } from "../../../node-runtime/node/testing/in-process-node.ts";
-import { ModelServer } from "../../../node-runtime/workloads/inference/model-server/model-server.ts";
+import { createModelServer } from "../../../node-runtime/workloads/inference/model-server/model-server.ts";
 
 const [dataDirectory = "", port = "", binary = ""] = process.argv.slice(2);
-const server = new ModelServer({
+const server = createModelServer({
   settings: () => ({
     modelServer: { managed: true, binary, port: Number(port), startTimeout: 60_000, environment: {} },
     keepAlive: 300_000,
@@ -12,9 +12,8 @@ const server = new ModelServer({
   dataDirectory,
   environment: process.env,
   log: recordingLog().log,
-  onRestart: () => undefined,
-  onState: ({ phase, pid }) => {
-    if (phase === "running") process.stdout.write(`${pid}\n`);
-  },
+});
+server.subscribe(({ phase, pid }) => {
+  if (phase === "running") process.stdout.write(`${pid}\n`);
 });
 await server.start();

@@ -1,13 +1,14 @@
 /** The supervision of a model server, with a program that behaves as Ollama does. */
 import assert from "node:assert/strict";
-import { writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { test, type TestContext } from "node:test";
 import process from "node:process";
 import { freePorts } from "../../../../test/support/ports.ts";
-import { identify, noteProcess } from "../../../process/process-identity.ts";
+import { identify } from "../../../process/process-identity.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../../node/testing/in-process-node.ts";
 import { inferenceSettings } from "../settings.ts";
-import { ModelServer, type ModelServerPhase, type ModelServerState, stopLeftover } from "./model-server.ts";
+import type { ProcessState } from "../../../process/supervisor.ts";
+import { createModelServer } from "./model-server.ts";
 import { writeFakeOllama } from "./testing/fake-ollama.ts";
 
 interface Options {
@@ -15,38 +16,37 @@ interface Options {
   startTimeout?: string;
   environment?: Record<string, string | undefined>;
   binary?: string;
+  port?: number;
+  backoff?: { first: number; most: number };
+  directory?: string;
 }
 
 async function prepare(t: TestContext, { variables = {}, startTimeout = "5m", ...rest }: Options = {}) {
-  const directory = await temporaryDirectory(t);
+  const directory = rest.directory ?? (await temporaryDirectory(t));
   const binary = rest.binary ?? (await writeFakeOllama(directory));
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = rest.port === undefined ? await freePorts(1) : [rest.port];
   const server = { managed: true, port, binary, start_timeout: startTimeout, environment: variables };
   const backends = [{ name: "local", url: `http://127.0.0.1:${port}` }];
   const inference = { model_server: server, backends, keep_alive: "7m" };
   const config = testConfig(directory, { system: "ollamamax", inference });
-  const states: ModelServerState[] = [];
+  const states: ProcessState[] = [];
   const listeners = new Set<() => void>();
   const { log, records } = recordingLog();
-  let restarts = 0;
-  const modelServer = new ModelServer({
+  const modelServer = createModelServer({
     settings: () => inferenceSettings(config),
     dataDirectory: directory,
     environment: { PATH: process.env["PATH"], TZ: "UTC", SECRET: "secret", ...rest.environment },
     log,
-    onRestart: () => {
-      restarts += 1;
-    },
-    onState: (state) => {
-      states.push(state);
-      for (const listener of listeners) listener();
-    },
-    backoff: { first: 10, most: 50 },
+    backoff: rest.backoff ?? { first: 10, most: 50 },
     stopMilliseconds: 500,
+  });
+  modelServer.subscribe((state) => {
+    states.push(state);
+    for (const listener of listeners) listener();
   });
   t.after(() => modelServer.stop());
   /** Resolves with the next state of this phase; each is given once. */
-  const become = (phase: ModelServerPhase): Promise<ModelServerState> =>
+  const become = (phase: ProcessState["phase"]): Promise<ProcessState> =>
     new Promise((resolve) => {
       const look = (): void => {
         const position = states.findIndex((state) => state.phase === phase);
@@ -58,7 +58,7 @@ async function prepare(t: TestContext, { variables = {}, startTimeout = "5m", ..
       listeners.add(look);
       look();
     });
-  return { modelServer, become, port, directory, records, restarts: () => restarts };
+  return { modelServer, become, port, directory, records };
 }
 
 test("it runs with what the config says, and nothing else of the node's environment", async (t) => {
@@ -85,18 +85,18 @@ test("it runs with what the config says, and nothing else of the node's environm
 });
 
 test("killed, it comes back, and the processes of its models go with it", async (t) => {
-  const { modelServer, become, port, restarts } = await prepare(t);
+  const { modelServer, become, port } = await prepare(t);
   await modelServer.start();
   const { pid } = await become("running");
-  assert.ok(pid !== null);
+  assert.ok(pid !== undefined);
   const model = Number(await (await fetch(`http://127.0.0.1:${port}/load`)).text());
   process.kill(pid, "SIGKILL");
   const { reason } = await become("backing-off");
-  assert.match(reason ?? "", /signal SIGKILL/);
+  assert.match(reason?.message ?? "", /signal SIGKILL/);
   assert.equal(await identify(model), undefined);
   const again = await become("running");
   assert.notEqual(again.pid, pid);
-  assert.equal(restarts(), 1);
+  assert.equal(modelServer.restarts, 1);
   await modelServer.stop();
   assert.equal(await identify(again.pid ?? 0), undefined);
   assert.equal(modelServer.state.phase, "stopped");
@@ -105,7 +105,7 @@ test("killed, it comes back, and the processes of its models go with it", async 
 test("one that crashes is started again and again, and its last words are said", async (t) => {
   const { modelServer, become, records } = await prepare(t, { variables: { OLLAMA_TEST: "crash" } });
   await modelServer.start();
-  assert.equal((await become("backing-off")).reason, "it ended with code 3: Error: it is broken");
+  assert.equal((await become("backing-off")).reason?.message, "it ended with code 3: Error: it is broken");
   await become("backing-off");
   assert.ok(records.some(({ msg }) => msg === "model server: Error: it is broken"));
 });
@@ -113,9 +113,11 @@ test("one that crashes is started again and again, and its last words are said",
 test("one that doesn't answer in time is ended", async (t) => {
   const { modelServer, become } = await prepare(t, { variables: { OLLAMA_TEST: "silent" }, startTimeout: "1s" });
   await modelServer.start();
+  await become("starting");
   const { pid } = await become("starting");
+  assert.ok(pid !== undefined);
   const { reason } = await become("backing-off");
-  assert.match(reason ?? "", /did not answer within 1000 ms \(inference\.model_server\.start_timeout\)/);
+  assert.match(reason?.message ?? "", /did not answer within 1000 ms \(inference\.model_server\.start_timeout\)/);
   assert.equal(await identify(pid ?? 0), undefined);
 });
 
@@ -132,25 +134,20 @@ test("a port in use is said with the option that sets it", async (t) => {
   const first = await prepare(t);
   await first.modelServer.start();
   await first.become("running");
-  const second = await prepare(t);
-  const modelServer = new ModelServer({
-    settings: () => {
-      const settings = inferenceSettings(testConfig(second.directory, { system: "ollamamax" }));
-      const binary = `${second.directory}/ollama`;
-      return { ...settings, modelServer: { ...settings.modelServer, managed: true, binary, port: first.port } };
-    },
-    dataDirectory: second.directory,
-    environment: { PATH: process.env["PATH"] },
-    log: recordingLog().log,
-    onRestart: () => undefined,
-    onState: (state) => {
-      if (state.phase === "backing-off") said.resolve(state.reason);
-    },
-  });
-  const said = Promise.withResolvers<string | null>();
-  t.after(() => modelServer.stop());
+  const second = await prepare(t, { port: first.port });
+  await second.modelServer.start();
+  const { reason } = await second.become("backing-off");
+  assert.match(reason?.message ?? "", new RegExp(`port ${first.port} is in use; .*inference.model_server.port`));
+});
+
+test("a second start spawns nothing, and concurrent restarts replace the process once", async (t) => {
+  const { modelServer, become } = await prepare(t);
   await modelServer.start();
-  assert.match((await said.promise) ?? "", new RegExp(`port ${first.port} is in use; .*inference.model_server.port`));
+  await modelServer.start();
+  const { pid } = await become("running");
+  await Promise.all([modelServer.restart("it hangs"), modelServer.restart("it still hangs")]);
+  assert.equal(await identify(pid ?? 0), undefined);
+  assert.deepEqual([modelServer.state.phase, modelServer.restarts], ["running", 1]);
 });
 
 test("without the program the start fails with the fix", async (t) => {
@@ -162,25 +159,28 @@ test("without the program the start fails with the fix", async (t) => {
 });
 
 test("a process that has got the number of a noted one is left alone", async (t) => {
-  const directory = await temporaryDirectory(t);
+  const { modelServer, become, directory, records } = await prepare(t);
   const note = { pid: process.ppid, started_at: "long ago", binary: "/x" };
-  await writeFile(`${directory}/server.pid`, JSON.stringify(note));
-  const { log, records } = recordingLog();
-  await stopLeftover(directory, log, 100);
+  await mkdir(`${directory}/model-server`);
+  await writeFile(`${directory}/model-server/server.pid`, JSON.stringify(note));
+  await modelServer.start();
+  await become("running");
   assert.notEqual(await identify(process.ppid), undefined);
-  assert.deepEqual(records, []);
+  assert.ok(!records.some(({ msg }) => String(msg).includes("of an earlier run")));
 });
 
 test("what outlived a killed node is ended before another one starts", async (t) => {
-  const first = await prepare(t);
+  // The first supervisor stands in for the killed node, so it must not restart its process.
+  const first = await prepare(t, { backoff: { first: 600_000, most: 600_000 } });
   await first.modelServer.start();
   const { pid } = await first.become("running");
-  assert.ok(pid !== null);
+  assert.ok(pid !== undefined);
   const model = Number(await (await fetch(`http://127.0.0.1:${first.port}/load`)).text());
   // As if the node had been killed: the note is there, and another node takes over the directory.
-  const directory = `${first.directory}/model-server`;
-  await noteProcess(`${directory}/server.pid`, pid, `${first.directory}/ollama`);
-  await stopLeftover(directory, recordingLog().log, 5_000);
+  const { directory } = first;
+  const second = await prepare(t, { directory, binary: `${directory}/ollama` });
+  await second.modelServer.start();
+  await second.become("running");
   // One that has ended and that nobody has asked about yet has no command line any more.
   for (const ended of [pid, model]) assert.deepEqual((await identify(ended))?.command ?? [], []);
 });
