@@ -9,11 +9,11 @@ import { type Cipher, noCipher } from "../../node-runtime/backup/repository/ciph
 import { toBlocks } from "../../node-runtime/backup/repository/lines.ts";
 import { BackupError, type BackupErrorCode } from "../../node-runtime/backup/errors.ts";
 import { only, writeContent } from "../../node-runtime/backup/repository/content.ts";
-import { FolderPlace } from "../../node-runtime/backup/repository/folder.ts";
+import { FolderPlace } from "../../node-runtime/storage/filesystem-store.ts";
 import { readKey } from "../../node-runtime/backup/repository/key.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { encodeRecord, objectNames } from "../../node-runtime/backup/repository/record.ts";
-import type { RepositorySettings } from "../../node-runtime/backup/repository/place.ts";
+import type { RepositorySettings } from "../../node-runtime/storage/object-store.ts";
 import { sumOf } from "../../node-runtime/backup/repository/state-digest.ts";
 import {
   deltaOf,

@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { BackupError } from "../../node-runtime/backup/errors.ts";
 import { gather } from "../../node-runtime/backup/repository/content.ts";
-import { FolderPlace } from "../../node-runtime/backup/repository/folder.ts";
+import { FolderPlace } from "../../node-runtime/storage/filesystem-store.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import { PatientPlace } from "../../node-runtime/backup/repository/patience.ts";
+import { PatientPlace } from "../../node-runtime/storage/timeout-store.ts";
 import {
   allEntries,
   folderSettings,

@@ -8,14 +8,14 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { ListMultipartUploadsCommand, PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
-import { openBucket } from "../../node-runtime/backup/repository/bucket.ts";
+import { openBucket } from "../../node-runtime/storage/s3/s3-store.ts";
 import { checkPlace } from "../../node-runtime/backup/repository/check.ts";
 import { isEncrypted } from "../../node-runtime/backup/repository/cipher.ts";
 import { only } from "../../node-runtime/backup/repository/content.ts";
 import type { BackupError } from "../../node-runtime/backup/errors.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import { PatientPlace } from "../../node-runtime/backup/repository/patience.ts";
-import type { RepositorySettings } from "../../node-runtime/backup/repository/place.ts";
+import { PatientPlace } from "../../node-runtime/storage/timeout-store.ts";
+import type { RepositorySettings } from "../../node-runtime/storage/object-store.ts";
 import {
   allEntries,
   deltaOf,

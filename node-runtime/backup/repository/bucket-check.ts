@@ -2,10 +2,10 @@
 import { randomBytes } from "node:crypto";
 import { DeleteObjectCommand, HeadObjectCommand } from "@aws-sdk/client-s3";
 import { BackupError } from "../errors.ts";
-import { type BucketPlace, partBytes } from "./bucket.ts";
-import type { BucketClient } from "./bucket-client.ts";
-import { download, readFrom } from "./bucket-download.ts";
-import { listVersions } from "./bucket-versions.ts";
+import { type BucketPlace, partBytes } from "../../storage/s3/s3-store.ts";
+import type { BucketClient } from "../../storage/s3/client.ts";
+import { download, readFrom } from "../../storage/s3/download.ts";
+import { listVersions } from "../../storage/s3/versions.ts";
 import { gather, only } from "./content.ts";
 
 export interface BucketFindings {

@@ -7,8 +7,8 @@ import { exists } from "../../common/files.ts";
 import { BackupError } from "../errors.ts";
 import { gather, only } from "./content.ts";
 import { openPlace } from "./open.ts";
-import { PatientPlace } from "./patience.ts";
-import type { Place, RepositorySettings } from "./place.ts";
+import { PatientPlace } from "../../storage/timeout-store.ts";
+import type { Place, RepositorySettings } from "../../storage/object-store.ts";
 
 const folder = "check";
 /** Small, because a bucket with object lock retains every version. */
@@ -50,7 +50,7 @@ export async function checkPlace(
 /** @param bucket the same location as `place`, without the timeout wrapper */
 async function checkS3(place: Place, bucket: Place, name: string): Promise<PlaceCheck> {
   // Loaded on demand, like the SDK that they import.
-  const { BucketPlace } = await import("./bucket.ts");
+  const { BucketPlace } = await import("../../storage/s3/s3-store.ts");
   const { checkBucket, removeVersions } = await import("./bucket-check.ts");
   assert(bucket instanceof BucketPlace);
   const { warnings, versioned } = await withCleanup(place, name, async () => {

@@ -4,7 +4,7 @@ import { BackupError } from "../errors.ts";
 import type { BackupRecord } from "../types.ts";
 import { gunzip, gzip } from "./cipher.ts";
 import { toLines } from "./lines.ts";
-import type { Source } from "./place.ts";
+import type { Source } from "../../storage/object-store.ts";
 import { spooled } from "./spool.ts";
 import { objectNames } from "./record.ts";
 

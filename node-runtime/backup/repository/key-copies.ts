@@ -2,7 +2,7 @@
 import { BackupError } from "../errors.ts";
 import { gather, only } from "./content.ts";
 import { inThread, isUnfitting } from "./password.ts";
-import type { Identity, Place } from "./place.ts";
+import type { Identity, Place } from "../../storage/object-store.ts";
 
 const folder = "keys";
 const mostBytes = 64 * 1024;

@@ -5,7 +5,7 @@ import { type Cipher, cipherOf, newKey } from "./cipher.ts";
 import { gather, only } from "./content.ts";
 import { keyHolders } from "./key-copies.ts";
 import { inThread, isUnfitting } from "./password.ts";
-import type { Place } from "./place.ts";
+import type { Place } from "../../storage/object-store.ts";
 
 export const keyName = "key";
 const passwordsFolder = "passwords";

@@ -5,11 +5,11 @@ import type { BackupRepository } from "../types.ts";
 import { cipherOf, isEncrypted, noCipher } from "./cipher.ts";
 import { gather } from "./content.ts";
 import { deletionAdvice } from "./deletions.ts";
-import { FolderPlace } from "./folder.ts";
+import { FolderPlace } from "../../storage/filesystem-store.ts";
 import { createKey, keyName, readKeyText, rekey, storePassword } from "./key.ts";
 import { keyHolders, readCopy, writeCopies } from "./key-copies.ts";
-import { PatientPlace } from "./patience.ts";
-import type { Place, RepositorySettings } from "./place.ts";
+import { PatientPlace } from "../../storage/timeout-store.ts";
+import type { Place, RepositorySettings } from "../../storage/object-store.ts";
 import { PlacedRepository } from "./repository.ts";
 import { onOneDisk } from "./room.ts";
 import { removeSpooled } from "./spool.ts";
@@ -107,7 +107,7 @@ export async function openPlace(
     throw new BackupError("backup-config", "backup.storage.type s3 needs backup.storage.bucket: name the bucket");
   }
   // Only who uses it pays for the memory of the SDK.
-  const { openBucket } = await import("./bucket.ts");
+  const { openBucket } = await import("../../storage/s3/s3-store.ts");
   return openBucket({ ...storage, bucket: storage.bucket }, prefix, { followRedirect: !create, versionsAt });
 }
 

@@ -3,7 +3,7 @@ import { BackupError, type BackupErrorCode } from "../errors.ts";
 import type { BackupListing, BackupProblem, BackupRecord } from "../types.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { gather, only } from "./content.ts";
-import type { Place, Source, StoredObject } from "./place.ts";
+import type { Place, Source, StoredObject } from "../../storage/object-store.ts";
 import { decodeRecord, mostRecordBytes, objectNames, parseRecordId } from "./record.ts";
 
 /** Records that are read at the same time. */

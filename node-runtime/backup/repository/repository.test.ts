@@ -7,7 +7,7 @@ import { temporaryFolder } from "../../../test/support/temporary.ts";
 import { BackupError } from "../errors.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { gather, only } from "./content.ts";
-import { FolderPlace } from "./folder.ts";
+import { FolderPlace } from "../../storage/filesystem-store.ts";
 import { openRepository } from "./open.ts";
 import { PlacedRepository } from "./repository.ts";
 import { sumOf } from "./state-digest.ts";

@@ -18,7 +18,7 @@ import type {
 import { checkStored, gather, only, writeContent } from "./content.ts";
 import { encodeEntry, toBlocks } from "./lines.ts";
 import { readCoverage, readOwner, writeCoverage, writeOwner } from "./notes.ts";
-import type { Source } from "./place.ts";
+import type { Source } from "../../storage/object-store.ts";
 import { readChanges, readPoint } from "./point.ts";
 import { RecordReader } from "./record-reader.ts";
 import { encodeRecord, mostRecordBytes, newRecordId, objectNames } from "./record.ts";

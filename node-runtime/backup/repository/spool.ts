@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { BackupError } from "../errors.ts";
-import { readBlocks } from "./folder.ts";
+import { readBlocks } from "../../storage/filesystem-store.ts";
 import { Room } from "./room.ts";
 
 const prefix = "backup-on-its-way-";

@@ -1,7 +1,7 @@
 /** What can be told about a backup location without its key. */
 import { openPlace } from "./open.ts";
-import { PatientPlace } from "./patience.ts";
-import type { RepositorySettings } from "./place.ts";
+import { PatientPlace } from "../../storage/timeout-store.ts";
+import type { RepositorySettings } from "../../storage/object-store.ts";
 import { parseRecordId } from "./record.ts";
 
 export interface LocationSurvey {

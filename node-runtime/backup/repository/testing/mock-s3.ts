@@ -7,7 +7,7 @@ import { buffer } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { openPlace, openRepository } from "../open.ts";
 import type { BackupRepository } from "../../types.ts";
-import type { BackupStorage, Place, RepositorySettings } from "../place.ts";
+import type { BackupStorage, Place, RepositorySettings } from "../../../storage/object-store.ts";
 
 export interface S3Request {
   readonly method: string;

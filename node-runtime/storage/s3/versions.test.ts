@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
-import { openRepository } from "./open.ts";
-import { MockS3, sendError } from "./testing/mock-s3.ts";
-import { folderSettings } from "./testing/fixtures.ts";
+import { openRepository } from "../../backup/repository/open.ts";
+import { MockS3, sendError } from "../../backup/repository/testing/mock-s3.ts";
+import { folderSettings } from "../../backup/repository/testing/fixtures.ts";
 
 const at = (second: number): Date => new Date(Date.UTC(2026, 0, 1, 0, 0, second));
 

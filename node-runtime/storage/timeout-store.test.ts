@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import { BackupError } from "../errors.ts";
-import { only } from "./content.ts";
-import { PatientPlace } from "./patience.ts";
-import type { Place } from "./place.ts";
+import { BackupError } from "../backup/errors.ts";
+import { only } from "../backup/repository/content.ts";
+import { PatientPlace } from "./timeout-store.ts";
+import type { Place } from "./object-store.ts";
 
 const minute = 60_000;
 

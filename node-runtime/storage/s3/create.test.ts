@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkPlace } from "./check.ts";
-import { MockS3, sendError } from "./testing/mock-s3.ts";
-import { imageOf, testMaker } from "./testing/fixtures.ts";
+import { checkPlace } from "../../backup/repository/check.ts";
+import { MockS3, sendError } from "../../backup/repository/testing/mock-s3.ts";
+import { imageOf, testMaker } from "../../backup/repository/testing/fixtures.ts";
 
 const services = {
   supports: () => undefined,

@@ -9,13 +9,13 @@ import {
   PutObjectCommand,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { bodyOf, BucketClient, type BucketStorage } from "./bucket-client.ts";
-import { createConditionally, createWithLock, supportsConditionalWrites } from "./bucket-create.ts";
-import { download } from "./bucket-download.ts";
-import { factsOf } from "./bucket-errors.ts";
-import { BucketSnapshot, listVersions, storedObject } from "./bucket-versions.ts";
-import { inParts } from "./content.ts";
-import type { ObjectVersion, Place, StoredObject } from "./place.ts";
+import { bodyOf, BucketClient, type BucketStorage } from "./client.ts";
+import { createConditionally, createWithLock, supportsConditionalWrites } from "./create.ts";
+import { download } from "./download.ts";
+import { factsOf } from "./errors.ts";
+import { BucketSnapshot, listVersions, storedObject } from "./versions.ts";
+import { inParts } from "../../backup/repository/content.ts";
+import type { ObjectVersion, Place, StoredObject } from "../object-store.ts";
 
 /** S3 takes 10,000 parts of at least 5 MiB: objects of up to 80 GB. Two of them are in memory at most. */
 export const partBytes = 8 * 1024 * 1024;

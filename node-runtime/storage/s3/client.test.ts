@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { BackupStorage } from "./place.ts";
-import { MockS3, sendError } from "./testing/mock-s3.ts";
+import type { BackupStorage } from "../object-store.ts";
+import { MockS3, sendError } from "../../backup/repository/testing/mock-s3.ts";
 
 test("the session token comes from the same source as the access key", async (t) => {
   const s3 = await MockS3.start(t);

@@ -3,9 +3,9 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { PutObjectCommand } from "@aws-sdk/client-s3";
 import { ExponentialBackoff, handleWhen, retry } from "cockatiel";
-import { BackupError } from "../errors.ts";
-import { bodyOf, type BucketClient } from "./bucket-client.ts";
-import { factsOf, isPreconditionFailed } from "./bucket-errors.ts";
+import { BackupError } from "../../backup/errors.ts";
+import { bodyOf, type BucketClient } from "./client.ts";
+import { factsOf, isPreconditionFailed } from "./errors.ts";
 
 /** Longer than one upload can take with all of its retries. */
 const lockMinutes = 10;

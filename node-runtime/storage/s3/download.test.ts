@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { describe, test, type TestContext } from "node:test";
-import { etagOf, MockS3, type S3Request, sendError } from "./testing/mock-s3.ts";
+import { etagOf, MockS3, type S3Request, sendError } from "../../backup/repository/testing/mock-s3.ts";
 
 const name = "full/x.data";
 const content = randomBytes(10_000);

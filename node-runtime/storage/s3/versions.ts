@@ -1,9 +1,9 @@
 /** The version history of a versioned bucket, and a read-only view of the bucket at an earlier time. */
 import { ListObjectVersionsCommand, type ListObjectVersionsCommandOutput } from "@aws-sdk/client-s3";
-import { BackupError } from "../errors.ts";
-import type { BucketClient } from "./bucket-client.ts";
-import { download } from "./bucket-download.ts";
-import type { ObjectVersion, Place, StoredObject } from "./place.ts";
+import { BackupError } from "../../backup/errors.ts";
+import type { BucketClient } from "./client.ts";
+import { download } from "./download.ts";
+import type { ObjectVersion, Place, StoredObject } from "../object-store.ts";
 
 const archiveClasses: ReadonlySet<string | undefined> = new Set(["GLACIER", "DEEP_ARCHIVE"]);
 

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
-import { openBucket } from "./bucket.ts";
-import { only } from "./content.ts";
-import type { Place } from "./place.ts";
+import { openBucket } from "./s3-store.ts";
+import { only } from "../../backup/repository/content.ts";
+import type { Place } from "../object-store.ts";
 
 /** A service that takes an object, or answers with a status, a code and a message. */
 async function bucketAt(

@@ -1,6 +1,6 @@
 /** Where objects lie: a folder or a bucket. Names are relative to the repository, with `/`. */
 import type { NodeConfig } from "@quorumkit/schema";
-import type { Cipher } from "./cipher.ts";
+import type { Cipher } from "../backup/repository/cipher.ts";
 
 export interface StoredObject {
   readonly name: string;

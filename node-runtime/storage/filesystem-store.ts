@@ -3,9 +3,9 @@ import { randomBytes } from "node:crypto";
 import type { Stats } from "node:fs";
 import { constants, link, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { BackupError, type BackupErrorCode } from "../errors.ts";
-import type { Place, StoredObject } from "./place.ts";
-import { Room } from "./room.ts";
+import { BackupError, type BackupErrorCode } from "../backup/errors.ts";
+import type { Place, StoredObject } from "./object-store.ts";
+import { Room } from "../backup/repository/room.ts";
 
 /** What a file system refuses, in one sentence that says what to do. */
 const known: Readonly<Record<string, readonly [BackupErrorCode, string]>> = {

@@ -1,8 +1,8 @@
 /** The S3 client of one bucket and prefix: its credentials, region, timeouts and error translation. */
 import { createHash } from "node:crypto";
 import { DeleteObjectCommand, paginateListObjectsV2, S3Client, type _Object } from "@aws-sdk/client-s3";
-import { bucketError, bucketRegionOf, isMissing } from "./bucket-errors.ts";
-import type { BackupStorage } from "./place.ts";
+import { bucketError, bucketRegionOf, isMissing } from "./errors.ts";
+import type { BackupStorage } from "../object-store.ts";
 
 type CredentialOptions = Pick<BackupStorage, "accessKeyId" | "secretAccessKey" | "sessionToken">;
 

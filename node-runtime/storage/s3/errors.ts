@@ -1,5 +1,5 @@
 /** What S3 services refuse, for people. */
-import { BackupError, type BackupErrorCode } from "../errors.ts";
+import { BackupError, type BackupErrorCode } from "../../backup/errors.ts";
 
 /** What an S3 service refuses, in one sentence that says what to do. */
 type Answer = readonly [BackupErrorCode, string];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bucketError } from "./bucket-errors.ts";
-import { folderError } from "./folder.ts";
+import { bucketError } from "./s3/errors.ts";
+import { folderError } from "./filesystem-store.ts";
 
 /** An error as the AWS SDK throws it. */
 function answer(name: string, status: number, message = name): Error {

@@ -1,6 +1,6 @@
 /** Ends what hangs: where nothing has moved between a node and a place for a while, what was asked of the place fails. */
-import { BackupError } from "../errors.ts";
-import type { ObjectVersion, Place, StoredObject } from "./place.ts";
+import { BackupError } from "../backup/errors.ts";
+import type { ObjectVersion, Place, StoredObject } from "./object-store.ts";
 
 /** Longer than a bucket's own limits take with all attempts, and than a slow disk takes for what lies in memory. */
 const silenceMilliseconds = 300_000;

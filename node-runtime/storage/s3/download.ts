@@ -1,9 +1,9 @@
 /** Downloads an object, and resumes if the connection drops. The SDK stops retrying once the body is streaming. */
 import { setTimeout as delay } from "node:timers/promises";
 import { GetObjectCommand, type GetObjectCommandOutput } from "@aws-sdk/client-s3";
-import { BackupError } from "../errors.ts";
-import type { BucketClient } from "./bucket-client.ts";
-import { bucketError, isMissing, isPreconditionFailed } from "./bucket-errors.ts";
+import { BackupError } from "../../backup/errors.ts";
+import type { BucketClient } from "./client.ts";
+import { bucketError, isMissing, isPreconditionFailed } from "./errors.ts";
 
 /** Consecutive retries that receive no new bytes. Progress resets the count, so that large objects can finish. */
 const maxRetries = 4;
