@@ -7,7 +7,7 @@ import type { LiveConfig } from "../config/live-config.ts";
 import type { Store } from "../store/store.ts";
 import { Checkpoints } from "./making/checkpoints.ts";
 import { type DrillResult, type LatestBackup, readLatestBackup, recordDrill } from "./latest.ts";
-import type { RepositorySettings } from "../storage/object-store.ts";
+import type { RepositorySettings } from "./repository/location.ts";
 import type { LocationSurvey } from "./repository/survey.ts";
 import { type BackupOperation, Failures } from "./making/failures.ts";
 import { BackupKeeper } from "./making/keeper.ts";

@@ -4,7 +4,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { keep, keptPath, readKept } from "../cluster/hand-over/shared-secret.ts";
 import { readBackupPassword } from "./repository/password.ts";
-import { storageDefaults, type RepositorySettings } from "../storage/object-store.ts";
+import { storageDefaults, type RepositorySettings } from "./repository/location.ts";
 
 /** @throws BackupError `backup-config` without a password that can be read, where one is needed */
 export async function backupSettings(config: NodeConfig): Promise<RepositorySettings> {

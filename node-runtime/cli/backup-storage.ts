@@ -3,7 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { recordFields } from "../backup/repository/record.ts";
 import { checkPlace } from "../backup/repository/check.ts";
 import { readBackupPassword } from "../backup/repository/password.ts";
-import { storageDefaults } from "../storage/object-store.ts";
+import { storageDefaults } from "../backup/repository/location.ts";
 import { type BackupsCommand, describeStored } from "./backups.ts";
 import { configOfNode } from "./node-client.ts";
 import { count, type Output, printResult } from "./output.ts";

@@ -1,7 +1,7 @@
 /** `check-bootstrap`: what a node with this config would find if it started without data. Previews run it. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { timelineConflict } from "../backup/making/admission.ts";
-import { storageDefaults } from "../storage/object-store.ts";
+import { storageDefaults } from "../backup/repository/location.ts";
 import { surveyLocation } from "../backup/repository/survey.ts";
 import { planBootstrap } from "../backup/restore/bootstrap.ts";
 import { namesOf } from "../backup/restore/restore-data.ts";

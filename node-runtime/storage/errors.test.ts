@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bucketError } from "./s3/errors.ts";
-import { folderError } from "./filesystem-store.ts";
+import { filesystemError } from "./filesystem-store.ts";
+import { backupStoreOwner } from "../backup/repository/location.ts";
+import { BackupError } from "../backup/errors.ts";
+
+const store = { owner: backupStoreOwner, description: "s3://backups/orders" };
 
 /** An error as the AWS SDK throws it. */
 function answer(name: string, status: number, message = name): Error {
@@ -24,7 +28,8 @@ test("what a file system refuses is told with what to do", () => {
     ["ESTALE", "backup-storage-unavailable", /check that it is mounted/],
   ] as const;
   for (const [code, expected, sentence] of told) {
-    const error = folderError("/mnt/backups", "writing full/x.data", failure(code));
+    const error = filesystemError(backupStoreOwner, "/mnt/backups", "writing full/x.data", failure(code));
+    assert.ok(error instanceof BackupError);
     assert.equal(error.code, expected);
     assert.match(error.message, sentence);
     assert.match(error.message, new RegExp(`^the backup folder /mnt/backups .* \\(writing full/x\\.data: ${code}\\)$`));
@@ -51,7 +56,8 @@ test("what an S3 service refuses is told with what to do", () => {
     [failure("ENOTFOUND"), "backup-storage-unavailable", /can't be reached/],
   ] as const;
   for (const [cause, expected, sentence] of told) {
-    const error = bucketError("s3://backups/orders", "writing full/x.data", cause);
+    const error = bucketError(store, "writing full/x.data", cause);
+    assert.ok(error instanceof BackupError);
     assert.equal(error.code, expected, cause.name);
     assert.match(error.message, sentence);
     assert.match(error.message, /^the bucket of s3:\/\/backups\/orders .* \(writing full\/x\.data/);
@@ -71,14 +77,14 @@ test("a service that refuses checksums, or asks for them, leads to the option", 
     [answer("BadDigest", 400, "The CRC32 checksum did not match"), true, /failed \(BadDigest/],
   ] as const;
   for (const [cause, sent, sentence] of told) {
-    assert.match(bucketError("s3://backups/orders", "writing full/x.data", cause, sent).message, sentence);
+    assert.match(bucketError(store, "writing full/x.data", cause, sent).message, sentence);
   }
 });
 
 test("a refusal names the right that is missing", () => {
   const refused = answer("AccessDenied", 403);
   const rightFor = (deed: string): string | undefined =>
-    /needs (.*): AccessDenied\)$/.exec(bucketError("s3://backups/orders", deed, refused).message)?.[1];
+    /needs (.*): AccessDenied\)$/.exec(bucketError(store, deed, refused).message)?.[1];
   assert.equal(rightFor("reading key"), "s3:GetObject");
   assert.equal(rightFor("removing full/x.data"), "s3:DeleteObject");
   assert.equal(rightFor("ending uploads to full"), "s3:ListBucketMultipartUploads and s3:AbortMultipartUpload");

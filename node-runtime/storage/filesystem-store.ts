@@ -1,60 +1,61 @@
-/** A repository in a folder of the file system. */
+/** An object store in a directory. */
 import { randomBytes } from "node:crypto";
 import type { Stats } from "node:fs";
 import { constants, link, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { BackupError, type BackupErrorCode } from "../backup/errors.ts";
-import type { Place, StoredObject } from "./object-store.ts";
-import { Room } from "../backup/repository/room.ts";
+import type { FailureKind, ObjectStore, StoredObject, StoreOwner } from "./object-store.ts";
 
-/** What a file system refuses, in one sentence that says what to do. */
-const known: Readonly<Record<string, readonly [BackupErrorCode, string]>> = {
-  ENOSPC: ["backup-storage-full", "has no room left: free some, or shorten backup.retention"],
-  EDQUOT: ["backup-storage-full", "is over its quota: raise it, or shorten backup.retention"],
-  EFBIG: ["backup-storage-full", "takes no file this large: raise the limit of the file system or of the process"],
-  EACCES: ["backup-permission", "may not be used by this user: give it to the user that the node runs as"],
-  EPERM: ["backup-permission", "may not be used by this user: give it to the user that the node runs as"],
-  EROFS: ["backup-permission", "is read-only: mount it writable, or name another backup.storage.path"],
-  ENOTDIR: ["backup-config", "is not a folder: name another backup.storage.path"],
-  ENAMETOOLONG: ["backup-config", "has too long a name: shorten backup.storage.path or backup.storage.prefix"],
-};
-
-/** @param place path of the repository @param deed what was being done, e.g. `writing full/x.data` */
-export function folderError(place: string, deed: string, error: unknown): BackupError {
-  if (error instanceof BackupError) return error;
-  const code = error instanceof Error && "code" in error ? String(error.code) : "";
-  const [kind, advice] = known[code] ?? [
-    "backup-storage-unavailable" as const,
-    `failed (${code || String(error)}): check that it is mounted and its disk is sound`,
-  ];
-  return new BackupError(kind, `the backup folder ${place} ${advice} (${deed}${code ? `: ${code}` : ""})`, {
-    cause: error,
-  });
+function knownErrors({ options, freeSpaceAdvice }: StoreOwner): Record<string, readonly [FailureKind, string]> {
+  return {
+    ENOSPC: ["storage-full", `has no room left: free some, or ${freeSpaceAdvice}`],
+    EDQUOT: ["storage-full", `is over its quota: raise it, or ${freeSpaceAdvice}`],
+    EFBIG: ["storage-full", "takes no file this large: raise the limit of the file system or of the process"],
+    EACCES: ["permission", "may not be used by this user: give it to the user that the node runs as"],
+    EPERM: ["permission", "may not be used by this user: give it to the user that the node runs as"],
+    EROFS: ["permission", `is read-only: mount it writable, or name another ${options}.path`],
+    ENOTDIR: ["config", `is not a folder: name another ${options}.path`],
+    ENAMETOOLONG: ["config", `has too long a name: shorten ${options}.path or ${options}.prefix`],
+  };
 }
 
-function codeOf(error: unknown): string | undefined {
+/** Translates an error into one of the owner's, with advice. @param action for example `writing full/x.data` */
+export function filesystemError(owner: StoreOwner, path: string, action: string, error: unknown): Error {
+  if (owner.failureKind(error) !== undefined) return error as Error;
+  const code = errorCode(error) ?? "";
+  const [kind, advice] = knownErrors(owner)[code] ?? [
+    "storage-unavailable" as const,
+    `failed (${code || String(error)}): check that it is mounted and its disk is sound`,
+  ];
+  const message = `the ${owner.name} folder ${path} ${advice} (${action}${code ? `: ${code}` : ""})`;
+  return owner.createError(kind, message, { cause: error });
+}
+
+function errorCode(error: unknown): string | undefined {
   return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : undefined;
 }
 
-/** Files that a writer left behind when it was killed are removed after this time. */
+/** The age at which the temporary file of a crashed writer is removed. */
 const leftoverMilliseconds = 24 * 3_600_000;
-/** They are looked for no more often: that lists the folder, and a week of changes is 20,000 files or more. */
-const tidyMilliseconds = 3_600_000;
+/** The minimum interval between cleanups, which have to list a folder that may contain many files. */
+const cleanupMilliseconds = 3_600_000;
 const readBytes = 256 * 1024;
 const folderMode = 0o700;
 const fileMode = 0o600;
 
-export class FolderPlace implements Place {
+/** Returns a guard for one new file in a directory. `take` is called before each write, and throws to reject it. */
+type SpaceGuard = (directory: string) => { take(bytes: number): Promise<void> };
+
+export class FilesystemObjectStore implements ObjectStore {
+  readonly owner: StoreOwner;
   readonly description: string;
   readonly #path: string;
-  readonly #dataDirectory: string | undefined;
-  /** When each folder was last looked through for leftovers. */
-  readonly #tidiedAt = new Map<string, number>();
+  readonly #guardSpace: SpaceGuard | undefined;
+  readonly #cleanedAt = new Map<string, number>();
 
-  /** @param dataDirectory of a node that needs room, too, where that is on the same disk */
-  constructor(path: string, dataDirectory?: string) {
+  constructor(owner: StoreOwner, path: string, guardSpace?: SpaceGuard) {
+    this.owner = owner;
     this.#path = path;
-    this.#dataDirectory = dataDirectory;
+    this.#guardSpace = guardSpace;
     this.description = path;
   }
 
@@ -65,8 +66,8 @@ export class FolderPlace implements Place {
         if (!found.isDirectory()) throw Object.assign(new Error("not a folder"), { code: "ENOTDIR" });
         return true;
       } catch (error) {
-        if (codeOf(error) !== "ENOENT") throw error;
-        if (create) await makeFolder(this.#path);
+        if (errorCode(error) !== "ENOENT") throw error;
+        if (create) await createDirectories(this.#path);
         return false;
       }
     });
@@ -80,14 +81,14 @@ export class FolderPlace implements Place {
     );
   }
 
-  async putNew(name: string, content: Uint8Array): Promise<boolean> {
+  async putIfAbsent(name: string, content: Uint8Array): Promise<boolean> {
     return this.#try(`writing ${name}`, async () => {
       let stored = true;
       await this.#write(name, [content], async (temporary, path) => {
         try {
           await link(temporary, path);
         } catch (error) {
-          if (codeOf(error) !== "EEXIST") throw error;
+          if (errorCode(error) !== "EEXIST") throw error;
           stored = false;
         }
       });
@@ -108,7 +109,7 @@ export class FolderPlace implements Place {
         if (file.startsWith(".")) continue;
         const name = `${folder}/${file}`;
         const found = await this.#stat(name).catch(() => null);
-        // It stays in the listing: without its record, a backup would count as unfinished and be deleted.
+        // It stays in the listing, because the caller must not mistake an unreadable object for a missing one.
         if (found === null) objects.push({ name, sizeBytes: 0, tag: "", mayBeUnreadable: true });
         if (found?.isFile() !== true) continue;
         objects.push({ name, sizeBytes: found.size, tag: `${found.ino}-${found.mtimeMs}-${found.size}` });
@@ -121,24 +122,24 @@ export class FolderPlace implements Place {
     await this.#try(`removing ${name}`, () => rm(join(this.#path, name), { force: true }));
   }
 
-  async endUnfinished(folder: string): Promise<void> {
+  async abortUploads(folder: string, namePrefix: string): Promise<void> {
     await this.#try(`tidying ${folder}`, async () => {
       const path = join(this.#path, folder);
       for (const name of await this.#files(folder)) {
-        if (!/^\..*\.part$/.test(name)) continue;
+        if (!name.startsWith(`.${namePrefix}`) || !name.endsWith(".part")) continue;
         const part = join(path, name);
         const age = Date.now() - (await stat(part).catch(() => ({ mtimeMs: Date.now() }))).mtimeMs;
         if (age > leftoverMilliseconds) await rm(part, { force: true });
       }
     });
-    this.#tidiedAt.set(folder, Date.now());
+    this.#cleanedAt.set(folder, Date.now());
   }
 
   close(): Promise<void> {
     return Promise.resolve();
   }
 
-  /** Writes it beside its place, to the disk, and then lets it be put there. */
+  /** Writes and syncs a temporary file, which `publish` then gives its final name. */
   async #write(
     name: string,
     content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
@@ -146,16 +147,16 @@ export class FolderPlace implements Place {
   ): Promise<void> {
     const path = join(this.#path, name);
     const folder = dirname(path);
-    await makeFolder(folder);
-    const sinceTidied = Math.abs(Date.now() - (this.#tidiedAt.get(dirname(name)) ?? 0));
-    if (sinceTidied >= tidyMilliseconds) await this.endUnfinished(dirname(name));
+    await createDirectories(folder);
+    const sinceCleanup = Math.abs(Date.now() - (this.#cleanedAt.get(dirname(name)) ?? 0));
+    if (sinceCleanup >= cleanupMilliseconds) await this.abortUploads(dirname(name), "");
     const temporary = join(folder, `.${basename(name)}.${randomBytes(6).toString("hex")}.part`);
     try {
       const file = await open(temporary, "wx", fileMode);
       try {
-        const room = new Room(folder, this.#dataDirectory);
+        const guard = this.#guardSpace?.(folder);
         for await (const block of content) {
-          await room.take(block.length);
+          await guard?.take(block.length);
           await file.writeFile(block);
         }
         await file.sync();
@@ -173,7 +174,7 @@ export class FolderPlace implements Place {
     try {
       yield* readBlocks(join(this.#path, name));
     } catch (error) {
-      throw folderError(this.#path, `reading ${name}`, error);
+      throw filesystemError(this.owner, this.#path, `reading ${name}`, error);
     }
   }
 
@@ -181,31 +182,31 @@ export class FolderPlace implements Place {
     try {
       return await readdir(join(this.#path, folder));
     } catch (error) {
-      if (codeOf(error) === "ENOENT") return [];
+      if (errorCode(error) === "ENOENT") return [];
       throw error;
     }
   }
 
-  /** Undefined where it was removed meanwhile. */
+  /** Undefined if the file does not exist. */
   async #stat(name: string): Promise<Stats | undefined> {
     try {
       return await stat(join(this.#path, name));
     } catch (error) {
-      if (codeOf(error) === "ENOENT") return undefined;
+      if (errorCode(error) === "ENOENT") return undefined;
       throw error;
     }
   }
 
-  async #try<Result>(deed: string, work: () => Promise<Result>): Promise<Result> {
+  async #try<Result>(action: string, work: () => Promise<Result>): Promise<Result> {
     try {
       return await work();
     } catch (error) {
-      throw folderError(this.#path, deed, error);
+      throw filesystemError(this.owner, this.#path, action, error);
     }
   }
 }
 
-/** Without streams: see cipher.ts. */
+/** Avoids streams, because using `pipeline` slows down every later HTTP request of the process. */
 export async function* readBlocks(path: string): AsyncGenerator<Uint8Array> {
   const file = await open(path);
   try {
@@ -220,24 +221,24 @@ export async function* readBlocks(path: string): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** With its parents. Node's own way says ENOENT where a file system is read-only. */
-async function makeFolder(path: string): Promise<void> {
+/** A recursive `mkdir` would report ENOENT instead of EROFS on a read-only file system. */
+async function createDirectories(path: string): Promise<void> {
   const parent = dirname(path);
-  if ((await makeOne(path)) || parent === path) return;
-  await makeFolder(parent);
+  if ((await createDirectory(path)) || parent === path) return;
+  await createDirectories(parent);
   await mkdir(path, { mode: folderMode }).catch(async (error: unknown) => {
-    // Another node has just made it.
-    if (codeOf(error) !== "EEXIST" || !(await stat(path)).isDirectory()) throw error;
+    // Another node has just created it.
+    if (errorCode(error) !== "EEXIST" || !(await stat(path)).isDirectory()) throw error;
   });
 }
 
-/** @returns false where its parent is missing */
-async function makeOne(path: string): Promise<boolean> {
+/** @returns false if its parent is missing */
+async function createDirectory(path: string): Promise<boolean> {
   try {
     await mkdir(path, { mode: folderMode });
     return true;
   } catch (error) {
-    const code = codeOf(error);
+    const code = errorCode(error);
     if (code === "ENOENT") return false;
     if (code === "EEXIST" && (await stat(path)).isDirectory()) return true;
     throw error;
@@ -249,8 +250,8 @@ async function syncFolder(path: string): Promise<void> {
   try {
     await folder.sync();
   } catch (error) {
-    // Some network file systems have no such thing for folders.
-    if (codeOf(error) !== "EINVAL") throw error;
+    // Some network file systems cannot sync directories.
+    if (errorCode(error) !== "EINVAL") throw error;
   } finally {
     await folder.close();
   }

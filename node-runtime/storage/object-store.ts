@@ -1,6 +1,4 @@
-/** Where objects lie: a folder or a bucket. Names are relative to the repository, with `/`. */
-import type { NodeConfig } from "@quorumkit/schema";
-import type { Cipher } from "../backup/repository/cipher.ts";
+/** The interface of a directory or an S3 bucket that stores named objects. Names are relative and use `/`. */
 
 export interface StoredObject {
   readonly name: string;
@@ -20,68 +18,44 @@ export interface ObjectVersion extends StoredObject {
   readonly isDeleteMarker: boolean;
 }
 
-/** Every method throws BackupError. */
-export interface Place {
-  /** For people, without secrets. */
+export type FailureKind = "archived" | "config" | "permission" | "storage-full" | "storage-unavailable";
+
+/** The feature that uses a store. The store throws the feature's errors, and its advice names the feature's options. */
+export interface StoreOwner {
+  /** Qualifies "folder" and "storage" in messages. */
+  readonly name: string;
+  /** The path of the section that has the options `path`, `prefix`, `bucket`, `endpoint` and so on. */
+  readonly options: string;
+  /** How the operator can make the feature store less. */
+  readonly freeSpaceAdvice: string;
+  createError(kind: FailureKind, message: string, options?: ErrorOptions): Error;
+  /** Undefined if the error is not one of the owner's. The owner may have more kinds than a store. */
+  failureKind(error: unknown): string | undefined;
+}
+
+/** Every method throws the owner's errors. */
+export interface ObjectStore {
+  readonly owner: StoreOwner;
+  /** The location for messages, without secrets. */
   readonly description: string;
-  /** Makes it where it isn't there. @returns whether it was there */
+  /** @param create whether to create a missing location @returns whether the location existed */
   prepare(create: boolean): Promise<boolean>;
-  /** Stores an object whole or not at all, replacing the one of that name. */
+  /** Atomically creates or replaces an object. */
   put(name: string, content: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Stores a small object unless there is one of that name. @returns whether it was stored */
-  putNew(name: string, content: Uint8Array): Promise<boolean>;
-  /** Undefined where there is none. The content throws BackupError while it is read. */
+  /** Creates a small object if it does not exist. @returns whether it was created */
+  putIfAbsent(name: string, content: Uint8Array): Promise<boolean>;
+  /** Undefined if the object does not exist. Reading the content can throw too. */
   get(name: string): Promise<AsyncIterable<Uint8Array> | undefined>;
-  /** Whole objects whose names begin with a folder's name and `/`. */
+  /** The complete objects in a folder. */
   list(folder: string): Promise<readonly StoredObject[]>;
-  /** The history of the objects whose names begin with `start`. Only buckets have one. */
+  /** The versions of the objects whose names begin with `start`. Only buckets have versions. */
   listVersions?(start: string): Promise<readonly ObjectVersion[]>;
-  /** An object that isn't there counts as removed. */
+  /** Idempotent. */
   remove(name: string): Promise<void>;
-  /** Removes what writers that were killed have left half-written in a folder. */
-  endUnfinished(folder: string): Promise<void>;
+  /**
+   * Removes the incomplete uploads that crashed writers left in a folder.
+   * @param namePrefix selects the caller's own objects, because other programs may write to the same folder
+   */
+  abortUploads(folder: string, namePrefix: string): Promise<void>;
   close(): Promise<void>;
-}
-
-/** Where the objects of a repository are, and what they are encrypted with. */
-export interface Source {
-  readonly place: Place;
-  readonly cipher: Cipher;
-  /** Directory on this machine that states go through; undefined where they go straight to the place. */
-  readonly spool?: string | undefined;
-}
-
-/** `backup.storage` of the config. */
-export type BackupStorage = NodeConfig["backup"]["storage"];
-
-/** A file with private keys of age. */
-export interface Identity {
-  readonly file: string;
-  readonly keys: readonly string[];
-}
-
-export interface RepositorySettings {
-  readonly storage: BackupStorage;
-  /** What storage.path and storage.prefix are where the config has none. An empty prefix: right in the folder or bucket. */
-  readonly defaults: { readonly path: string; readonly prefix: string };
-  /** storage.data_dir of a node whose room counts: a folder on the same disk leaves it a reserve. */
-  readonly dataDirectory?: string;
-  /** Undefined where storage.encryption is false, or an identity is given. */
-  readonly password: string | undefined;
-  /** Private keys of age, in place of the password: see storage.recovery_recipients. */
-  readonly identity?: Identity;
-  /** Passwords before it. Where one of them still opens the repository, the new one takes its place. */
-  readonly formerPasswords?: readonly string[];
-  /** Makes the folder and the key where there are none. Without it a place that has none is backup-not-found. */
-  readonly create: boolean;
-  /** Opens a read-only view of a versioned bucket as it was at this time. Nothing is written, whatever `create` says. */
-  readonly versionsAt?: Date;
-}
-
-/** Beside the data directory, by the cluster's name. */
-export function storageDefaults(config: {
-  readonly storage: Pick<NodeConfig["storage"], "dataDir">;
-  readonly cluster: Pick<NodeConfig["cluster"], "name">;
-}): RepositorySettings["defaults"] {
-  return { path: `${config.storage.dataDir.replace(/\/+$/, "")}-backups`, prefix: config.cluster.name };
 }

@@ -3,19 +3,21 @@ import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { BackupError } from "../backup/errors.ts";
 import { only } from "../backup/repository/content.ts";
-import { PatientPlace } from "./timeout-store.ts";
-import type { Place } from "./object-store.ts";
+import { TimeoutObjectStore } from "./timeout-store.ts";
+import type { ObjectStore } from "./object-store.ts";
+import { backupStoreOwner } from "../backup/repository/location.ts";
 
 const minute = 60_000;
 
 /** One that answers nothing until it is woken up, as a network file system whose server is gone. */
-function hangingPlace(description: string): { place: Place; wake: () => void; taken: () => string } {
+function hangingPlace(description: string): { place: ObjectStore; wake: () => void; taken: () => string } {
   let wake = (): void => undefined;
   let taken = "";
   const awake = new Promise<void>((resolve) => {
     wake = resolve;
   });
-  const place: Place = {
+  const place: ObjectStore = {
+    owner: backupStoreOwner,
     description,
     prepare: () => awake.then(() => true),
     put: async (_name, content) => {
@@ -25,11 +27,11 @@ function hangingPlace(description: string): { place: Place; wake: () => void; ta
       }
       taken += ".";
     },
-    putNew: () => awake.then(() => true),
+    putIfAbsent: () => awake.then(() => true),
     get: () => Promise.resolve(only(Buffer.from("stored"))),
     list: () => awake.then(() => []),
     remove: () => awake,
-    endUnfinished: () => awake,
+    abortUploads: () => awake,
     close: () => Promise.resolve(),
   };
   return { place, wake, taken: () => taken };
@@ -45,7 +47,7 @@ async function pass(t: TestContext, milliseconds: number): Promise<void> {
 test("a write that hangs fails, lets its content go, and never looks whole afterwards", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const { place, wake, taken } = hangingPlace("/mnt/hangs");
-  const patient = new PatientPlace(place, minute);
+  const patient = new TimeoutObjectStore(place, minute);
   let released = false;
   async function* content(): AsyncGenerator<Uint8Array> {
     try {
@@ -82,7 +84,7 @@ test("what takes long while something moves, or while the content is made, does 
       yield Buffer.from(text);
     }
   }
-  await new PatientPlace(place, minute).put("full/x.data", content());
+  await new TimeoutObjectStore(place, minute).put("full/x.data", content());
   assert.equal(taken(), "onetwothree.");
 });
 
@@ -93,7 +95,9 @@ test("a read that hangs fails", async (t) => {
     await new Promise(() => undefined);
   }
   const { place } = hangingPlace("/mnt/stuck");
-  const content = await new PatientPlace({ ...place, get: () => Promise.resolve(stuck()) }, minute).get("full/x.data");
+  const content = await new TimeoutObjectStore({ ...place, get: () => Promise.resolve(stuck()) }, minute).get(
+    "full/x.data",
+  );
   const blocks = content?.[Symbol.asyncIterator]();
   assert.equal((await blocks?.next())?.done, false);
   const refused = assert.rejects(blocks?.next() ?? Promise.resolve(), { message: /has moved nothing for 60 s/ });
@@ -106,7 +110,7 @@ test("whoever tries a place again that failed learns soon that it is still away"
   const { place, wake } = hangingPlace("/mnt/away");
   let failure: BackupError | undefined = new BackupError("backup-storage-unavailable", "it timed out");
   const list = (): Promise<never[]> => (failure === undefined ? Promise.resolve([]) : Promise.reject(failure));
-  const patient = new PatientPlace({ ...place, list }, minute);
+  const patient = new TimeoutObjectStore({ ...place, list }, minute);
   await assert.rejects(patient.list("full"), { message: "it timed out" });
   const refused = assert.rejects(patient.list("full"), { message: /has moved nothing for 10 s/ });
   await pass(t, minute / 6);

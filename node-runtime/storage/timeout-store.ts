@@ -1,135 +1,136 @@
-/** Ends what hangs: where nothing has moved between a node and a place for a while, what was asked of the place fails. */
-import { BackupError } from "../backup/errors.ts";
-import type { ObjectVersion, Place, StoredObject } from "./object-store.ts";
+/** Fails an operation on an object store if it makes no progress for a while. */
+import type { ObjectVersion, ObjectStore, StoredObject, StoreOwner } from "./object-store.ts";
 
-/** Longer than a bucket's own limits take with all attempts, and than a slow disk takes for what lies in memory. */
-const silenceMilliseconds = 300_000;
-/** For the question whether a place answers again. */
-const askMilliseconds = 10_000;
+/** Longer than all attempts of an S3 request together, and than a slow disk needs to flush the page cache. */
+const idleMilliseconds = 300_000;
+/** For the probe that checks whether an unavailable store has recovered. */
+const probeMilliseconds = 10_000;
 
 /**
- * What was given up and hangs still, by place. In a folder each of them holds a thread of libuv, and the whole node has
- * four: until they end, nothing more is asked of that place.
+ * The operations that timed out and are still pending, by location. On a file system each blocks one of libuv's four
+ * threads, so the location gets no new requests until they finish.
  */
-const hanging = new Map<string, Set<Promise<unknown>>>();
+const stalled = new Map<string, Set<Promise<unknown>>>();
 
-/** A place whose every answer comes, or fails, in finite time. */
-export class PatientPlace implements Place {
+export class TimeoutObjectStore implements ObjectStore {
+  readonly owner: StoreOwner;
   readonly description: string;
-  readonly #place: Place;
+  readonly #store: ObjectStore;
   readonly #limit: number;
-  /** It could not be reached the last time, or didn't answer. */
-  #isDoubtful = false;
+  /** The last operation found the store unavailable. */
+  #needsProbe = false;
 
-  constructor(place: Place, limitMilliseconds = silenceMilliseconds) {
-    this.description = place.description;
-    this.#place = place;
+  constructor(store: ObjectStore, limitMilliseconds = idleMilliseconds) {
+    this.owner = store.owner;
+    this.description = store.description;
+    this.#store = store;
     this.#limit = limitMilliseconds;
   }
 
   prepare(create: boolean): Promise<boolean> {
-    return this.#ask("opening it", () => this.#place.prepare(create));
+    return this.#run("opening it", () => this.#store.prepare(create));
   }
 
   put(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
-    return this.#ask(`writing ${name}`, (silence) => this.#place.put(name, silence.broken(content)));
+    return this.#run(`writing ${name}`, (timer) => this.#store.put(name, timer.track(content)));
   }
 
-  putNew(name: string, content: Uint8Array): Promise<boolean> {
-    return this.#ask(`writing ${name}`, () => this.#place.putNew(name, content));
+  putIfAbsent(name: string, content: Uint8Array): Promise<boolean> {
+    return this.#run(`writing ${name}`, () => this.#store.putIfAbsent(name, content));
   }
 
   async get(name: string): Promise<AsyncIterable<Uint8Array> | undefined> {
-    const content = await this.#ask(`reading ${name}`, () => this.#place.get(name));
+    const content = await this.#run(`reading ${name}`, () => this.#store.get(name));
     return content && this.#read(name, content);
   }
 
   list(folder: string): Promise<readonly StoredObject[]> {
-    return this.#ask(`listing ${folder}`, () => this.#place.list(folder));
+    return this.#run(`listing ${folder}`, () => this.#store.list(folder));
   }
 
   listVersions(start: string): Promise<readonly ObjectVersion[]> {
-    return this.#ask(`listing versions of ${start}`, async () => (await this.#place.listVersions?.(start)) ?? []);
+    return this.#run(`listing versions of ${start}`, async () => (await this.#store.listVersions?.(start)) ?? []);
   }
 
   remove(name: string): Promise<void> {
-    return this.#ask(`removing ${name}`, () => this.#place.remove(name));
+    return this.#run(`removing ${name}`, () => this.#store.remove(name));
   }
 
-  endUnfinished(folder: string): Promise<void> {
-    return this.#ask(`tidying ${folder}`, () => this.#place.endUnfinished(folder));
+  abortUploads(folder: string, namePrefix: string): Promise<void> {
+    return this.#run(`tidying ${folder}`, () => this.#store.abortUploads(folder, namePrefix));
   }
 
   close(): Promise<void> {
-    return this.#place.close();
+    return this.#store.close();
   }
 
   async *#read(name: string, content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const blocks = content[Symbol.asyncIterator]();
     try {
       for (;;) {
-        const next = await this.#within(`reading ${name}`, () => blocks.next());
+        const next = await this.#withTimeout(`reading ${name}`, () => blocks.next());
         if (next.done === true) return;
         yield next.value;
       }
     } finally {
-      // Not waited for: it comes after a block that may never come.
+      // Not awaited, because it queues behind a read that may never finish.
       release(blocks);
     }
   }
 
-  /** Whoever tries again learns soon that the place is still away. */
-  async #ask<Result>(deed: string, work: (silence: Silence) => Promise<Result>): Promise<Result> {
-    if (this.#isDoubtful) await this.#within(deed, () => this.#place.prepare(false), askMilliseconds);
+  /** After a failure, a probe with a short timeout lets a retry fail fast. */
+  async #run<Result>(action: string, work: (timer: IdleTimer) => Promise<Result>): Promise<Result> {
+    if (this.#needsProbe) await this.#withTimeout(action, () => this.#store.prepare(false), probeMilliseconds);
     try {
-      const result = await this.#within(deed, work);
-      this.#isDoubtful = false;
+      const result = await this.#withTimeout(action, work);
+      this.#needsProbe = false;
       return result;
     } catch (error) {
-      this.#isDoubtful = error instanceof BackupError && error.code === "backup-storage-unavailable";
+      this.#needsProbe = this.owner.failureKind(error) === "storage-unavailable";
       throw error;
     }
   }
 
-  async #within<Result>(
-    deed: string,
-    work: (silence: Silence) => Promise<Result>,
+  async #withTimeout<Result>(
+    action: string,
+    work: (timer: IdleTimer) => Promise<Result>,
     limit = this.#limit,
   ): Promise<Result> {
-    if (hanging.has(this.description)) throw this.#silent(deed, "has not answered yet what it was asked before");
-    const silence = new Silence(limit);
-    const done = work(silence);
-    const outcome = await Promise.race([done.then((result) => ({ result })), silence.tooLong]).finally(() => {
-      silence.end();
+    if (stalled.has(this.description))
+      throw this.#timeoutError(action, "has not answered yet what it was asked before");
+    const timer = new IdleTimer(limit);
+    const done = work(timer);
+    const outcome = await Promise.race([done.then((result) => ({ result })), timer.expired]).finally(() => {
+      timer.end();
     });
     if (outcome !== undefined) return outcome.result;
-    remember(this.description, done);
-    throw this.#silent(deed, `has moved nothing for ${limit / 1000} s`);
+    trackStalled(this.description, done);
+    throw this.#timeoutError(action, `has moved nothing for ${limit / 1000} s`);
   }
 
-  #silent(deed: string, what: string): BackupError {
-    return new BackupError(
-      "backup-storage-unavailable",
-      `the backup storage ${this.description} ${what}: check that its server runs and can be reached (${deed})`,
+  #timeoutError(action: string, what: string): Error {
+    return this.owner.createError(
+      "storage-unavailable",
+      `the ${this.owner.name} storage ${this.description} ${what}: check that its server runs and can be reached (${action})`,
     );
   }
 }
 
-/** The time in which a place takes and gives nothing. */
-class Silence {
-  readonly tooLong: Promise<undefined>;
+/** Measures for how long an operation has made no progress. */
+class IdleTimer {
+  readonly expired: Promise<undefined>;
   readonly #limit: number;
   #timer: NodeJS.Timeout | undefined;
   #source: AsyncIterator<Uint8Array> | undefined;
-  #over = false;
-  #giveUp: () => void = () => undefined;
+  #isExpired = false;
+  #expire: () => void = () => undefined;
 
   constructor(limit: number) {
     this.#limit = limit;
-    this.tooLong = new Promise((resolve) => {
-      this.#giveUp = () => {
-        this.#over = true;
-        // Who waits for the place doesn't read on: what the content is made of is let go here.
+    this.expired = new Promise((resolve) => {
+      this.#expire = () => {
+        this.#isExpired = true;
+        // The stalled store reads no further, so the resources of the content are released here.
         if (this.#source !== undefined) release(this.#source);
         resolve(undefined);
       };
@@ -137,22 +138,22 @@ class Silence {
     this.#begin();
   }
 
-  /** The same content: each block that is asked for breaks the silence, and making one doesn't count. */
-  async *broken(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  /** Restarts the timer for each block. The time that the source needs to produce a block does not count. */
+  async *track(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const source = content[Symbol.asyncIterator]();
     this.#source = source;
     try {
       for (;;) {
         this.end();
-        // What was cut off must not look whole to a place that wakes up.
-        if (this.#over) throw new Error("it was given up");
+        // Truncated content must not look complete to a store that resumes.
+        if (this.#isExpired) throw new Error("the operation has timed out");
         const next = await source.next();
         this.#begin();
         if (next.done === true) return;
         yield next.value;
       }
     } finally {
-      if (!this.#over) await source.return?.();
+      if (!this.#isExpired) await source.return?.();
     }
   }
 
@@ -161,7 +162,7 @@ class Silence {
   }
 
   #begin(): void {
-    this.#timer = setTimeout(this.#giveUp, this.#limit);
+    this.#timer = setTimeout(this.#expire, this.#limit);
   }
 }
 
@@ -169,12 +170,12 @@ function release(blocks: AsyncIterator<Uint8Array>): void {
   blocks.return?.().catch(() => undefined);
 }
 
-function remember(place: string, deed: Promise<unknown>): void {
-  const all = hanging.get(place) ?? new Set();
-  hanging.set(place, all.add(deed));
+function trackStalled(store: string, action: Promise<unknown>): void {
+  const all = stalled.get(store) ?? new Set();
+  stalled.set(store, all.add(action));
   const forget = (): void => {
-    all.delete(deed);
-    if (all.size === 0) hanging.delete(place);
+    all.delete(action);
+    if (all.size === 0) stalled.delete(store);
   };
-  deed.then(forget, forget);
+  action.then(forget, forget);
 }

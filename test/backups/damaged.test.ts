@@ -9,11 +9,11 @@ import { type Cipher, noCipher } from "../../node-runtime/backup/repository/ciph
 import { toBlocks } from "../../node-runtime/backup/repository/lines.ts";
 import { BackupError, type BackupErrorCode } from "../../node-runtime/backup/errors.ts";
 import { only, writeContent } from "../../node-runtime/backup/repository/content.ts";
-import { FolderPlace } from "../../node-runtime/storage/filesystem-store.ts";
+import { FilesystemObjectStore } from "../../node-runtime/storage/filesystem-store.ts";
 import { readKey } from "../../node-runtime/backup/repository/key.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { encodeRecord, objectNames } from "../../node-runtime/backup/repository/record.ts";
-import type { RepositorySettings } from "../../node-runtime/storage/object-store.ts";
+import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
 import { sumOf } from "../../node-runtime/backup/repository/state-digest.ts";
 import {
   deltaOf,
@@ -26,6 +26,7 @@ import { requireOurs } from "../../node-runtime/backup/restore/restore-data.ts";
 import type { BackupRecord } from "../../node-runtime/backup/types.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { testSeed } from "../support/random.ts";
+import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
 
 const numbers = fc.sample(fc.nat(), { seed: testSeed, numRuns: 10_000 }).values();
 const now = Date.now();
@@ -131,7 +132,7 @@ async function rewrite(
     keepRecord = false,
   }: { lines?: string[]; changes?: Partial<BackupRecord>; keepRecord?: boolean },
 ): Promise<void> {
-  const place = new FolderPlace(copy.folder);
+  const place = new FilesystemObjectStore(backupStoreOwner, copy.folder);
   const cipher: Cipher | undefined = copy.encrypted ? await readKey(place, testPassword) : noCipher;
   assert.ok(cipher);
   const names = objectNames(record.id);
@@ -142,7 +143,7 @@ async function rewrite(
 }
 
 async function inFormat(copy: Stored, record: BackupRecord, format: number): Promise<void> {
-  const place = new FolderPlace(copy.folder);
+  const place = new FilesystemObjectStore(backupStoreOwner, copy.folder);
   const cipher = copy.encrypted ? await readKey(place, testPassword) : noCipher;
   const value = { ...(JSON.parse(encodeRecord(record).toString()) as object), format };
   await place.put(

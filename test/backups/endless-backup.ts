@@ -1,7 +1,7 @@
 /** Begins a large backup and never comes to its end, until it is killed. Takes the settings of a repository as JSON. */
 import { randomBytes } from "node:crypto";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import type { RepositorySettings } from "../../node-runtime/storage/object-store.ts";
+import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
 import { testMaker } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 
 const repository = await openRepository(JSON.parse(process.argv[2] ?? "") as RepositorySettings);

@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { BackupError } from "../../node-runtime/backup/errors.ts";
 import { gather } from "../../node-runtime/backup/repository/content.ts";
-import { FolderPlace } from "../../node-runtime/storage/filesystem-store.ts";
+import { FilesystemObjectStore } from "../../node-runtime/storage/filesystem-store.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import { PatientPlace } from "../../node-runtime/storage/timeout-store.ts";
+import { TimeoutObjectStore } from "../../node-runtime/storage/timeout-store.ts";
 import {
   allEntries,
   folderSettings,
@@ -20,6 +20,7 @@ import { askJson } from "../support/ask.ts";
 import { makePlace, spawnNode } from "../support/running-cluster.ts";
 import { folderFor, temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
+import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
 
 const noon = new Date("2026-11-21T12:00:00Z");
 
@@ -146,7 +147,7 @@ test("a node's own backups and checkpoints never take the room that it writes to
 
 test("a folder that hangs fails what is under way, and is used again when it answers", async (t) => {
   const path = folderFor(t);
-  const place = new PatientPlace(new FolderPlace(path), 1_000);
+  const place = new TimeoutObjectStore(new FilesystemObjectStore(backupStoreOwner, path), 1_000);
   // A pipe without a writer is opened as late as a file of a server that is gone.
   execFileSync("mkfifo", [join(path, "key")]);
   const content = await place.get("key");

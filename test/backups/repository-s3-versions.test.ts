@@ -16,7 +16,7 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { BackupError } from "../../node-runtime/backup/errors.ts";
 import { checkPlace } from "../../node-runtime/backup/repository/check.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import type { RepositorySettings } from "../../node-runtime/storage/object-store.ts";
+import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
 import {
   allEntries,
   deltaOf,

@@ -8,14 +8,14 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { ListMultipartUploadsCommand, PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
-import { openBucket } from "../../node-runtime/storage/s3/s3-store.ts";
+import { openS3Store } from "../../node-runtime/storage/s3/s3-store.ts";
 import { checkPlace } from "../../node-runtime/backup/repository/check.ts";
 import { isEncrypted } from "../../node-runtime/backup/repository/cipher.ts";
 import { only } from "../../node-runtime/backup/repository/content.ts";
 import type { BackupError } from "../../node-runtime/backup/errors.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import { PatientPlace } from "../../node-runtime/storage/timeout-store.ts";
-import type { RepositorySettings } from "../../node-runtime/storage/object-store.ts";
+import { TimeoutObjectStore } from "../../node-runtime/storage/timeout-store.ts";
+import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
 import {
   allEntries,
   deltaOf,
@@ -29,6 +29,7 @@ import { temporaryFolder } from "../support/temporary.ts";
 import { freeze } from "../support/freeze.ts";
 import { until } from "../support/until.ts";
 import { startBuckets, type Credentials, type RunningBuckets } from "../support/versitygw.ts";
+import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
 
 const noon = new Date("2026-11-21T12:00:00Z");
 const buckets = await startBuckets();
@@ -228,7 +229,7 @@ test("uploads that a killed process left open are ended by the next one, and tho
 
 test("a service that hangs fails what is under way, and is used again when it answers", async () => {
   const { bucket = "", ...storage } = settings("hangs").storage;
-  const place = new PatientPlace(openBucket({ ...storage, bucket }, "hangs"), 1_000);
+  const place = new TimeoutObjectStore(openS3Store(backupStoreOwner, { ...storage, bucket }, "hangs"), 1_000);
   await place.put("full/before.data", only(Buffer.from("content")));
   await freeze(buckets.pid);
   try {

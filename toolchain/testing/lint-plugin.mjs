@@ -13,6 +13,7 @@ const layers = {
       "tls",
       "metrics",
       "store",
+      "storage",
       "etcd",
       "http",
       "load",

@@ -66,7 +66,7 @@ export const parts = {
     debian: ["iproute2", "iptables", "strace"],
   },
   "fault-tolerance": { folders: ["test/prediction", "node-runtime/fault-tolerance"], needs: ["etcd"] },
-  backups: { folders: ["node-runtime/backup"], needs: ["etcd", "versitygw"] },
+  backups: { folders: ["node-runtime/backup", "node-runtime/storage"], needs: ["etcd", "versitygw"] },
   recovery: { folders: ["node-runtime/recovery"], needs: ["etcd"], debian: ["iproute2", "iptables", "strace"] },
   regions: { folders: ["node-runtime/regions"], needs: ["etcd"], debian: ["iproute2", "iptables"] },
   inference: {

@@ -35,7 +35,7 @@ export function reading(store: Store, folder: string): Statement[] {
   ];
 }
 
-/** What nodes call beside that (node-runtime/backup/repository/bucket*.ts). DeleteObject only hides a version. */
+/** What nodes call beside that (node-runtime/storage/s3/). DeleteObject only hides a version. */
 export function writing(store: Store, folder: string): Statement[] {
   return [
     { Action: ["s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"], Resource: objectsOf(store, folder) },

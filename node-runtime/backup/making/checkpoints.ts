@@ -3,7 +3,7 @@ import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { Loop } from "../../common/loop.ts";
 import type { Store } from "../../store/store.ts";
 import { clusterTimeline } from "../identity.ts";
-import type { RepositorySettings } from "../../storage/object-store.ts";
+import type { RepositorySettings } from "../repository/location.ts";
 import { legacyTimeline } from "../repository/record.ts";
 import { historiesOf, nextGeneration } from "../repository/timelines.ts";
 import { checkpointSettings } from "../settings.ts";

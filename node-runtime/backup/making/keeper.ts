@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
 import { BackupError, type BackupErrorCode, TimelineConflictError } from "../errors.ts";
 import { currentLatestBackup, recordConflict } from "../latest.ts";
-import type { RepositorySettings } from "../../storage/object-store.ts";
+import type { RepositorySettings } from "../repository/location.ts";
 import type { LocationSurvey } from "../repository/survey.ts";
 import type { BackupRepository } from "../types.ts";
 import { admit, timelineConflict } from "./admission.ts";

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { DeleteObjectCommand, HeadObjectCommand } from "@aws-sdk/client-s3";
 import { BackupError } from "../errors.ts";
-import { type BucketPlace, partBytes } from "../../storage/s3/s3-store.ts";
+import { type S3ObjectStore, partBytes } from "../../storage/s3/s3-store.ts";
 import type { BucketClient } from "../../storage/s3/client.ts";
 import { download, readFrom } from "../../storage/s3/download.ts";
 import { listVersions } from "../../storage/s3/versions.ts";
@@ -14,7 +14,7 @@ export interface BucketFindings {
 }
 
 /** Overwrites the test object `name` with a multipart upload, and reads it back. @throws BackupError if backups cannot work */
-export async function checkBucket(place: BucketPlace, name: string, bytes: number): Promise<BucketFindings> {
+export async function checkBucket(place: S3ObjectStore, name: string, bytes: number): Promise<BucketFindings> {
   const { client } = place;
   const warnings: string[] = [];
   const warnIfFails = (consequence: string, work: () => Promise<unknown>): Promise<unknown> =>
@@ -32,8 +32,9 @@ export async function checkBucket(place: BucketPlace, name: string, bytes: numbe
   await place.putMultipart(name, content);
   await requireContent(await place.get(name), content);
   await abortFullSizePart(place, name);
+  const folder = name.replace(/\/.*/s, "");
   await warnIfFails("uploads that a killed node leaves open can't be ended, and go on costing money", () =>
-    place.endUnfinished(name.replace(/\/.*/s, "")),
+    place.abortUploads(folder, `${folder}-`),
   );
 
   const { ETag = "", VersionId: versionId = "null" } = await client.run(`reading ${name}`, () =>
@@ -60,7 +61,7 @@ export async function checkBucket(place: BucketPlace, name: string, bytes: numbe
 }
 
 /** Shows that the service and any proxy accept a part of the real size. An aborted upload leaves no version. */
-async function abortFullSizePart(place: BucketPlace, name: string): Promise<void> {
+async function abortFullSizePart(place: S3ObjectStore, name: string): Promise<void> {
   const abort = new Error("the check aborts this upload");
   async function* content(): AsyncGenerator<Uint8Array> {
     yield* only(randomBytes(partBytes));

@@ -7,8 +7,9 @@ import { exists } from "../../common/files.ts";
 import { BackupError } from "../errors.ts";
 import { gather, only } from "./content.ts";
 import { openPlace } from "./open.ts";
-import { PatientPlace } from "../../storage/timeout-store.ts";
-import type { Place, RepositorySettings } from "../../storage/object-store.ts";
+import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
+import type { ObjectStore } from "../../storage/object-store.ts";
+import type { RepositorySettings } from "./location.ts";
 
 const folder = "check";
 /** Small, because a bucket with object lock retains every version. */
@@ -30,7 +31,7 @@ export async function checkPlace(
   settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory">,
 ): Promise<PlaceCheck> {
   const storage = await openPlace({ ...settings, create: true });
-  const place = new PatientPlace(storage);
+  const place = new TimeoutObjectStore(storage);
   const isFolder = settings.storage.type === "filesystem";
   const missing = isFolder ? await missingFolders(join(place.description, folder)) : [];
   const name = newName();
@@ -48,11 +49,11 @@ export async function checkPlace(
 }
 
 /** @param bucket the same location as `place`, without the timeout wrapper */
-async function checkS3(place: Place, bucket: Place, name: string): Promise<PlaceCheck> {
+async function checkS3(place: ObjectStore, bucket: ObjectStore, name: string): Promise<PlaceCheck> {
   // Loaded on demand, like the SDK that they import.
-  const { BucketPlace } = await import("../../storage/s3/s3-store.ts");
+  const { S3ObjectStore } = await import("../../storage/s3/s3-store.ts");
   const { checkBucket, removeVersions } = await import("./bucket-check.ts");
-  assert(bucket instanceof BucketPlace);
+  assert(bucket instanceof S3ObjectStore);
   const { warnings, versioned } = await withCleanup(place, name, async () => {
     await checkObject(place, name);
     return checkBucket(bucket, name, testBytes);
@@ -62,9 +63,9 @@ async function checkS3(place: Place, bucket: Place, name: string): Promise<Place
 }
 
 /** Creates an object as the key is created, and overwrites it as backups are written. */
-async function checkObject(place: Place, name: string): Promise<void> {
+async function checkObject(place: ObjectStore, name: string): Promise<void> {
   const content = randomBytes(testBytes);
-  await place.putNew(name, randomBytes(testBytes));
+  await place.putIfAbsent(name, randomBytes(testBytes));
   await place.put(name, only(content));
   const listed = (await place.list(folder)).find((object) => object.name === name);
   const stored = await place.get(name);
@@ -77,7 +78,7 @@ async function checkObject(place: Place, name: string): Promise<void> {
 }
 
 /** Removes the test object afterwards. If both steps fail, the first error is reported. */
-async function withCleanup<Result>(place: Place, name: string, work: () => Promise<Result>): Promise<Result> {
+async function withCleanup<Result>(place: ObjectStore, name: string, work: () => Promise<Result>): Promise<Result> {
   const result = await work().catch(async (error: unknown) => {
     await place.remove(name).catch(() => undefined);
     throw error;
@@ -90,7 +91,7 @@ function newName(): string {
   return `${folder}/${folder}-${Date.now()}-${randomBytes(4).toString("hex")}`;
 }
 
-async function removeLeftovers(place: Place): Promise<void> {
+async function removeLeftovers(place: ObjectStore): Promise<void> {
   for (const { name } of await place.list(folder)) {
     const time = Number(/-(\d+)-[0-9a-f]{8}(?:\.|$)/.exec(name)?.[1]);
     if (Date.now() - time > leftoverMilliseconds) await place.remove(name);

@@ -4,7 +4,7 @@ import { BackupError } from "../errors.ts";
 import type { BackupRecord } from "../types.ts";
 import { gunzip, gzip } from "./cipher.ts";
 import { toLines } from "./lines.ts";
-import type { Source } from "../../storage/object-store.ts";
+import type { Source } from "./location.ts";
 import { spooled } from "./spool.ts";
 import { objectNames } from "./record.ts";
 
@@ -141,23 +141,4 @@ async function drain(blocks: AsyncGenerator): Promise<void> {
 
 export async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield await Promise.resolve(bytes);
-}
-
-/** The same bytes in parts of this size; the last one is smaller. */
-export async function* inParts(blocks: AsyncIterable<Uint8Array>, partBytes: number): AsyncGenerator<Buffer> {
-  let part = Buffer.allocUnsafe(partBytes);
-  let used = 0;
-  for await (const block of blocks) {
-    for (let start = 0; start < block.length;) {
-      const end = Math.min(block.length, start + partBytes - used);
-      part.set(block.subarray(start, end), used);
-      used += end - start;
-      start = end;
-      if (used < partBytes) continue;
-      yield part;
-      part = Buffer.allocUnsafe(partBytes);
-      used = 0;
-    }
-  }
-  if (used > 0) yield part.subarray(0, used);
 }

@@ -1,12 +1,12 @@
 /** Finds backups that delete markers hide in a versioned bucket, and the time from which they can be restored. */
 import { BackupError } from "../errors.ts";
-import type { ObjectVersion, Place } from "../../storage/object-store.ts";
+import type { ObjectVersion, ObjectStore } from "../../storage/object-store.ts";
 
 /** Deletions that are at most this much older count as part of the same incident. */
 const incidentMilliseconds = 3_600_000;
 
 /** Advice for an error message. Undefined if nothing was deleted, or if the storage does not list versions. */
-export async function deletionAdvice(place: Place): Promise<string | undefined> {
+export async function deletionAdvice(place: ObjectStore): Promise<string | undefined> {
   const listings: (readonly ObjectVersion[])[] = [];
   try {
     for (const start of ["key", "full/", "delta/"]) listings.push((await place.listVersions?.(start)) ?? []);

@@ -6,7 +6,7 @@ import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { folderFor } from "../../../test/support/temporary.ts";
 import { openRepository } from "./open.ts";
 import { readIdentity } from "./password.ts";
-import type { Identity } from "../../storage/object-store.ts";
+import type { Identity } from "./location.ts";
 import { allEntries, folderSettings, imageOf, testMaker } from "./testing/fixtures.ts";
 
 /** A pair as age-keygen makes it, in a file. */

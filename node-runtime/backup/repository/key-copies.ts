@@ -2,7 +2,8 @@
 import { BackupError } from "../errors.ts";
 import { gather, only } from "./content.ts";
 import { inThread, isUnfitting } from "./password.ts";
-import type { Identity, Place } from "../../storage/object-store.ts";
+import type { ObjectStore } from "../../storage/object-store.ts";
+import type { Identity } from "./location.ts";
 
 const folder = "keys";
 const mostBytes = 64 * 1024;
@@ -16,7 +17,7 @@ function markOf(recipient: string): string {
 }
 
 /** Has exactly these recipients open the repository from now on. @throws BackupError */
-export async function writeCopies(place: Place, key: string, recipients: readonly string[]): Promise<void> {
+export async function writeCopies(place: ObjectStore, key: string, recipients: readonly string[]): Promise<void> {
   const wanted = new Map(recipients.map((recipient) => [`${folder}/${markOf(recipient)}`, recipient]));
   for (const [name, recipient] of wanted) {
     const bytes = new TextEncoder().encode(`${key}\n`);
@@ -26,7 +27,7 @@ export async function writeCopies(place: Place, key: string, recipients: readonl
 }
 
 /** @throws BackupError backup-wrong-key where none of the private keys opens the repository */
-export async function readCopy(place: Place, { file, keys }: Identity): Promise<string> {
+export async function readCopy(place: ObjectStore, { file, keys }: Identity): Promise<string> {
   let failure: BackupError | undefined;
   for (const { name } of await place.list(folder)) {
     try {
@@ -55,7 +56,7 @@ export async function readCopy(place: Place, { file, keys }: Identity): Promise<
 }
 
 /** Which private keys open it, for people; undefined where none does. */
-export async function keyHolders(place: Place): Promise<string | undefined> {
+export async function keyHolders(place: ObjectStore): Promise<string | undefined> {
   const marks = (await place.list(folder)).map(({ name }) => `age1…${name.slice(folder.length + 1)}`);
   return marks.length === 0 ? undefined : `the private key of ${marks.join(" or ")} (--identity)`;
 }

@@ -5,7 +5,7 @@ import { type Cipher, cipherOf, newKey } from "./cipher.ts";
 import { gather, only } from "./content.ts";
 import { keyHolders } from "./key-copies.ts";
 import { inThread, isUnfitting } from "./password.ts";
-import type { Place } from "../../storage/object-store.ts";
+import type { ObjectStore } from "../../storage/object-store.ts";
 
 export const keyName = "key";
 const passwordsFolder = "passwords";
@@ -15,7 +15,7 @@ const mostBytes = 64 * 1024;
  * Reads the key. Undefined where there is none.
  * @throws BackupError backup-wrong-key, backup-damaged, those of the place
  */
-export async function readKey(place: Place, password: string): Promise<Cipher | undefined> {
+export async function readKey(place: ObjectStore, password: string): Promise<Cipher | undefined> {
   const key = await readKeyText(place, password);
   return key === undefined ? undefined : cipherOf(key);
 }
@@ -25,7 +25,7 @@ export async function readKey(place: Place, password: string): Promise<Cipher | 
  * @throws BackupError backup-wrong-key where none of them fits, backup-damaged, those of the place
  */
 export async function rekey(
-  place: Place,
+  place: ObjectStore,
   password: string,
   former: readonly string[],
   readOnly: boolean,
@@ -51,7 +51,7 @@ function encryptKey(key: string, passphrase: string): Promise<Uint8Array> {
 }
 
 /** Undefined if there is no key. @throws BackupError backup-wrong-key, backup-damaged, those of the place */
-export async function readKeyText(place: Place, passphrase: string): Promise<string | undefined> {
+export async function readKeyText(place: ObjectStore, passphrase: string): Promise<string | undefined> {
   const key = await decryptKey(place, keyName, passphrase);
   if (key !== null) return key;
   for (const { name } of await place.list(passwordsFolder)) {
@@ -66,7 +66,7 @@ export async function readKeyText(place: Place, passphrase: string): Promise<str
 }
 
 /** Undefined if the object is missing; null if the password does not fit. */
-async function decryptKey(place: Place, name: string, passphrase: string): Promise<string | null | undefined> {
+async function decryptKey(place: ObjectStore, name: string, passphrase: string): Promise<string | null | undefined> {
   const stored = await place.get(name);
   if (stored === undefined) return undefined;
   const bytes = await gather(stored, mostBytes).catch((error: unknown) => {
@@ -81,14 +81,14 @@ async function decryptKey(place: Place, name: string, passphrase: string): Promi
 }
 
 /** Lets one more password open the repository, until a password is next replaced. Idempotent. @throws BackupError */
-export async function storePassword(place: Place, key: string, password: string): Promise<void> {
+export async function storePassword(place: ObjectStore, key: string, password: string): Promise<void> {
   if ((await readKeyText(place, password).catch(ignoreWrongKey)) === key) return;
   await place.put(`${passwordsFolder}/${randomBytes(8).toString("hex")}`, only(await encryptKey(key, password)));
 }
 
 /** Makes the key, unless another node has just made one: then that one counts. @throws BackupError */
-export async function createKey(place: Place, password: string): Promise<string> {
-  await place.putNew(keyName, await encryptKey(newKey(), password));
+export async function createKey(place: ObjectStore, password: string): Promise<string> {
+  await place.putIfAbsent(keyName, await encryptKey(newKey(), password));
   // Read back in any case: the one that is stored is the one that others will use.
   const key = await readKeyText(place, password);
   if (key !== undefined) return key;
@@ -98,7 +98,7 @@ export async function createKey(place: Place, password: string): Promise<string>
   );
 }
 
-function damaged(place: Place, name: string, cause: unknown): BackupError {
+function damaged(place: ObjectStore, name: string, cause: unknown): BackupError {
   return new BackupError(
     "backup-damaged",
     `the object ${name} in ${place.description} is damaged: put it back from a copy, since nothing opens the backups without it`,

@@ -7,7 +7,7 @@ import { z } from "zod";
 import { BackupError } from "../errors.ts";
 import type { PlaceOwner, StateOwner, StoredCoverage } from "../types.ts";
 import { gather, only } from "./content.ts";
-import type { Source } from "../../storage/object-store.ts";
+import type { Source } from "./location.ts";
 import { isLegacy } from "./timelines.ts";
 
 const mostBytes = 4_096;

@@ -5,13 +5,14 @@ import type { BackupRepository } from "../types.ts";
 import { cipherOf, isEncrypted, noCipher } from "./cipher.ts";
 import { gather } from "./content.ts";
 import { deletionAdvice } from "./deletions.ts";
-import { FolderPlace } from "../../storage/filesystem-store.ts";
+import { FilesystemObjectStore } from "../../storage/filesystem-store.ts";
 import { createKey, keyName, readKeyText, rekey, storePassword } from "./key.ts";
 import { keyHolders, readCopy, writeCopies } from "./key-copies.ts";
-import { PatientPlace } from "../../storage/timeout-store.ts";
-import type { Place, RepositorySettings } from "../../storage/object-store.ts";
+import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
+import type { ObjectStore } from "../../storage/object-store.ts";
+import { backupStoreOwner, type RepositorySettings } from "./location.ts";
 import { PlacedRepository } from "./repository.ts";
-import { onOneDisk } from "./room.ts";
+import { onOneDisk, Room } from "./room.ts";
 import { removeSpooled } from "./spool.ts";
 
 /**
@@ -27,7 +28,7 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
       "encrypted backups need a password: name a file with it in backup.storage.password_file, or set backup.storage.encryption to false",
     );
   }
-  const place = new PatientPlace(await openPlace({ ...settings, create }));
+  const place = new TimeoutObjectStore(await openPlace({ ...settings, create }));
   try {
     const existed = await place.prepare(create);
     if (!create) await requireBackups(place, existed, settings);
@@ -45,7 +46,7 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
  * @throws BackupError backup-not-found if the location is empty, backup-wrong-key, those of the place
  */
 export async function addPassword(settings: RepositorySettings, password: string): Promise<void> {
-  const place = new PatientPlace(await openPlace(settings));
+  const place = new TimeoutObjectStore(await openPlace(settings));
   try {
     if (!(await place.prepare(false))) throw nothingAt(place);
     await storePassword(place, await openKey(place, settings), password);
@@ -56,16 +57,16 @@ export async function addPassword(settings: RepositorySettings, password: string
 
 /** @throws BackupError backup-not-found if the location is empty, or if delete markers hide all of its full backups */
 async function requireBackups(
-  place: Place,
+  place: ObjectStore,
   existed: boolean,
   { storage, versionsAt }: RepositorySettings,
 ): Promise<void> {
-  if (storage.type === "s3") {
-    const names = new Set((await place.list("full")).map(({ name }) => name));
-    if ([...names].some((name) => name.endsWith(".json") && names.has(name.replace(/json$/, "data")))) return;
-  }
+  const names = new Set(storage.type === "s3" ? (await place.list("full")).map(({ name }) => name) : []);
+  if ([...names].some((name) => name.endsWith(".json") && names.has(name.replace(/json$/, "data")))) return;
+  // The versions of a bucket may all be from a different time.
+  const hasObjects = versionsAt === undefined ? existed : names.size > 0 || (await place.list("delta")).length > 0;
   const advice = await deletionAdvice(place);
-  if (existed && advice === undefined) return;
+  if (hasObjects && advice === undefined) return;
   if (versionsAt === undefined) throw nothingAt(place, advice);
   throw new BackupError(
     "backup-not-found",
@@ -75,7 +76,7 @@ async function requireBackups(
 
 /** A folder on the disk of the node's data is as fast as that. */
 async function spoolOf(
-  { description }: Place,
+  { description }: ObjectStore,
   { storage, dataDirectory }: RepositorySettings,
 ): Promise<string | undefined> {
   if (dataDirectory === undefined) return undefined;
@@ -86,7 +87,7 @@ async function spoolOf(
 /** The storage location alone, without timeouts and without any request. @throws BackupError backup-config */
 export async function openPlace(
   settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory" | "create" | "versionsAt">,
-): Promise<Place> {
+): Promise<ObjectStore> {
   const { storage, defaults, dataDirectory, create, versionsAt } = settings;
   if (versionsAt !== undefined && Number.isNaN(versionsAt.getTime())) {
     throw new BackupError(
@@ -97,7 +98,8 @@ export async function openPlace(
   const prefix = cleanPrefix(storage.prefix ?? defaults.prefix);
   if (storage.type === "filesystem") {
     const path = join(storage.path ?? defaults.path, prefix);
-    if (versionsAt === undefined) return new FolderPlace(path, dataDirectory);
+    if (versionsAt === undefined)
+      return new FilesystemObjectStore(backupStoreOwner, path, (folder) => new Room(folder, dataDirectory));
     throw new BackupError(
       "backup-config",
       `--versions-at (restore.versions_at) requires a versioned S3 bucket, but ${path} is a directory: remove the option`,
@@ -107,8 +109,11 @@ export async function openPlace(
     throw new BackupError("backup-config", "backup.storage.type s3 needs backup.storage.bucket: name the bucket");
   }
   // Only who uses it pays for the memory of the SDK.
-  const { openBucket } = await import("../../storage/s3/s3-store.ts");
-  return openBucket({ ...storage, bucket: storage.bucket }, prefix, { followRedirect: !create, versionsAt });
+  const { openS3Store } = await import("../../storage/s3/s3-store.ts");
+  return openS3Store(backupStoreOwner, { ...storage, bucket: storage.bucket }, prefix, {
+    followRedirect: !create,
+    versionsAt,
+  });
 }
 
 /** @throws BackupError for one that leads out of the place */
@@ -121,7 +126,7 @@ function cleanPrefix(prefix: string): string {
   );
 }
 
-async function openKey(place: Place, settings: RepositorySettings): Promise<string> {
+async function openKey(place: ObjectStore, settings: RepositorySettings): Promise<string> {
   const { storage, password = "", formerPasswords = [], identity, create, versionsAt } = settings;
   if (identity !== undefined) {
     const advice = (await keyHolders(place)) === undefined ? await deletionAdvice(place) : undefined;
@@ -140,7 +145,7 @@ async function openKey(place: Place, settings: RepositorySettings): Promise<stri
 }
 
 /** For a place that has none. */
-async function firstKey(place: Place, password: string, create: boolean): Promise<string> {
+async function firstKey(place: ObjectStore, password: string, create: boolean): Promise<string> {
   const newest = await newestRecord(place);
   // A new key beside backups of a lost one would hide the loss.
   if (newest?.encrypted === true) {
@@ -162,7 +167,9 @@ async function firstKey(place: Place, password: string, create: boolean): Promis
 const maxRecordsTried = 10;
 
 /** Skips unreadable records. @throws BackupError if none is readable, since it is then unknown whether a key was lost */
-async function newestRecord(place: Place): Promise<{ readonly name: string; readonly encrypted: boolean } | undefined> {
+async function newestRecord(
+  place: ObjectStore,
+): Promise<{ readonly name: string; readonly encrypted: boolean } | undefined> {
   const records = (await Promise.all(["full", "delta"].map((folder) => place.list(folder))))
     .flat()
     .filter(({ name }) => name.endsWith(".json"))
@@ -182,7 +189,7 @@ async function newestRecord(place: Place): Promise<{ readonly name: string; read
 }
 
 function nothingAt(
-  place: Place,
+  place: ObjectStore,
   advice = "check backup.storage, or make one with quorumkit-node backup-data",
 ): BackupError {
   return new BackupError("backup-not-found", `there are no backups in ${place.description}: ${advice}`);

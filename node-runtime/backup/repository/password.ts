@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
 import { BackupError } from "../errors.ts";
-import type { BackupStorage, Identity } from "../../storage/object-store.ts";
+import type { BackupStorage, Identity } from "./location.ts";
 
 /**
  * The first line of backup.storage.password_file; undefined where backups aren't encrypted.

@@ -4,7 +4,7 @@ import { compareKeys } from "../../store/keys.ts";
 import type { BackupRecord, RestoredState, RestorePoint, StateChange, StateEntry } from "../types.ts";
 import { damaged, readContent } from "./content.ts";
 import { decodeChange, decodeEntry, toPages } from "./lines.ts";
-import type { Source } from "../../storage/object-store.ts";
+import type { Source } from "./location.ts";
 import { StateDigest, StateOrderError } from "./state-digest.ts";
 
 /** The changes are read at once, the full backup while it is iterated. @throws BackupError */

@@ -3,7 +3,8 @@ import { BackupError, type BackupErrorCode } from "../errors.ts";
 import type { BackupListing, BackupProblem, BackupRecord } from "../types.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { gather, only } from "./content.ts";
-import type { Place, Source, StoredObject } from "../../storage/object-store.ts";
+import type { ObjectStore, StoredObject } from "../../storage/object-store.ts";
+import type { Source } from "./location.ts";
 import { decodeRecord, mostRecordBytes, objectNames, parseRecordId } from "./record.ts";
 
 /** Records that are read at the same time. */
@@ -114,13 +115,13 @@ export class RecordReader {
 }
 
 /** Tells an outage from one bad object by reading a different object. "Not found" is a valid response. @throws BackupError */
-async function requireReadableStorage(place: Place): Promise<void> {
+async function requireReadableStorage(place: ObjectStore): Promise<void> {
   await readFirstBlock(place, "key").catch((error: unknown) => {
     if (!(error instanceof BackupError && error.code === "backup-archived")) throw error;
   });
 }
 
-async function readFirstBlock(place: Place, name: string): Promise<void> {
+async function readFirstBlock(place: ObjectStore, name: string): Promise<void> {
   const blocks = (await place.get(name))?.[Symbol.asyncIterator]();
   await blocks?.next();
   await blocks?.return?.();

@@ -7,7 +7,7 @@ import { temporaryFolder } from "../../../test/support/temporary.ts";
 import { BackupError } from "../errors.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { gather, only } from "./content.ts";
-import { FolderPlace } from "../../storage/filesystem-store.ts";
+import { FilesystemObjectStore } from "../../storage/filesystem-store.ts";
 import { openRepository } from "./open.ts";
 import { PlacedRepository } from "./repository.ts";
 import { sumOf } from "./state-digest.ts";
@@ -20,6 +20,7 @@ import {
   testMaker,
   testTimeline,
 } from "./testing/fixtures.ts";
+import { backupStoreOwner } from "./location.ts";
 
 const noon = new Date("2026-11-20T12:00:00Z");
 
@@ -230,13 +231,13 @@ test("an error of the store comes out as it is, and leaves nothing", async () =>
 
 test("a backup that the place doesn't give back whole is none", async () => {
   using folder = temporaryFolder();
-  class Forgetful extends FolderPlace {
+  class Forgetful extends FilesystemObjectStore {
     override async get(name: string): Promise<AsyncIterable<Uint8Array> | undefined> {
       const stored = await super.get(name);
       return stored && only((await gather(stored, 1_000_000)).subarray(0, -1));
     }
   }
-  const repository = new PlacedRepository({ place: new Forgetful(folder.path), cipher: noCipher });
+  const repository = new PlacedRepository({ place: new Forgetful(backupStoreOwner, folder.path), cipher: noCipher });
   await assert.rejects(repository.writeFull(imageOf(new Map([["kv/a", "1"]]), 10, noon), testMaker), {
     code: "backup-damaged",
     message: /does not give back what was written to full\/full-.*: \d+ bytes of \d+/,

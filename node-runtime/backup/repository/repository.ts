@@ -18,7 +18,7 @@ import type {
 import { checkStored, gather, only, writeContent } from "./content.ts";
 import { encodeEntry, toBlocks } from "./lines.ts";
 import { readCoverage, readOwner, writeCoverage, writeOwner } from "./notes.ts";
-import type { Source } from "../../storage/object-store.ts";
+import type { Source } from "./location.ts";
 import { readChanges, readPoint } from "./point.ts";
 import { RecordReader } from "./record-reader.ts";
 import { encodeRecord, mostRecordBytes, newRecordId, objectNames } from "./record.ts";
@@ -78,7 +78,7 @@ export class PlacedRepository implements BackupRepository {
   }
 
   async endUnfinished(): Promise<void> {
-    for (const folder of ["full", "delta"]) await this.#source.place.endUnfinished(folder);
+    for (const folder of ["full", "delta"]) await this.#source.place.abortUploads(folder, `${folder}-`);
   }
 
   async has(id: string): Promise<boolean> {

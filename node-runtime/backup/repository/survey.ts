@@ -1,7 +1,7 @@
 /** What can be told about a backup location without its key. */
 import { openPlace } from "./open.ts";
-import { PatientPlace } from "../../storage/timeout-store.ts";
-import type { RepositorySettings } from "../../storage/object-store.ts";
+import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
+import type { RepositorySettings } from "./location.ts";
 import { parseRecordId } from "./record.ts";
 
 export interface LocationSurvey {
@@ -15,7 +15,7 @@ export interface LocationSurvey {
 export async function surveyLocation(
   settings: Pick<RepositorySettings, "storage" | "defaults">,
 ): Promise<LocationSurvey> {
-  const place = new PatientPlace(await openPlace({ ...settings, create: false }));
+  const place = new TimeoutObjectStore(await openPlace({ ...settings, create: false }));
   try {
     // This follows a redirect to the bucket's region.
     await place.prepare(false);

@@ -5,7 +5,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { BackupError } from "../errors.ts";
 import { openRepository } from "../repository/open.ts";
 import { readBackupPassword } from "../repository/password.ts";
-import { type BackupStorage, type Identity, type RepositorySettings, storageDefaults } from "../../storage/object-store.ts";
+import { type BackupStorage, type Identity, type RepositorySettings, storageDefaults } from "../repository/location.ts";
 import { surveyLocation } from "../repository/survey.ts";
 import type { BackupRepository } from "../types.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { BackupStorage } from "../object-store.ts";
+import type { BackupStorage } from "../../backup/repository/location.ts";
 import { MockS3, sendError } from "../../backup/repository/testing/mock-s3.ts";
 
 test("the session token comes from the same source as the access key", async (t) => {

@@ -2,12 +2,18 @@
 import { createHash } from "node:crypto";
 import { DeleteObjectCommand, paginateListObjectsV2, S3Client, type _Object } from "@aws-sdk/client-s3";
 import { bucketError, bucketRegionOf, isMissing } from "./errors.ts";
-import type { BackupStorage } from "../object-store.ts";
+import type { StoreOwner } from "../object-store.ts";
 
-type CredentialOptions = Pick<BackupStorage, "accessKeyId" | "secretAccessKey" | "sessionToken">;
-
-export type BucketStorage = CredentialOptions &
-  Pick<BackupStorage, "region" | "endpoint" | "checksums"> & { readonly bucket: string };
+export interface BucketStorage {
+  readonly bucket: string;
+  readonly region?: string | undefined;
+  readonly endpoint?: string | undefined;
+  /** Whether to send CRC32 checksums. Default: only to AWS. */
+  readonly checksums?: boolean | undefined;
+  readonly accessKeyId?: string | undefined;
+  readonly secretAccessKey?: string | undefined;
+  readonly sessionToken?: string | undefined;
+}
 
 export interface ObjectAddress {
   readonly Bucket: string;
@@ -20,7 +26,8 @@ const idleMilliseconds = 30_000;
 const responseMilliseconds = 120_000;
 
 export class BucketClient {
-  /** For example `s3://backups/orders`. */
+  readonly owner: StoreOwner;
+  /** For example `s3://bucket/orders`. */
   readonly description: string;
   readonly bucket: string;
   /** Empty, or ends with a slash. */
@@ -28,7 +35,8 @@ export class BucketClient {
   readonly #storage: BucketStorage;
   #s3: S3Client;
 
-  constructor(storage: BucketStorage, prefix: string) {
+  constructor(owner: StoreOwner, storage: BucketStorage, prefix: string) {
+    this.owner = owner;
     this.description = `s3://${storage.bucket}${prefix === "" ? "" : `/${prefix}`}`;
     this.bucket = storage.bucket;
     this.prefix = prefix === "" ? "" : `${prefix}/`;
@@ -80,12 +88,12 @@ export class BucketClient {
     return (await this.#s3.config.requestChecksumCalculation()) === "WHEN_SUPPORTED";
   }
 
-  /** @param action for the error message, for example `writing full/x.data` @throws BackupError */
+  /** @param action for the error message, for example `writing full/x.data` */
   async run<Result>(action: string, work: () => Promise<Result>): Promise<Result> {
     try {
       return await work();
     } catch (error) {
-      throw bucketError(this.description, action, error, await this.sendsChecksums());
+      throw bucketError(this, action, error, await this.sendsChecksums());
     }
   }
 
@@ -121,7 +129,7 @@ function createS3Client(storage: BucketStorage): S3Client {
  * from the same source as the key: AWS_ACCESS_KEY_ID overrides the config file, and then AWS_SESSION_TOKEN applies.
  */
 function staticCredentials(
-  { accessKeyId, secretAccessKey, sessionToken }: CredentialOptions,
+  { accessKeyId, secretAccessKey, sessionToken }: BucketStorage,
   environment: NodeJS.ProcessEnv,
 ): { accessKeyId: string; secretAccessKey: string; sessionToken?: string } | undefined {
   if (accessKeyId === undefined || secretAccessKey === undefined) return undefined;

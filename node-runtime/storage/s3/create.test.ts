@@ -17,7 +17,7 @@ for (const [behavior, intercept] of Object.entries(services)) {
     const s3 = await MockS3.start(t);
     s3.intercept = intercept;
     const places = await Promise.all([0, 1, 2].map(() => s3.place()));
-    const created = await Promise.all(places.map((place, index) => place.putNew("key", Buffer.from([index]))));
+    const created = await Promise.all(places.map((place, index) => place.putIfAbsent("key", Buffer.from([index]))));
     assert.equal(created.filter(Boolean).length, 1);
     assert.deepEqual([...s3.objects.keys()], ["key"]);
     assert.deepEqual(s3.objects.get("key")?.body, Buffer.from([created.indexOf(true)]));
@@ -42,10 +42,10 @@ test("a writer does not overwrite the key while a slow writer holds the lock", a
     services.ignores(request);
     if (request.method === "DELETE" && request.name.includes(".lock-")) backedOff.resolve(undefined);
     if (request.method !== "PUT" || request.name !== "key" || second !== undefined) return;
-    second = fast.putNew("key", Buffer.from("fast"));
+    second = fast.putIfAbsent("key", Buffer.from("fast"));
     await backedOff.promise;
   };
-  assert.deepEqual([await slow.putNew("key", Buffer.from("slow")), await second], [true, false]);
+  assert.deepEqual([await slow.putIfAbsent("key", Buffer.from("slow")), await second], [true, false]);
   assert.equal(s3.objects.get("key")?.body.toString(), "slow");
 });
 
@@ -55,9 +55,11 @@ test("the lock of a crashed writer blocks others until it expires", async (t) =>
   t.mock.method(Math, "random", () => 0);
   const place = await s3.place();
   s3.store("key.lock-crashed", Buffer.from("lock"));
-  await assert.rejects(place.putNew("key", Buffer.from("x")), { message: /^cannot lock key .* after 10 minutes$/ });
+  await assert.rejects(place.putIfAbsent("key", Buffer.from("x")), {
+    message: /^cannot lock key .* after 10 minutes$/,
+  });
   s3.store("key.lock-crashed", Buffer.from("lock"), new Date(Date.now() - 11 * 60_000));
-  assert.equal(await place.putNew("key", Buffer.from("x")), true);
+  assert.equal(await place.putIfAbsent("key", Buffer.from("x")), true);
 });
 
 test("encrypted backups work without conditional writes", async (t) => {

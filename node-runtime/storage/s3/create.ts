@@ -3,9 +3,8 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { PutObjectCommand } from "@aws-sdk/client-s3";
 import { ExponentialBackoff, handleWhen, retry } from "cockatiel";
-import { BackupError } from "../../backup/errors.ts";
 import { bodyOf, type BucketClient } from "./client.ts";
-import { factsOf, isPreconditionFailed } from "./errors.ts";
+import { describeError, isPreconditionFailed } from "./errors.ts";
 
 /** Longer than one upload can take with all of its retries. */
 const lockMinutes = 10;
@@ -14,7 +13,7 @@ const lockContent = Buffer.from("lock\n");
 
 /** S3 asks for a retry if another client writes the same object at the same moment. */
 const retryConflicts = retry(
-  handleWhen((error) => factsOf(error).name === "ConditionalRequestConflict"),
+  handleWhen((error) => describeError(error).name === "ConditionalRequestConflict"),
   { maxAttempts: 5, backoff: new ExponentialBackoff({ initialDelay: 100 }) },
 );
 
@@ -26,7 +25,7 @@ export async function supportsConditionalWrites(client: BucketClient, name: stri
     return !(await createConditionally(client, probe, lockContent));
   } catch (error) {
     // If the header was not the cause, the unconditional write that follows reports the real one.
-    if ([400, 501].includes(factsOf(error).status)) return false;
+    if ([400, 501].includes(describeError(error).status)) return false;
     throw error;
   } finally {
     await client.delete(probe).catch(() => undefined);
@@ -68,8 +67,8 @@ export async function createWithLock(client: BucketClient, name: string, content
       await client.delete(lock).catch(() => undefined);
     }
   }
-  throw new BackupError(
-    "backup-storage-unavailable",
+  throw client.owner.createError(
+    "storage-unavailable",
     `cannot lock ${name} in ${client.description}: another node is creating it, or the service's listings lag behind its writes. Try again; the lock of a crashed node expires after ${lockMinutes} minutes`,
   );
 }

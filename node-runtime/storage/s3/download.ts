@@ -1,7 +1,6 @@
 /** Downloads an object, and resumes if the connection drops. The SDK stops retrying once the body is streaming. */
 import { setTimeout as delay } from "node:timers/promises";
 import { GetObjectCommand, type GetObjectCommandOutput } from "@aws-sdk/client-s3";
-import { BackupError } from "../../backup/errors.ts";
 import type { BucketClient } from "./client.ts";
 import { bucketError, isMissing, isPreconditionFailed } from "./errors.ts";
 
@@ -15,7 +14,7 @@ export interface DownloadSource {
   readonly versionId?: string | undefined;
 }
 
-/** Undefined if the object does not exist. @throws BackupError, also while the content is read */
+/** Undefined if the object does not exist. Reading the content can throw too. */
 export function download(client: BucketClient, source: DownloadSource): Promise<AsyncIterable<Uint8Array> | undefined> {
   return client.run(actionOf(source), async () => {
     try {
@@ -28,15 +27,15 @@ export function download(client: BucketClient, source: DownloadSource): Promise<
   });
 }
 
-/** The content from `offset` on, provided that the object still has this ETag. @throws BackupError, errors of the SDK */
+/** The content from `offset` on, provided that the object still has this ETag. @throws the owner's errors and the SDK's */
 export async function* readFrom(
   client: BucketClient,
   { name, versionId }: DownloadSource,
   etag: string,
   offset: number,
 ): AsyncGenerator<Uint8Array> {
-  const failure = (what: string): BackupError =>
-    new BackupError("backup-storage-unavailable", `the download of ${name} from ${client.description} ${what}`);
+  const failure = (what: string): Error =>
+    client.owner.createError("storage-unavailable", `the download of ${name} from ${client.description} ${what}`);
   const changed = "cannot be resumed, because the object was replaced or deleted meanwhile: try again";
   const request = { ...client.address(name), VersionId: versionId, Range: `bytes=${offset}-`, IfMatch: etag };
   const response = await client.s3.send(new GetObjectCommand(request)).catch((error: unknown) => {
@@ -72,8 +71,8 @@ async function* resumable(
       if (size === undefined || offset >= size) return;
       throw new Error(`the response ended after ${offset} of ${size} bytes`);
     } catch (error) {
-      const failure = bucketError(client.description, actionOf(source), error);
-      const transient = !(error instanceof BackupError) && failure.code === "backup-storage-unavailable";
+      const failure = bucketError(client, actionOf(source), error);
+      const transient = failure !== error && client.owner.failureKind(failure) === "storage-unavailable";
       // Without an ETag, nothing proves that the rest belongs to the same object.
       if (!transient || etag === undefined || offset === size || retries === maxRetries) throw failure;
       await delay(firstDelayMilliseconds * 2 ** retries);

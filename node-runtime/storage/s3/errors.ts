@@ -1,44 +1,38 @@
-/** What S3 services refuse, for people. */
-import { BackupError, type BackupErrorCode } from "../../backup/errors.ts";
+/** Translates the errors of S3 services into messages with advice. */
+import type { FailureKind, ObjectStore } from "../object-store.ts";
 
-/** What an S3 service refuses, in one sentence that says what to do. */
-type Answer = readonly [BackupErrorCode, string];
+/** `{options}` and `{freeSpaceAdvice}` in the advice stand for those properties of the store's owner. */
+type Diagnosis = readonly [kind: FailureKind, advice: string];
 
-const keys: Answer = [
-  "backup-permission",
-  "doesn't know these credentials: check backup.storage.access_key_id and backup.storage.secret_access_key, and for temporary credentials backup.storage.session_token or AWS_SESSION_TOKEN",
+const keys: Diagnosis = [
+  "permission",
+  "doesn't know these credentials: check {options}.access_key_id and {options}.secret_access_key, and for temporary credentials {options}.session_token or AWS_SESSION_TOKEN",
 ];
-const full: Answer = [
-  "backup-storage-full",
-  "has no room left: raise its quota, free some, or shorten backup.retention",
-];
-const forbidden: Answer = [
-  "backup-permission",
+const full: Diagnosis = ["storage-full", "has no room left: raise its quota, free some, or {freeSpaceAdvice}"];
+const forbidden: Diagnosis = [
+  "permission",
   "isn't allowed for these credentials: grant them s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject, s3:AbortMultipartUpload and s3:ListBucketMultipartUploads on it",
 ];
-const forbiddenVersions: Answer = [
-  "backup-permission",
+const forbiddenVersions: Diagnosis = [
+  "permission",
   "denies these credentials access to object versions: grant them s3:ListBucketVersions and s3:GetObjectVersion on it",
 ];
-const wrongRegion: Answer = ["backup-config", "is in another region: set backup.storage.region to that one"];
-const unreachable: Answer = [
-  "backup-storage-unavailable",
-  "can't be reached: check backup.storage.endpoint and the network",
-];
+const wrongRegion: Diagnosis = ["config", "is in another region: set {options}.region to that one"];
+const unreachable: Diagnosis = ["storage-unavailable", "can't be reached: check {options}.endpoint and the network"];
 
-const known: Readonly<Record<string, Answer>> = {
-  NoSuchBucket: ["backup-config", "doesn't exist: make it, or correct backup.storage.bucket"],
-  InvalidBucketName: ["backup-config", "has a name that isn't one: correct backup.storage.bucket"],
+const known: Readonly<Record<string, Diagnosis>> = {
+  NoSuchBucket: ["config", "doesn't exist: make it, or correct {options}.bucket"],
+  InvalidBucketName: ["config", "has a name that isn't one: correct {options}.bucket"],
   InvalidAccessKeyId: keys,
   SignatureDoesNotMatch: keys,
   InvalidToken: keys,
-  ExpiredToken: ["backup-permission", "was used with credentials that have expired: renew them"],
+  ExpiredToken: ["permission", "was used with credentials that have expired: renew them"],
   CredentialsProviderError: [
-    "backup-config",
-    "needs credentials: set backup.storage.access_key_id and backup.storage.secret_access_key, or give the machine a role",
+    "config",
+    "needs credentials: set {options}.access_key_id and {options}.secret_access_key, or give the machine a role",
   ],
   InvalidObjectState: [
-    "backup-archived",
+    "archived",
     "has moved an object to an archive tier: restore the object from the archive tier (aws s3api restore-object), and exclude this prefix from lifecycle transitions",
   ],
   AccessDenied: forbidden,
@@ -50,27 +44,27 @@ const known: Readonly<Record<string, Answer>> = {
   ServiceQuotaExceededException: full,
   XMinioStorageFull: full,
   XMinioAdminBucketQuotaExceeded: full,
-  EntityTooLarge: ["backup-storage-full", "takes no object this large: raise its limit"],
+  EntityTooLarge: ["storage-full", "takes no object this large: raise its limit"],
   PermanentRedirect: wrongRegion,
   AuthorizationHeaderMalformed: wrongRegion,
   IllegalLocationConstraintException: wrongRegion,
-  RequestTimeTooSkewed: ["backup-config", "refuses this machine's time: set its clock"],
+  RequestTimeTooSkewed: ["config", "refuses this machine's time: set its clock"],
   ECONNREFUSED: unreachable,
   ENOTFOUND: unreachable,
   EAI_AGAIN: unreachable,
   EHOSTUNREACH: unreachable,
   ENETUNREACH: unreachable,
   NoSuchUpload: [
-    "backup-storage-unavailable",
-    "has lost an upload that was under way: where another cluster has its backups there, too, give each a backup.storage.prefix of its own",
+    "storage-unavailable",
+    "has lost an upload that was under way: where another cluster stores its objects there, too, give each a {options}.prefix of its own",
   ],
-  TimeoutError: ["backup-storage-unavailable", "doesn't answer in time: check the network and the service"],
+  TimeoutError: ["storage-unavailable", "doesn't answer in time: check the network and the service"],
 };
 
-const byStatus: Readonly<Record<number, Answer>> = { 403: forbidden, 507: full };
+const byStatus: Readonly<Record<number, Diagnosis>> = { 403: forbidden, 507: full };
 
-/** The right that each deed needs, by its first word. */
-const rights: Readonly<Record<string, string>> = {
+/** The permission that each action needs, by its first word. */
+const permissions: Readonly<Record<string, string>> = {
   opening: "s3:ListBucket",
   listing: "s3:ListBucket",
   reading: "s3:GetObject",
@@ -79,69 +73,75 @@ const rights: Readonly<Record<string, string>> = {
   ending: "s3:ListBucketMultipartUploads and s3:AbortMultipartUpload",
 };
 
-/** What a service says that doesn't take CRC32 checksums, or that asks for them. */
-function aboutChecksums({ name, message, status }: Facts, sent: boolean): Answer | undefined {
+/** Detects a service that rejects or requires CRC32 checksums. */
+function diagnoseChecksums({ name, message, status }: ErrorDetails, sent: boolean): Diagnosis | undefined {
   if (name === "BadDigest") return undefined;
   if (!/checksum/i.test(message) && !(sent && (name === "NotImplemented" || status === 501))) return undefined;
   return sent
-    ? ["backup-config", "doesn't take the CRC32 checksums of objects: set backup.storage.checksums to false"]
-    : ["backup-config", "asks for CRC32 checksums of objects: set backup.storage.checksums to true"];
+    ? ["config", "doesn't take the CRC32 checksums of objects: set {options}.checksums to false"]
+    : ["config", "asks for CRC32 checksums of objects: set {options}.checksums to true"];
 }
 
 /**
- * @param place e.g. `s3://backups/orders`
- * @param deed e.g. `writing full/x.data`
- * @param checksums whether CRC32 checksums were sent along
+ * @param action e.g. `writing full/x.data`
+ * @param checksums whether CRC32 checksums were sent
  */
-export function bucketError(place: string, deed: string, error: unknown, checksums = false): BackupError {
-  if (error instanceof BackupError) return error;
-  const facts = factsOf(error);
-  const { name, code, message, status } = facts;
-  const answer = known[name] ??
+export function bucketError(
+  { owner, description }: Pick<ObjectStore, "owner" | "description">,
+  action: string,
+  error: unknown,
+  checksums = false,
+): Error {
+  if (owner.failureKind(error) !== undefined) return error as Error;
+  const details = describeError(error);
+  const { name, code, message, status } = details;
+  const diagnosis = known[name] ??
     known[code] ??
-    aboutChecksums(facts, checksums) ??
+    diagnoseChecksums(details, checksums) ??
     (/no space left|quota exceeded|storage full|insufficient storage/i.test(message) ? full : undefined) ??
     byStatus[status] ?? [
-      "backup-storage-unavailable" as const,
+      "storage-unavailable" as const,
       `failed (${[name, code, message].filter((part) => part !== "").join(", ")}): look at the service, then run it again`,
     ];
-  const deniesVersions = answer === forbidden && /^(listing versions|reading a version)/.test(deed);
-  const [kind, advice] = deniesVersions ? forbiddenVersions : answer;
-  const right = answer === forbidden && !deniesVersions ? rights[deed.split(" ", 1)[0] ?? ""] : undefined;
-  const what = right === undefined ? deed : `${deed} needs ${right}`;
+  const deniesVersions = diagnosis === forbidden && /^(listing versions|reading a version)/.test(action);
+  const [kind, template] = deniesVersions ? forbiddenVersions : diagnosis;
+  const advice = template.replaceAll("{options}", owner.options).replace("{freeSpaceAdvice}", owner.freeSpaceAdvice);
+  const permission =
+    diagnosis === forbidden && !deniesVersions ? permissions[action.split(" ", 1)[0] ?? ""] : undefined;
+  const what = permission === undefined ? action : `${action} needs ${permission}`;
   const detail = [what, code === "" ? name : code].filter((part) => part !== "" && part !== "Error").join(": ");
-  return new BackupError(kind, `the bucket of ${place} ${advice} (${detail})`, { cause: error });
+  return owner.createError(kind, `the bucket of ${description} ${advice} (${detail})`, { cause: error });
 }
 
 /** A missing bucket is a 404 too, but has its own error code. */
 export function isMissing(error: unknown): boolean {
-  const { name, status } = factsOf(error);
+  const { name, status } = describeError(error);
   return name === "NoSuchKey" || name === "NoSuchVersion" || (name === "NotFound" && status === 404);
 }
 
 export function isPreconditionFailed(error: unknown): boolean {
-  const { name, status } = factsOf(error);
+  const { name, status } = describeError(error);
   return name === "PreconditionFailed" || status === 412;
 }
 
 /** The bucket's real region, if the error says that the request went to a different one. */
 export function bucketRegionOf(error: unknown): string | undefined {
-  const { name, status } = factsOf(error);
+  const { name, status } = describeError(error);
   if (known[name] !== wrongRegion && status !== 301 && status !== 307) return undefined;
   const { $response, Region } = error as { $response?: { headers?: Record<string, string> }; Region?: string };
   return $response?.headers?.["x-amz-bucket-region"] ?? Region;
 }
 
-export interface Facts {
+export interface ErrorDetails {
   readonly name: string;
-  /** Of a failed connection. */
+  /** The code of a connection error. */
   readonly code: string;
   readonly message: string;
-  /** Of the HTTP answer; 0 where there was none. */
+  /** The HTTP status; 0 if there was no response. */
   readonly status: number;
 }
 
-export function factsOf(error: unknown): Facts {
+export function describeError(error: unknown): ErrorDetails {
   if (!(error instanceof Error)) return { name: "", code: "", message: String(error), status: 0 };
   const metadata = "$metadata" in error ? error.$metadata : undefined;
   const status = typeof metadata === "object" && metadata !== null && "httpStatusCode" in metadata;

@@ -4,16 +4,17 @@ import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
-import { openBucket } from "./s3-store.ts";
+import { openS3Store } from "./s3-store.ts";
 import { only } from "../../backup/repository/content.ts";
-import type { Place } from "../object-store.ts";
+import type { ObjectStore } from "../object-store.ts";
+import { backupStoreOwner } from "../../backup/repository/location.ts";
 
 /** A service that takes an object, or answers with a status, a code and a message. */
 async function bucketAt(
   t: TestContext,
   refuse: (headers: IncomingHttpHeaders) => [number, string, string] | undefined,
   checksums?: boolean,
-): Promise<Place> {
+): Promise<ObjectStore> {
   const server = createServer((request, response) => {
     const [status, code, message] = refuse(request.headers) ?? [200, "", ""];
     request.resume().on("end", () => {
@@ -24,7 +25,7 @@ async function bucketAt(
   await once(server.listen(0, "127.0.0.1"), "listening");
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const keys = { accessKeyId: "somebody", secretAccessKey: "secret" };
-  const place = openBucket({ bucket: "backups", endpoint, checksums, ...keys }, "orders");
+  const place = openS3Store(backupStoreOwner, { bucket: "backups", endpoint, checksums, ...keys }, "orders");
   t.after(async () => {
     await place.close();
     server.close();
@@ -33,7 +34,7 @@ async function bucketAt(
 }
 
 const checksum = "x-amz-checksum-crc32";
-const write = (place: Place): Promise<void> => place.put("full/x.data", only(Buffer.from("content")));
+const write = (place: ObjectStore): Promise<void> => place.put("full/x.data", only(Buffer.from("content")));
 
 test("a service that refuses checksums is written to without them", async (t) => {
   const refuse = (headers: IncomingHttpHeaders): [number, string, string] | undefined =>

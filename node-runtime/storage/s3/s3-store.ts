@@ -1,4 +1,4 @@
-/** A repository in an S3 bucket. */
+/** An object store in an S3 bucket. */
 import {
   AbortMultipartUploadCommand,
   type CompletedPart,
@@ -12,15 +12,14 @@ import {
 import { bodyOf, BucketClient, type BucketStorage } from "./client.ts";
 import { createConditionally, createWithLock, supportsConditionalWrites } from "./create.ts";
 import { download } from "./download.ts";
-import { factsOf } from "./errors.ts";
-import { BucketSnapshot, listVersions, storedObject } from "./versions.ts";
-import { inParts } from "../../backup/repository/content.ts";
-import type { ObjectVersion, Place, StoredObject } from "../object-store.ts";
+import { describeError } from "./errors.ts";
+import { S3SnapshotStore, listVersions, storedObject } from "./versions.ts";
+import type { ObjectVersion, ObjectStore, StoredObject, StoreOwner } from "../object-store.ts";
 
-/** S3 takes 10,000 parts of at least 5 MiB: objects of up to 80 GB. Two of them are in memory at most. */
+/** S3 allows 10,000 parts of at least 5 MiB, so objects can have 80 GB. At most two parts are in memory. */
 export const partBytes = 8 * 1024 * 1024;
-/** For ending an upload that failed: a service that doesn't answer is asked again later. */
-const endMilliseconds = 10_000;
+/** The timeout for aborting a failed upload. If it expires, the abort is retried later. */
+const abortMilliseconds = 10_000;
 
 interface BucketOptions {
   /** For readers only: a writer with the wrong region should fail, not store data in an unintended region. */
@@ -29,28 +28,34 @@ interface BucketOptions {
   readonly versionsAt?: Date | undefined;
 }
 
-export function openBucket(storage: BucketStorage, prefix: string, options: BucketOptions = {}): Place {
+export function openS3Store(
+  owner: StoreOwner,
+  storage: BucketStorage,
+  prefix: string,
+  options: BucketOptions = {},
+): ObjectStore {
   const { followRedirect = false, versionsAt } = options;
-  const client = new BucketClient(storage, prefix);
-  return versionsAt === undefined ? new BucketPlace(client, followRedirect) : new BucketSnapshot(client, versionsAt);
+  const client = new BucketClient(owner, storage, prefix);
+  return versionsAt === undefined ? new S3ObjectStore(client, followRedirect) : new S3SnapshotStore(client, versionsAt);
 }
 
-/** One in parts. */
-interface Upload {
+interface MultipartUpload {
   readonly Bucket: string;
   readonly Key: string;
   readonly UploadId: string | undefined;
 }
 
-export class BucketPlace implements Place {
+export class S3ObjectStore implements ObjectStore {
+  readonly owner: StoreOwner;
   readonly description: string;
   readonly client: BucketClient;
   readonly #followRedirect: boolean;
-  /** Uploads that failed and could not be ended then. */
-  readonly #left = new Set<Upload>();
+  /** Failed uploads that could not be aborted yet. */
+  readonly #pendingAborts = new Set<MultipartUpload>();
   #conditionalWrites: boolean | undefined;
 
   constructor(client: BucketClient, followRedirect: boolean) {
+    this.owner = client.owner;
     this.description = client.description;
     this.client = client;
     this.#followRedirect = followRedirect;
@@ -77,7 +82,7 @@ export class BucketPlace implements Place {
     }
   }
 
-  async putNew(name: string, content: Uint8Array): Promise<boolean> {
+  async putIfAbsent(name: string, content: Uint8Array): Promise<boolean> {
     const create = (await this.supportsConditionalWrites(name)) ? createConditionally : createWithLock;
     return this.client.run(`writing ${name}`, () => create(this.client, name, content));
   }
@@ -113,16 +118,15 @@ export class BucketPlace implements Place {
     return this.client.run(`removing ${name}`, () => this.client.delete(name));
   }
 
-  async endUnfinished(folder: string): Promise<void> {
+  async abortUploads(folder: string, namePrefix: string): Promise<void> {
     await this.client.run(`ending uploads to ${folder}`, async () => {
-      // The names that backups have: other clusters and programs may use the bucket, too.
-      const where = { Bucket: this.client.bucket, Prefix: `${this.client.prefix}${folder}/${folder}-` };
+      const where = { Bucket: this.client.bucket, Prefix: `${this.client.prefix}${folder}/${namePrefix}` };
       let page: ListMultipartUploadsCommandOutput | undefined;
       do {
         const { NextKeyMarker: KeyMarker, NextUploadIdMarker: UploadIdMarker } = page ?? {};
         page = await this.client.s3.send(new ListMultipartUploadsCommand({ ...where, KeyMarker, UploadIdMarker }));
         for (const { Key = "", UploadId } of page.Uploads ?? []) {
-          await this.#end({ Bucket: this.client.bucket, Key, UploadId });
+          await this.#abort({ Bucket: this.client.bucket, Key, UploadId });
         }
       } while (page.IsTruncated === true);
     });
@@ -138,9 +142,9 @@ export class BucketPlace implements Place {
     first: Uint8Array,
     rest: AsyncIterable<Uint8Array> | readonly Uint8Array[] = [],
   ): Promise<void> {
-    for (const upload of this.#left) await this.#endLater(upload);
+    for (const upload of this.#pendingAborts) await this.#tryAbort(upload);
     const upload = await this.client.run(`writing ${name}`, async () => {
-      // S3 wants to know beforehand of checksums that come with the parts.
+      // S3 requires the checksum algorithm of the parts in advance.
       const checksums = (await this.client.sendsChecksums()) ? { ChecksumAlgorithm: "CRC32" as const } : {};
       const { UploadId } = await this.client.s3.send(
         new CreateMultipartUploadCommand({ ...this.client.address(name), ...checksums }),
@@ -161,27 +165,46 @@ export class BucketPlace implements Place {
         await this.client.s3.send(new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts: parts } }));
       });
     } catch (error) {
-      // Parts of an upload that isn't ended cost money; the first error is the one to tell.
-      await this.#endLater(upload);
+      // The parts of an open upload are billed. The original error is the one to report.
+      await this.#tryAbort(upload);
       throw error;
     }
   }
 
-  /** Now, if the service answers, or else with the next upload. */
-  async #endLater(upload: Upload): Promise<void> {
-    this.#left.add(upload);
-    await this.#end(upload).then(
-      () => this.#left.delete(upload),
+  /** If the abort fails, the next upload retries it. */
+  async #tryAbort(upload: MultipartUpload): Promise<void> {
+    this.#pendingAborts.add(upload);
+    await this.#abort(upload).then(
+      () => this.#pendingAborts.delete(upload),
       () => undefined,
     );
   }
 
-  async #end(upload: Upload): Promise<void> {
-    const abortSignal = AbortSignal.timeout(endMilliseconds);
+  async #abort(upload: MultipartUpload): Promise<void> {
+    const abortSignal = AbortSignal.timeout(abortMilliseconds);
     try {
       await this.client.s3.send(new AbortMultipartUploadCommand(upload), { abortSignal });
     } catch (error) {
-      if (factsOf(error).name !== "NoSuchUpload") throw error;
+      if (describeError(error).name !== "NoSuchUpload") throw error;
     }
   }
+}
+
+/** Splits content into parts of a fixed size. The last part may be smaller. */
+async function* inParts(blocks: AsyncIterable<Uint8Array>, size: number): AsyncGenerator<Buffer> {
+  let part = Buffer.allocUnsafe(size);
+  let used = 0;
+  for await (const block of blocks) {
+    for (let start = 0; start < block.length;) {
+      const end = Math.min(block.length, start + size - used);
+      part.set(block.subarray(start, end), used);
+      used += end - start;
+      start = end;
+      if (used < size) continue;
+      yield part;
+      part = Buffer.allocUnsafe(size);
+      used = 0;
+    }
+  }
+  if (used > 0) yield part.subarray(0, used);
 }

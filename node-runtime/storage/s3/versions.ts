@@ -1,13 +1,12 @@
 /** The version history of a versioned bucket, and a read-only view of the bucket at an earlier time. */
 import { ListObjectVersionsCommand, type ListObjectVersionsCommandOutput } from "@aws-sdk/client-s3";
-import { BackupError } from "../../backup/errors.ts";
 import type { BucketClient } from "./client.ts";
 import { download } from "./download.ts";
-import type { ObjectVersion, Place, StoredObject } from "../object-store.ts";
+import type { ObjectVersion, ObjectStore, StoredObject, StoreOwner } from "../object-store.ts";
 
 const archiveClasses: ReadonlySet<string | undefined> = new Set(["GLACIER", "DEEP_ARCHIVE"]);
 
-/** A listed object or version as the repository sees it. */
+/** A listed object or version. */
 export function storedObject(
   name: string,
   listed: { Size?: number | undefined; ETag?: string | undefined; StorageClass?: string | undefined },
@@ -16,7 +15,7 @@ export function storedObject(
   return { name, sizeBytes, tag, ...(archiveClasses.has(StorageClass) ? { mayBeUnreadable: true } : {}) };
 }
 
-/** The versions and delete markers of the objects whose names start with `start`. @throws BackupError */
+/** The versions and delete markers of the objects whose names start with `start`. */
 export function listVersions(client: BucketClient, start: string): Promise<ObjectVersion[]> {
   return client.run(`listing versions of ${start}`, async () => {
     const versions: ObjectVersion[] = [];
@@ -71,7 +70,8 @@ function objectsAt(versions: readonly ObjectVersion[], time: number): Map<string
 }
 
 /** Like rclone's `--s3-version-at`. */
-export class BucketSnapshot implements Place {
+export class S3SnapshotStore implements ObjectStore {
+  readonly owner: StoreOwner;
   readonly description: string;
   readonly #client: BucketClient;
   readonly #at: Date;
@@ -79,6 +79,7 @@ export class BucketSnapshot implements Place {
   readonly #listings = new Map<string, ReadonlyMap<string, ObjectVersion>>();
 
   constructor(client: BucketClient, at: Date) {
+    this.owner = client.owner;
     this.description = client.description;
     this.#client = client;
     this.#at = at;
@@ -87,10 +88,10 @@ export class BucketSnapshot implements Place {
   async prepare(): Promise<boolean> {
     const client = this.#client;
     const request = { Bucket: client.bucket, Prefix: client.prefix, MaxKeys: 1 };
-    await client.run("listing versions", () =>
+    const { Versions = [], DeleteMarkers = [] } = await client.run("listing versions", () =>
       client.followingRedirect(() => client.s3.send(new ListObjectVersionsCommand(request))),
     );
-    return (await this.#objects("full/")).size > 0 || (await this.#objects("delta/")).size > 0;
+    return Versions.length + DeleteMarkers.length > 0;
   }
 
   async get(name: string): Promise<AsyncIterable<Uint8Array> | undefined> {
@@ -110,7 +111,7 @@ export class BucketSnapshot implements Place {
     return this.#refuseWrite();
   }
 
-  putNew(): Promise<never> {
+  putIfAbsent(): Promise<never> {
     return this.#refuseWrite();
   }
 
@@ -118,7 +119,7 @@ export class BucketSnapshot implements Place {
     return this.#refuseWrite();
   }
 
-  endUnfinished(): Promise<never> {
+  abortUploads(): Promise<never> {
     return this.#refuseWrite();
   }
 
@@ -135,6 +136,6 @@ export class BucketSnapshot implements Place {
 
   #refuseWrite(): Promise<never> {
     const message = `the view of ${this.description} as of ${this.#at.toISOString()} is read-only`;
-    return Promise.reject(new BackupError("backup-config", message));
+    return Promise.reject(this.owner.createError("config", message));
   }
 }

@@ -11,7 +11,7 @@ import type {
   StateImage,
 } from "../../types.ts";
 import { ChangeLines, decodeChange, EncodedChanges } from "../lines.ts";
-import type { BackupStorage, RepositorySettings } from "../../../storage/object-store.ts";
+import type { BackupStorage, RepositorySettings } from "../location.ts";
 import { newRecordId } from "../record.ts";
 import { inTimelineOrder } from "../timelines.ts";
 

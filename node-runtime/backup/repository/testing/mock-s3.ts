@@ -7,7 +7,8 @@ import { buffer } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { openPlace, openRepository } from "../open.ts";
 import type { BackupRepository } from "../../types.ts";
-import type { BackupStorage, Place, RepositorySettings } from "../../../storage/object-store.ts";
+import type { ObjectStore } from "../../../storage/object-store.ts";
+import type { BackupStorage, RepositorySettings } from "../location.ts";
 
 export interface S3Request {
   readonly method: string;
@@ -80,7 +81,7 @@ export class MockS3 {
     };
   }
 
-  async place(...settings: Parameters<MockS3["settings"]>): Promise<Place> {
+  async place(...settings: Parameters<MockS3["settings"]>): Promise<ObjectStore> {
     const place = await openPlace(this.settings(...settings));
     this.#t.after(() => place.close());
     return place;
