@@ -6,6 +6,7 @@ import { parseSize } from "./kit/size.ts";
 import type { NodeConfig } from "./node-config.ts";
 import { systems } from "./presets/systems.ts";
 import { hasCredential } from "./rules/security.ts";
+import { workloads } from "./workloads/index.ts";
 
 /** Whether nodes have a use for libp2p: their workload moves models or files by it, or the config names peers or a port. */
 export function usesP2p({ system, p2p }: Pick<NodeConfig, "system" | "p2p">): boolean {
@@ -60,7 +61,12 @@ export const chosenValues: Readonly<Record<string, (config: NodeConfig) => unkno
   "backup.storage.path": (config) => byData(config, "-backups"),
   "backup.storage.prefix": ({ cluster }) => cluster.name,
   "recovery.dir": (config) => byData(config, "/recovery"),
-  "vectors.replicationFactor": (config) => Math.min(3, membersOf(config)),
-  "artifacts.replicationFactor": (config) => Math.min(3, membersOf(config)),
-  "artifacts.storage.directory": (config) => byData(config, "/artifacts"),
+  ...Object.fromEntries(
+    workloads
+      .flatMap(({ implicitValues = {} }) => Object.entries(implicitValues))
+      .map(([path, select]) => [
+        path,
+        (config: NodeConfig) => select({ members: membersOf(config), dataDir: byData(config, "") }),
+      ]),
+  ),
 };

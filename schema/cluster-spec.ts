@@ -20,6 +20,7 @@ import { closedByDefault, closingDefaults } from "./reach.ts";
 import { requestsWithin } from "./requests.ts";
 import { clusterRules } from "./rules/all.ts";
 import { sharedSections, workloadClusterSections } from "./sections.ts";
+import { workloads } from "./workloads/index.ts";
 
 /** The zod schema of a cluster spec. */
 export const clusterSpecSchema = section(
@@ -105,7 +106,10 @@ export function readClusterArgs(args: unknown, made?: TargetKind): Validation<Cl
   const fitting =
     open === undefined
       ? {}
-      : { resources: requestsWithin(open.value.resources), modelServers: requestsWithin(open.value.modelServers) };
+      : layer(
+          { resources: requestsWithin(open.value.resources) },
+          ...workloads.map(({ clusterDefaults }) => clusterDefaults?.(open.value) ?? {}),
+        );
   const validation = validateOver(
     clusterSpecModel,
     layer(closing ?? {}, presets, fitting),

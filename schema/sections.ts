@@ -12,7 +12,7 @@ import { gc, resources } from "./concerns/resources.ts";
 import { restore } from "./concerns/restore.ts";
 import { security } from "./concerns/security.ts";
 import { storage } from "./concerns/storage.ts";
-import { type RegisteredWorkload, workloads } from "./workloads/index.ts";
+import { type RegisteredWorkload, type SystemName, workloads } from "./workloads/index.ts";
 
 type WorkloadSections = { [Each in RegisteredWorkload as Each["name"]]: z.ZodPrefault<Each["options"]> };
 
@@ -51,3 +51,6 @@ export const sharedSections = {
   gc: gc.prefault({}),
   ...(withDefaults(workloads.map(({ name, options }) => [name, options])) as WorkloadSections),
 };
+
+/** What a cluster spec and a node config have in common. */
+export type SharedConfig = z.output<z.ZodObject<typeof sharedSections>> & { system: SystemName };

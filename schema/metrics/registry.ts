@@ -2,37 +2,32 @@
  * The one registry of metrics: what a node, its engine, the load balancer and the exporters around them emit. The runtime
  * can only emit what stands here, rules and panels can only name it.
  */
-import { systems, type SystemName } from "../presets/systems.ts";
-import type { WorkloadName } from "../workloads/index.ts";
+import { mapSystems, systems } from "../presets/systems.ts";
+import { getWorkload, type RegisteredWorkload, type SystemName, workloads } from "../workloads/index.ts";
 import type { MetricDefinition } from "./definition.ts";
 import { engineMetrics } from "./engine.ts";
 import { exporterMetrics } from "./exporters.ts";
-import { genAiMetrics, inferenceMetrics } from "../workloads/inference/metrics.ts";
 import { loadBalancerMetrics } from "./load-balancer.ts";
 import { nodeMetrics } from "./node.ts";
 import { p2pMetrics } from "./p2p.ts";
 import { processMetrics } from "./process.ts";
-import { taskMetrics } from "../workloads/tasks/metrics.ts";
-import { vectorMetrics } from "../workloads/vectors/metrics.ts";
 
-/** Metrics of each workload that has any yet. */
-export const workloadMetrics = {
-  inference: inferenceMetrics,
-  tasks: taskMetrics,
-  vectors: vectorMetrics,
-  artifacts: {},
-} as const satisfies Record<WorkloadName, Record<string, MetricDefinition>>;
+type WorkloadMetrics = { readonly [Each in RegisteredWorkload as Each["name"]]: Each["metrics"] };
+
+type WorkloadMetricNames = { [Name in keyof WorkloadMetrics]: MetricNames<WorkloadMetrics[Name]> };
+
+/** The metrics of each workload. */
+export const workloadMetrics = Object.fromEntries(
+  workloads.map(({ name, metrics }) => [name, metrics]),
+) as WorkloadMetrics;
 
 /** Names in Prometheus, by the keys of the declarations. */
 export type MetricNames<Definitions> = { readonly [Key in keyof Definitions]: string };
 
 /** Every name that rules and panels of a system may use, in groups. */
-export interface SystemMetrics {
+export interface SystemMetrics extends WorkloadMetricNames {
   node: MetricNames<typeof nodeMetrics>;
   p2p: MetricNames<typeof p2pMetrics>;
-  inference: MetricNames<typeof inferenceMetrics>;
-  tasks: MetricNames<typeof taskMetrics>;
-  vectors: MetricNames<typeof vectorMetrics>;
   engine: MetricNames<typeof engineMetrics>;
   process: MetricNames<typeof processMetrics>;
   loadBalancer: MetricNames<typeof loadBalancerMetrics>;
@@ -45,9 +40,9 @@ export function metricsOf(system: SystemName): SystemMetrics {
   return {
     node: named(nodeMetrics, metricPrefix),
     p2p: named(p2pMetrics, metricPrefix),
-    inference: named(inferenceMetrics, metricPrefix),
-    tasks: named(taskMetrics, metricPrefix),
-    vectors: named(vectorMetrics, metricPrefix),
+    ...(Object.fromEntries(
+      workloads.map(({ name, metrics }) => [name, named(metrics, metricPrefix)]),
+    ) as WorkloadMetricNames),
     engine: named(engineMetrics, ""),
     process: named(processMetrics, ""),
     loadBalancer: named(loadBalancerMetrics, ""),
@@ -65,7 +60,8 @@ export interface RegisteredMetric {
 
 /** Every metric that a cluster of a system has, with those of its own workload. */
 export function listMetrics(system: SystemName): RegisteredMetric[] {
-  const { metricPrefix, workload } = systems[system];
+  const { metricPrefix } = systems[system];
+  const { metrics, standardMetrics = {} } = getWorkload(system);
   const list = (
     definitions: Readonly<Record<string, MetricDefinition>>,
     prefix: string,
@@ -75,8 +71,8 @@ export function listMetrics(system: SystemName): RegisteredMetric[] {
   return [
     ...list(nodeMetrics, metricPrefix, "node"),
     ...list(p2pMetrics, metricPrefix, "node"),
-    ...list(workloadMetrics[workload], metricPrefix, "node"),
-    ...(workload === "inference" ? list(genAiMetrics, "", "node") : []),
+    ...list(metrics, metricPrefix, "node"),
+    ...list(standardMetrics, "", "node"),
     ...list(engineMetrics, "", "node"),
     ...list(processMetrics, "", "node"),
     ...list(loadBalancerMetrics, "", "load-balancer"),
@@ -85,12 +81,7 @@ export function listMetrics(system: SystemName): RegisteredMetric[] {
 }
 
 /** The name of the job under which Prometheus collects from the nodes of a system. */
-export const nodeJobs: Readonly<Record<SystemName, string>> = {
-  ollamamax: "ollama-distributed",
-  coordinator: "coordinator",
-  grape: "grape-cluster",
-  maif: "maif",
-};
+export const nodeJobs: Readonly<Record<SystemName, string>> = mapSystems(({ system }) => system.job);
 
 /** The names of the jobs of everything around the nodes. */
 export const jobs = {

@@ -1,6 +1,7 @@
 /** Every rule, for the two values that they are run on. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 import type { NodeConfig } from "../node-config.ts";
+import { workloads } from "../workloads/index.ts";
 import { autoscalingRules } from "./autoscaling.ts";
 import { backupRules } from "./backup.ts";
 import { consensusRules } from "./consensus.ts";
@@ -19,7 +20,6 @@ import { restoreRules } from "./restore.ts";
 import type { Rule } from "./rule.ts";
 import { securityRules } from "./security.ts";
 import { storageRules } from "./storage.ts";
-import { workloadsClusterRules, workloadsRules } from "./workloads.ts";
 
 const shared = [
   ...consensusRules,
@@ -30,7 +30,7 @@ const shared = [
   ...faultToleranceRules,
   ...securityRules,
   ...reachRules,
-  ...workloadsRules,
+  ...workloads.flatMap(({ rules = [] }) => rules),
 ];
 
 /** The rules of a node config: the shared ones, and those of a node among others. */
@@ -44,7 +44,7 @@ export const nodeRules: readonly Rule<NodeConfig>[] = [
 /** The rules of a cluster spec: those of a node, and those that need to know the whole cluster. */
 export const clusterRules: readonly Rule<ClusterSpec>[] = [
   ...shared,
-  ...workloadsClusterRules,
+  ...workloads.flatMap((workload) => workload.clusterRules ?? []),
   ...autoscalingRules,
   ...regionsRules,
   ...regionModeRules,

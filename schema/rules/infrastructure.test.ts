@@ -1,22 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { z } from "zod";
-import { api } from "../concerns/api.ts";
-import { backup, recovery } from "../concerns/backup.ts";
-import { consensus } from "../concerns/consensus.ts";
-import { faultTolerance } from "../concerns/fault-tolerance.ts";
-import { inference } from "../workloads/inference/options.ts";
-import { monitoring } from "../concerns/monitoring.ts";
-import { network } from "../concerns/networking.ts";
-import { p2p } from "../concerns/p2p.ts";
-import { replication } from "../concerns/replication.ts";
-import { gc, resources } from "../concerns/resources.ts";
-import { storage } from "../concerns/storage.ts";
 import { show, type Problem } from "../kit/problems.ts";
 import { validateWire, type Model } from "../kit/validate.ts";
 import { environmentNames, environmentPresets } from "../presets/environments.ts";
 import { layer } from "../kit/maps.ts";
 import { sizeNames, sizePresets } from "../presets/sizes.ts";
+import { systemNames } from "../presets/systems.ts";
+import { sharedSections } from "../sections.ts";
 import { backupRules } from "./backup.ts";
 import { consensusRules } from "./consensus.ts";
 import { faultToleranceRules } from "./fault-tolerance.ts";
@@ -25,22 +16,10 @@ import { storageRules } from "./storage.ts";
 
 const schema = z.strictObject({
   name: z.string(),
-  system: z.string(),
+  system: z.enum(systemNames),
   members: z.int().min(1).max(7).default(1),
   gateways: z.int().min(0).default(0),
-  api: api.prefault({}),
-  p2p: p2p.prefault({}),
-  consensus: consensus.prefault({}),
-  faultTolerance: faultTolerance.prefault({}),
-  storage: storage.prefault({}),
-  replication: replication.prefault({}),
-  network: network.prefault({}),
-  monitoring: monitoring.prefault({}),
-  backup: backup.prefault({}),
-  recovery: recovery.prefault({}),
-  resources: resources.prefault({}),
-  gc: gc.prefault({}),
-  inference: inference.prefault({}),
+  ...sharedSections,
 });
 
 const own = [...consensusRules, ...networkingRules, ...storageRules, ...backupRules];

@@ -1,22 +1,14 @@
 /** Rules of ports, certificates and addresses on one node. */
-import type { z } from "zod";
-import { tlsPortOf, type api } from "../concerns/api.ts";
-import { defaultEnginePorts, engineOf, type consensus } from "../concerns/consensus.ts";
-import type { inference } from "../workloads/inference/options.ts";
-import type { monitoring } from "../concerns/monitoring.ts";
-import type { network } from "../concerns/networking.ts";
-import { listenPort, type p2p } from "../concerns/p2p.ts";
+import { tlsPortOf } from "../concerns/api.ts";
+import { defaultEnginePorts, engineOf } from "../concerns/consensus.ts";
+import { listenPort } from "../concerns/p2p.ts";
 import { parseDuration } from "../kit/duration.ts";
 import { wirePath } from "../kit/naming.ts";
+import type { SharedConfig } from "../sections.ts";
+import { workloads } from "../workloads/index.ts";
 import type { Rule, Violation } from "./rule.ts";
 
-interface Scope {
-  api: z.output<typeof api>;
-  p2p: z.output<typeof p2p>;
-  consensus: z.output<typeof consensus>;
-  network: z.output<typeof network>;
-  monitoring: z.output<typeof monitoring>;
-  inference: z.output<typeof inference>;
+interface Scope extends SharedConfig {
   /** Unknown to a node config. */
   members?: number;
   gateways?: number;
@@ -26,6 +18,8 @@ interface PortUse {
   path: string;
   port: number;
 }
+
+const workloadPorts = workloads.flatMap(({ ports = {} }) => Object.entries(ports));
 
 /** Every port that a node listens on. p2p counts unless it is off, since more nodes turn it on by themselves. */
 function listPorts(scope: Scope): PortUse[] {
@@ -44,8 +38,9 @@ function listPorts(scope: Scope): PortUse[] {
     ports.push({ path: "consensus.clientPort", port: consensus.clientPort ?? defaultEnginePorts.client });
     ports.push({ path: "consensus.peerPort", port: consensus.peerPort ?? defaultEnginePorts.peer });
   }
-  if (scope.inference.modelServer.managed) {
-    ports.push({ path: "inference.modelServer.port", port: scope.inference.modelServer.port });
+  for (const [path, select] of workloadPorts) {
+    const port = select(scope);
+    if (port !== undefined) ports.push({ path, port });
   }
   return ports;
 }
@@ -71,7 +66,7 @@ export const networkingRules: readonly Rule<Scope>[] = [
       "consensus",
       "monitoring.enabled",
       "monitoring.metricsPort",
-      "inference.modelServer",
+      ...workloadPorts.map(([path]) => path),
       "members",
       "gateways",
     ],

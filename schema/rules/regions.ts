@@ -1,18 +1,24 @@
 /** Rules about regions, and about what names regions elsewhere. */
 import type { z } from "zod";
-import type { artifacts } from "../workloads/artifacts/options.ts";
 import type { loadBalancer } from "../concerns/load-balancer.ts";
 import type { regions } from "../concerns/regions.ts";
 import type { replication } from "../concerns/replication.ts";
 import { parseDuration } from "../kit/duration.ts";
+import { valueAt } from "../kit/problems.ts";
+import { workloads } from "../workloads/index.ts";
 import type { Rule } from "./rule.ts";
 
 interface Scope {
   regions: z.output<typeof regions>;
   replication: z.output<typeof replication>;
-  artifacts: z.output<typeof artifacts>;
   loadBalancer: z.output<typeof loadBalancer>;
 }
+
+/** Paths of the options that hold lists of region names. */
+const regionOptions = [
+  "replication.crossRegion.regions",
+  ...workloads.flatMap((workload) => workload.regionOptions ?? []),
+];
 
 /** Rules for cluster specs. */
 export const regionsRules: readonly Rule<Scope>[] = [
@@ -58,16 +64,13 @@ export const regionsRules: readonly Rule<Scope>[] = [
     id: "named-regions-exist",
     severity: "error",
     description: "Regions that replication and placement name are in the list, where there is one.",
-    reads: ["regions.list", "replication.crossRegion.regions", "artifacts.placement.specificRegions"],
-    check: ({ regions: { list }, replication: { crossRegion }, artifacts: { placement } }) => {
-      const known = list.map(({ name }) => name);
+    reads: ["regions.list", ...regionOptions],
+    check: (spec) => {
+      const known = spec.regions.list.map(({ name }) => name);
       return known.length === 0
         ? []
-        : [
-            { path: "replication.crossRegion.regions", names: crossRegion.regions },
-            { path: "artifacts.placement.specificRegions", names: placement.specificRegions },
-          ].flatMap(({ path, names }) =>
-            names.flatMap((name, index) =>
+        : regionOptions.flatMap((path) =>
+            (valueAt(spec, path.split(".")) as string[]).flatMap((name, index) =>
               known.includes(name)
                 ? []
                 : [
@@ -82,7 +85,7 @@ export const regionsRules: readonly Rule<Scope>[] = [
     },
     counterexample: {
       regions: { list: [{ name: "us-east-1", role: "primary" }] },
-      artifacts: { placement: { specific_regions: ["eu-west-1"] } },
+      replication: { cross_region: { regions: ["eu-west-1"] } },
     },
   },
   {

@@ -1,52 +1,25 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { z } from "zod";
-import { api } from "../concerns/api.ts";
-import { artifacts } from "../workloads/artifacts/options.ts";
-import { autoscaling } from "../concerns/autoscaling.ts";
-import { inference } from "../workloads/inference/options.ts";
-import { modelServers } from "../workloads/inference/model-servers.ts";
-import { loadBalancer } from "../concerns/load-balancer.ts";
-import { regions } from "../concerns/regions.ts";
-import { replication } from "../concerns/replication.ts";
-import { security } from "../concerns/security.ts";
-import { tasks } from "../workloads/tasks/options.ts";
-import { vectors } from "../workloads/vectors/options.ts";
+import { type ClusterSpec, clusterSpecSchema } from "../cluster-spec.ts";
 import { show, type Problem } from "../kit/problems.ts";
 import { validateWire, type Model } from "../kit/validate.ts";
 import { systemNames } from "../presets/systems.ts";
+import { workloads } from "../workloads/index.ts";
 import { autoscalingRules } from "./autoscaling.ts";
 import { loadBalancerRules } from "./load-balancer.ts";
 import { regionsRules } from "./regions.ts";
 import { securityRules } from "./security.ts";
-import { workloadsClusterRules, workloadsRules } from "./workloads.ts";
-
-const schema = z.strictObject({
-  system: z.enum(systemNames),
-  members: z.int().min(1).max(7).default(1),
-  api: api.prefault({}),
-  replication: replication.prefault({}),
-  security: security.prefault({}),
-  tasks: tasks.prefault({}),
-  inference: inference.prefault({}),
-  vectors: vectors.prefault({}),
-  artifacts: artifacts.prefault({}),
-  autoscaling: autoscaling.prefault({}),
-  regions: regions.prefault({}),
-  loadBalancer: loadBalancer.prefault({}),
-  modelServers: modelServers.prefault({}),
-});
 
 const rules = [
   ...securityRules,
-  ...workloadsRules,
-  ...workloadsClusterRules,
+  ...workloads.flatMap((workload) => workload.rules ?? []),
+  ...workloads.flatMap((workload) => workload.clusterRules ?? []),
   ...loadBalancerRules,
   ...autoscalingRules,
   ...regionsRules,
 ];
-const smallest = { system: "coordinator" };
-const model: Model<z.output<typeof schema>> = { schema, rules, smallest };
+const smallest = { name: "example", system: "coordinator" };
+const model: Model<ClusterSpec> = { schema: clusterSpecSchema, rules, smallest };
 
 function problems(spec: Record<string, unknown>): Problem[] {
   const { errors, warnings } = validateWire(model, { ...smallest, ...spec });

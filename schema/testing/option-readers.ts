@@ -1,6 +1,6 @@
 /**
  * Finds the code that reads each option, by the type checker: a property is read where an expression resolves to its
- * declaration in `schema/concerns/`, or to that of a type to which its section is handed on. Names alone prove nothing.
+ * declaration in `schema/`, or to that of a type to which its section is handed on. Names alone prove nothing.
  */
 import { join, relative } from "node:path";
 import ts from "typescript";
@@ -12,6 +12,7 @@ const acting = {
   include: ["schema", "alerts", "dashboards", "node-runtime", "components", "cli", "stacks"],
   exclude: [
     ...["**/node_modules", "**/*.test.ts", "**/testing", "**/generated"],
+    "schema/workloads/*/rules.ts",
     ...["schema/rules", "schema/presets", "schema/import", "schema/emit", "**/problems.ts", "**/*-problems.ts"],
   ],
 };

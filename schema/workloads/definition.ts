@@ -1,7 +1,10 @@
 /** How a workload is declared: plain data and pure functions, which shared code reads instead of naming a workload. */
 import type { z } from "zod";
+import type { ClusterSpec } from "../cluster-spec.ts";
 import type { MetricDefinition } from "../metrics/definition.ts";
 import type { EngineSpec, VolumeSpec } from "./engine.ts";
+import type { Rule } from "../rules/rule.ts";
+import type { SharedConfig } from "../sections.ts";
 
 /** The system that runs a workload: what users select with `system`. */
 export interface SystemDefinition<Name extends string = string> {
@@ -53,6 +56,18 @@ export interface WorkloadDefinition extends WorkloadShape {
   engine?: EngineSpec;
   /** The volumes of each member, in addition to its data volume and those of its engine. */
   volumes?: readonly VolumeSpec[];
+  /** Validation rules for cluster specs and node configs. They run on every system. */
+  rules?: readonly Rule<SharedConfig>[];
+  /** Validation rules for cluster specs only. */
+  clusterRules?: readonly Rule<ClusterSpec>[];
+  /** The ports that it adds to a node, by option path; undefined if unused. They must differ from the node's other ports. */
+  ports?: Readonly<Record<string, (config: SharedConfig) => number | undefined>>;
+  /** Paths of the options that list regions, which must exist in `regions.list`. */
+  regionOptions?: readonly string[];
+  /** The value that a node uses if an option without a default is unset, by option path. Setting that value is no change. */
+  implicitValues?: Readonly<Record<string, (node: { members: number; dataDir: string }) => unknown>>;
+  /** Defaults that depend on other options of the cluster spec. */
+  clusterDefaults?: (spec: ClusterSpec) => Record<string, unknown>;
   /** Metrics whose names a standard defines, and which therefore get no prefix. */
   standardMetrics?: Readonly<Record<string, MetricDefinition>>;
 }

@@ -1,5 +1,6 @@
 import type { TypedWorkload } from "../definition.ts";
 import { artifacts } from "./options.ts";
+import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
 
 const shape = { name: "artifacts", system, options: artifacts, metrics: {} } as const;
@@ -7,4 +8,11 @@ const shape = { name: "artifacts", system, options: artifacts, metrics: {} } as 
 /** The workload `artifacts`: replicated blob storage. */
 export const artifactsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
+  rules,
+  clusterRules,
+  regionOptions: ["artifacts.placement.specificRegions"],
+  implicitValues: {
+    "artifacts.replicationFactor": ({ members }) => Math.min(3, members),
+    "artifacts.storage.directory": ({ dataDir }) => `${dataDir}/artifacts`,
+  },
 };

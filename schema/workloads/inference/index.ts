@@ -1,8 +1,10 @@
+import { requestsWithin } from "../../requests.ts";
 import type { TypedWorkload } from "../definition.ts";
 import { ollama } from "./engine.ts";
 import { genAiMetrics, inferenceMetrics } from "./metrics.ts";
 import { modelServers } from "./model-servers.ts";
 import { inference } from "./options.ts";
+import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
 
 const shape = {
@@ -17,5 +19,12 @@ const shape = {
 /** The workload `inference`: LLM inference on Ollama model servers. */
 export const inferenceWorkload: TypedWorkload<typeof shape> = {
   ...shape,
+  rules,
+  clusterRules,
+  ports: {
+    "inference.modelServer.port": ({ inference: { modelServer } }) =>
+      modelServer.managed ? modelServer.port : undefined,
+  },
+  clusterDefaults: (spec) => ({ modelServers: requestsWithin(spec.modelServers) }),
   standardMetrics: genAiMetrics,
 };

@@ -1,6 +1,7 @@
 import type { TypedWorkload } from "../definition.ts";
 import { taskMetrics } from "./metrics.ts";
 import { tasks } from "./options.ts";
+import { rules } from "./rules.ts";
 import { system } from "./system.ts";
 
 const shape = { name: "tasks", system, options: tasks, metrics: taskMetrics } as const;
@@ -8,4 +9,5 @@ const shape = { name: "tasks", system, options: tasks, metrics: taskMetrics } as
 /** The workload `tasks`: a task queue and a key-value store. */
 export const tasksWorkload: TypedWorkload<typeof shape> = {
   ...shape,
+  rules,
 };

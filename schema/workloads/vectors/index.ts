@@ -1,6 +1,7 @@
 import type { TypedWorkload } from "../definition.ts";
 import { vectorMetrics } from "./metrics.ts";
 import { vectors } from "./options.ts";
+import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
 
 const shape = { name: "vectors", system, options: vectors, metrics: vectorMetrics } as const;
@@ -8,4 +9,7 @@ const shape = { name: "vectors", system, options: vectors, metrics: vectorMetric
 /** The workload `vectors`: vector search. */
 export const vectorsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
+  rules,
+  clusterRules,
+  implicitValues: { "vectors.replicationFactor": ({ members }) => Math.min(3, members) },
 };

@@ -1,0 +1,81 @@
+/** Validation rules of the workload `tasks`. */
+import { parseDuration } from "../../kit/duration.ts";
+import { parseSize } from "../../kit/size.ts";
+import type { Rule } from "../../rules/rule.ts";
+import type { SharedConfig } from "../../sections.ts";
+
+/** Rules for cluster specs and node configs. */
+export const rules: readonly Rule<SharedConfig>[] = [
+  {
+    id: "task-priorities-in-order",
+    severity: "error",
+    description: "The default priority lies between the lowest and the highest.",
+    reads: ["tasks.priorities"],
+    check: ({ tasks: { priorities } }) =>
+      priorities.lowest <= priorities.default && priorities.default <= priorities.highest
+        ? []
+        : [
+            {
+              path: "tasks.priorities.default",
+              message: "the default priority must lie between the lowest and the highest",
+              want: `between ${priorities.lowest} and ${priorities.highest}`,
+            },
+          ],
+    counterexample: { tasks: { priorities: { default: 10 } } },
+  },
+  {
+    id: "task-retry-delay-at-most-max-delay",
+    severity: "error",
+    description: "The first wait between attempts is no longer than the longest.",
+    reads: ["tasks.retry"],
+    check: ({ tasks: { retry } }) =>
+      parseDuration(retry.delay) <= parseDuration(retry.maxDelay)
+        ? []
+        : [
+            {
+              path: "tasks.retry.delay",
+              message: "delay must be at most max_delay",
+              want: `at most the ${retry.maxDelay} of tasks.retry.max_delay`,
+            },
+          ],
+    counterexample: { tasks: { retry: { delay: "10m" } } },
+  },
+  {
+    id: "task-sweep-within-heartbeat-timeout",
+    severity: "warning",
+    description: "Lost claims are looked for at least as often as they can get lost.",
+    reads: ["tasks.sweepInterval", "tasks.heartbeatTimeout"],
+    check: ({ tasks: { sweepInterval, heartbeatTimeout } }) =>
+      parseDuration(sweepInterval) <= parseDuration(heartbeatTimeout)
+        ? []
+        : [
+            {
+              path: "tasks.sweepInterval",
+              message: "sweep_interval should be at most heartbeat_timeout",
+              want: `at most the ${heartbeatTimeout} of tasks.heartbeat_timeout`,
+            },
+          ],
+    counterexample: { tasks: { sweep_interval: "1m" } },
+  },
+  {
+    id: "task-sizes-within-body-limit",
+    severity: "error",
+    description: "The largest payload, result and value of system coordinator fit into a request.",
+    reads: ["system", "api.bodyLimit", "tasks.maxPayloadSize", "tasks.maxResultSize", "tasks.keyValue.maxValueSize"],
+    check: ({ system, api: { bodyLimit }, tasks: { maxPayloadSize, maxResultSize, keyValue } }) =>
+      system !== "coordinator"
+        ? []
+        : [
+            { path: "tasks.maxPayloadSize", size: maxPayloadSize },
+            { path: "tasks.maxResultSize", size: maxResultSize },
+            { path: "tasks.keyValue.maxValueSize", size: keyValue.maxValueSize },
+          ]
+            .filter(({ size }) => parseSize(size) > parseSize(bodyLimit))
+            .map(({ path }) => ({
+              path,
+              message: "this is more than the API takes in one request",
+              want: `at most the ${bodyLimit} of api.body_limit`,
+            })),
+    counterexample: { api: { body_limit: "512Ki" }, tasks: { max_payload_size: "1Mi" } },
+  },
+];
