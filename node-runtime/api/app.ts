@@ -22,7 +22,6 @@ import { ApiProblem } from "../http/problem.ts";
 import { requestIdOf, requestLog } from "../http/request.ts";
 import { registerSecurityHeaders } from "../http/security-headers.ts";
 import { followProxies, TrustedProxies } from "../http/trusted-proxies.ts";
-import { registerForwardGuard } from "../p2p/forwarding.ts";
 import { isCopied } from "../regions/copied.ts";
 import { adminNodeRoutes } from "./admin-node.ts";
 import { registerAliases } from "./aliases.ts";
@@ -106,7 +105,6 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   if (proxies !== undefined) followProxies(app, proxies);
   registerEntrance(app, deps);
   followSlowRequests(app, deps.slowRequests);
-  registerForwardGuard(app);
   registerPressure(app, deps.pressure ?? (() => deps.loop.lateMilliseconds));
   registerSecurityHeaders(app, api.tls.enabled);
   await registerOpenApi(app, deps);

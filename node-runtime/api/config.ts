@@ -8,7 +8,6 @@ import { refusalForReaders, type ReloadResult } from "../config/live-config.ts";
 import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
 import { ApiProblem, problemAnswers } from "../http/problem.ts";
-import { forwardedHeader } from "../p2p/forwarding-rules.ts";
 import type { AppDeps } from "./deps.ts";
 import { timestamp } from "./shared.ts";
 
@@ -41,8 +40,7 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
     "/api/v1/config",
     { schema: { tags, summary: "The effective config", response: { 200: configAnswer, ...problemAnswers(401, 403) } } },
     async (request) => {
-      // Nobody administers a node by way of another one.
-      const isAdmin = request.headers[forwardedHeader] === undefined && (await deps.guard.mayAdminister(request));
+      const isAdmin = await deps.guard.mayAdminister(request);
       return {
         config: visibleConfig(deps, isAdmin),
         checksum: deps.config.checksum,

@@ -9,7 +9,6 @@ function setUp(t: TestContext) {
   t.mock.timers.enable({ apis: ["Date"], now: 1_000_000 });
   const settings = { enabled: true };
   const breakers = new Breakers({
-    way: "api",
     isFailure: (error) => error instanceof Unreachable,
     refusal: (nodeId) => new LeftAlone(nodeId),
     enabled: () => settings.enabled,

@@ -20,8 +20,6 @@ export function breakersEnabled({ faultTolerance }: Pick<NodeConfig, "faultToler
 }
 
 interface BreakersOptions {
-  /** How the nodes are called; stands before their ids in `states`. */
-  way: "api" | "p2p";
   /** Whether an error means that the node can't be reached. */
   isFailure: (error: unknown) => boolean;
   /** What a call fails with that isn't made. */
@@ -44,11 +42,8 @@ export class Breakers {
 
   /** Whether calls are kept away, by target: `api/node-2`. A node that is asked whether it is back counts as such still. */
   get states(): ReadonlyMap<string, boolean> {
-    const { way, enabled } = this.#options;
-    if (!enabled()) return new Map();
-    return new Map(
-      [...this.#breakers].map(([nodeId, { state }]) => [`${way}/${nodeId}`, state !== CircuitState.Closed]),
-    );
+    if (!this.#options.enabled()) return new Map();
+    return new Map([...this.#breakers].map(([nodeId, { state }]) => [`api/${nodeId}`, state !== CircuitState.Closed]));
   }
 
   /** Does the work unless the node is left alone. @throws `refusal`; whatever the work throws */

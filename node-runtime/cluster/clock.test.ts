@@ -43,7 +43,6 @@ async function nodeAhead(t: TestContext, milliseconds: number): Promise<{ ask: A
   });
   const config = configOf(own, [place, third], await testDirectory(t));
   const breakers = new Breakers({
-    way: "api",
     isFailure: (error) => error instanceof PeerUnreachableError,
     refusal: (_nodeId, cause) => cause,
     enabled: () => true,

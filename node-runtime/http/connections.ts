@@ -21,7 +21,7 @@ export class Connections {
   /** @throws ApiProblem `overloaded` for a request that only the reserve has room for, and that it isn't for */
   admit(request: FastifyRequest, reply: FastifyReply): void {
     const { socket } = request.raw;
-    // A request that another node has forwarded has no connection of its own.
+    // An injected request has no connection of its own.
     if (this.#kept.has(socket) || !(socket instanceof Socket) || socket.destroyed) return;
     if (this.#kept.size < this.#limit) {
       this.#kept.add(socket);

@@ -14,8 +14,6 @@ export interface RunningApi {
   /** The plain port; undefined where there is none. */
   port: number | undefined;
   tlsPort: number | undefined;
-  /** The app that requests of other nodes are dispatched to. */
-  app: FastifyInstance | undefined;
   /** Whether anybody is connected. */
   hasConnections: () => Promise<boolean>;
   /** Drains every listener. */
@@ -68,7 +66,6 @@ export async function startApi(
     url: found.https === undefined ? `http://${host}:${found.http ?? 0}` : `https://${host}:${found.https}`,
     port: found.http,
     tlsPort: found.https,
-    app: apps[0],
     hasConnections: async () => {
       const counts = await Promise.all(apps.map((app) => connectionsOf(app.server)));
       return counts.some((count) => count > 0);

@@ -186,7 +186,6 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const p2p = makePeerToPeer({
     ...{ config: live, load, metrics, healing, log, now },
     joinToken: () => live.joinToken,
-    app: () => parts.api?.app,
     isReady: () => state.phase === "ready",
     isLeader: leads,
     inFlight: () => meter.inFlight,

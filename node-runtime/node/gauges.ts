@@ -12,7 +12,7 @@ import type { NodeParts } from "./assemble.ts";
 /** Declares the gauges. Metrics of the process (CPU, memory, event loop, garbage collection) keep their usual names. */
 export function registerNodeGauges(node: NodeParts): void {
   const { deps, metrics, breakers } = node;
-  const { identity, config, cluster, certificates, p2p, store } = deps;
+  const { identity, config, cluster, certificates, store } = deps;
   const { nodeId, system, version } = identity;
   // Asked once for all gauges of a scrape.
   const status = onceAScrape(() => store.status());
@@ -41,7 +41,7 @@ export function registerNodeGauges(node: NodeParts): void {
   metrics.gauge(nodeMetrics.breakerOpen, (gauge) => {
     // Nodes go, and their series with them.
     gauge.reset();
-    for (const [target, open] of [...breakers.states, ...p2p.breakers()]) gauge.set({ target }, open ? 1 : 0);
+    for (const [target, open] of breakers.states) gauge.set({ target }, open ? 1 : 0);
   });
   metrics.gauge(nodeMetrics.watchLimit, (gauge) => {
     gauge.set(config.current.tasks.keyValue.maxWatchers);

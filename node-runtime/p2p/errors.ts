@@ -6,11 +6,6 @@ export type P2pErrorCode =
   | "p2p-off"
   /** The worker is starting, was restarted while it did this, or has stopped. */
   | "p2p-unavailable"
-  /** The node is not connected, or the connection ended. */
-  | "peer-unreachable"
-  /** The request may not be forwarded, or the peer doesn't take it. */
-  | "forward-refused"
-  | "forward-too-large"
   | "deadline-exceeded"
   /** No provider has the block. */
   | "block-absent"

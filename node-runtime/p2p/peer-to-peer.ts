@@ -1,12 +1,7 @@
-/**
- * Peer-to-peer as the node has it: a worker with libp2p, and what outlives it. One class of more than 300 lines, since each
- * message of the worker may change any answer.
- */
+/** Peer-to-peer as the node sees it: a worker with libp2p, and the state that outlives the worker. */
 import type { Logger } from "pino";
 import type { HealingRecord } from "../metrics/healing-meter.ts";
-import { Calls, receiveThrough, sendThrough } from "./thread-pipe.ts";
 import { messageOf } from "./errors.ts";
-import { Forwarder, type LocalDispatch } from "./forwarding.ts";
 import { gossipIntervalMilliseconds, LoadTable, type LoadRecord } from "./load-records.ts";
 import type { P2pMetrics } from "./phase.ts";
 import type {
@@ -22,7 +17,8 @@ import type {
   WorkerSettings,
 } from "./protocol.ts";
 import { Supervisor, type MemoryLimits, type Spawn, type WorkerStatus } from "./supervisor.ts";
-import { noTotals, type ForwardedAnswer, type ForwardRequest, type P2pStatus, type P2pView } from "./view.ts";
+import { noTotals, type P2pStatus, type P2pView } from "./view.ts";
+import { Calls } from "./worker-calls.ts";
 
 /** The built package holds JavaScript, the repository TypeScript: the worker has the extension of this file. */
 const workerFile = new URL(
@@ -55,13 +51,8 @@ interface PeerToPeerOptions {
   settings: () => Promise<Omit<WorkerSettings, "members">> | Omit<WorkerSettings, "members">;
   /** This node's own load now. */
   localLoad: () => LoadRecord | Promise<LoadRecord>;
-  dispatch: LocalDispatch;
-  /** Further headers that carry credentials, lower case. */
-  keyHeaders: () => readonly string[];
   metrics: P2pMetrics | undefined;
   healing?: HealingRecord;
-  /** Whether circuit breakers are on; asked at each call. */
-  breakersEnabled: () => boolean;
   log: Logger;
   gossipInterval?: number;
   memory?: MemoryLimits;
@@ -74,7 +65,6 @@ export class PeerToPeer implements P2pView {
   readonly #supervisor: Supervisor;
   readonly #calls: Calls;
   readonly #load: LoadTable;
-  readonly #forwarder: Forwarder;
   readonly #listeners = new Set<(event: P2pEvent) => void>();
   readonly #connected = new Set<string>();
   readonly #totals = noTotals();
@@ -100,12 +90,7 @@ export class PeerToPeer implements P2pView {
       ...(options.restartFirstPause === undefined ? {} : { firstPauseMilliseconds: options.restartFirstPause }),
       ...(options.spawn === undefined ? {} : { spawn: options.spawn }),
     });
-    this.#calls = new Calls((message, transfer) => this.#supervisor.send(message, transfer));
-    this.#forwarder = new Forwarder({
-      calls: this.#calls,
-      keyHeaders: options.keyHeaders,
-      breakersEnabled: options.breakersEnabled,
-    });
+    this.#calls = new Calls((message) => this.#supervisor.send(message));
   }
 
   /** Begins. Returns at once: nothing of the node waits for peer-to-peer. */
@@ -160,7 +145,6 @@ export class PeerToPeer implements P2pView {
   setMembers(members: readonly Member[]): void {
     if (members.length === 0) return;
     this.#members = members;
-    this.#forwarder.breakers.retain(new Set(members.map(({ nodeId }) => nodeId)));
     this.#supervisor.send({ kind: "members", members });
   }
 
@@ -204,15 +188,7 @@ export class PeerToPeer implements P2pView {
   }
 
   fetchBlock(request: FetchRequest, signal?: AbortSignal): Promise<FetchedBlock> {
-    return this.#calls.call("fetch", request, { signal });
-  }
-
-  breakers(): Iterable<readonly [target: string, open: boolean]> {
-    return this.#forwarder.breakers.states;
-  }
-
-  forward(nodeId: string, request: ForwardRequest): Promise<ForwardedAnswer> {
-    return this.#forwarder.forward(nodeId, request);
+    return this.#calls.call("fetch", request, signal);
   }
 
   get #interval(): number {
@@ -237,7 +213,7 @@ export class PeerToPeer implements P2pView {
   async #report(): Promise<WorkerReport | undefined> {
     if (this.#supervisor.status.phase !== "running") return undefined;
     try {
-      return await this.#calls.call("report", null, { signal: AbortSignal.timeout(reportMilliseconds) });
+      return await this.#calls.call("report", null, AbortSignal.timeout(reportMilliseconds));
     } catch {
       // Its state is in the status; a worker that is busy or has just died has nothing to add.
       return undefined;
@@ -252,9 +228,6 @@ export class PeerToPeer implements P2pView {
         return;
       case "counts":
         this.#count(message.counts);
-        return;
-      case "forwarded":
-        void this.#dispatch(message);
         return;
       case "log":
         this.#options.log[message.level](message.fields, message.message);
@@ -313,21 +286,5 @@ export class PeerToPeer implements P2pView {
     this.#totals.dialFailures += counts.dialFailures;
     this.#totals.refusedPeers += counts.refusedPeers;
     this.#options.metrics?.add(counts);
-  }
-
-  /** A peer has sent a request for this node's API. */
-  async #dispatch(message: Extract<FromWorker, { kind: "forwarded" }>): Promise<void> {
-    const { id, head, peerId, requestBody, answerBody } = message;
-    const controller = new AbortController();
-    answerBody.once("close", () => {
-      controller.abort();
-    });
-    try {
-      const answer = await this.#options.dispatch(head, peerId, receiveThrough(requestBody), controller.signal);
-      this.#supervisor.send({ kind: "answered", id, head: { status: answer.status, headers: answer.headers } });
-      await sendThrough(answerBody, answer.body);
-    } catch (error) {
-      this.#supervisor.send({ kind: "not-answered", id, message: messageOf(error) });
-    }
   }
 }

@@ -20,7 +20,6 @@ function partsOf(dataDirectory: string, p2p: Record<string, unknown>) {
   const view = makePeerToPeer({
     config: new LiveConfig(loaded, { log, now: Date.now, load: () => Promise.resolve(loaded) }),
     joinToken: () => testToken,
-    app: () => undefined,
     isReady: () => true,
     isLeader: () => false,
     inFlight: () => 0,

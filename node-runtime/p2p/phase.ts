@@ -1,15 +1,12 @@
 /** Peer-to-peer as a part of the node: made with the node, started after the API, stopped before the store. */
-import { type NodeConfig, p2pMetrics, p2pRuns } from "@quorumkit/schema";
-import type { FastifyInstance } from "fastify";
+import { p2pMetrics, p2pRuns } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import { breakersEnabled } from "../cluster/breakers.ts";
 import type { StartPhase } from "../common/phases.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { LoadSampler } from "../load/sampler.ts";
 import type { HealingMeter } from "../metrics/healing-meter.ts";
 import type { CounterOf, Metrics } from "../metrics/metrics.ts";
 import { P2pError } from "./errors.ts";
-import { dispatchInto } from "./forwarding.ts";
 import type { LoadRecord } from "./load-records.ts";
 import { PeerToPeer } from "./peer-to-peer.ts";
 import type { Counts } from "./protocol.ts";
@@ -62,8 +59,6 @@ interface PeerToPeerSources {
   config: LiveConfig;
   /** The join token, from the config or its file; undefined where there is none. */
   joinToken: () => Promise<string | undefined> | string | undefined;
-  /** The app of the API; undefined before it listens. */
-  app: () => FastifyInstance | undefined;
   isReady: () => boolean;
   isLeader: () => boolean;
   inFlight: () => number;
@@ -82,16 +77,12 @@ export function makePeerToPeer(sources: PeerToPeerSources): P2pView {
   if (!p2pRuns(config.current)) {
     return p2pOff(new P2pError("p2p-off", "peer-to-peer is off on this node; p2p.enabled: true turns it on"));
   }
-  const keyHeaders = (): readonly string[] => credentialHeaders(config.current);
   const metrics = new P2pMetrics(sources.metrics, () => p2p.connectedPeers);
   const p2p: PeerToPeer = new PeerToPeer({
     settings: async () => workerSettings(config.current, await joinToken(), overrides),
     localLoad: () => localLoad(sources),
-    dispatch: dispatchInto(sources.app, keyHeaders),
-    keyHeaders,
     metrics,
     healing: sources.healing.of("p2p"),
-    breakersEnabled: () => breakersEnabled(config.current),
     log: log.child({ part: "p2p" }),
   });
   config.subscribe((changed) => {
@@ -137,10 +128,4 @@ function localLoad(sources: PeerToPeerSources): LoadRecord {
     rss: process.memoryUsage.rss(),
     workload: sources.workload,
   };
-}
-
-function credentialHeaders({ security }: NodeConfig): readonly string[] {
-  return security.auth.providers.flatMap((provider) =>
-    provider.type === "api_key" ? [provider.header.toLowerCase()] : [],
-  );
 }

@@ -1,5 +1,4 @@
 /** What the thread of the API and the thread of libp2p say to each other. Types only: neither side loads the other. */
-import type { MessagePort } from "node:worker_threads";
 import type { P2pErrorCode } from "./errors.ts";
 import type { LoadRecord } from "./load-records.ts";
 
@@ -50,24 +49,6 @@ export interface WorkerSettings {
   timings: WorkerTimings;
 }
 
-/** The first line of a forwarded request. */
-export interface ForwardHead {
-  method: string;
-  /** Path and query. */
-  path: string;
-  headers: Readonly<Record<string, string>>;
-  /** Address of the client that sent the request to the first node. */
-  clientAddress: string;
-  /** Milliseconds that the whole exchange may take. */
-  timeLimit: number;
-}
-
-/** The first line of the answer. */
-export interface ForwardAnswerHead {
-  status: number;
-  headers: Readonly<Record<string, string | readonly string[]>>;
-}
-
 /** Which block is wanted and who may have it. */
 export interface FetchRequest {
   /** SHA-256, 64 lower-case hex digits. */
@@ -91,10 +72,6 @@ export interface FetchedBlock {
 export interface WorkerCalls {
   report: { argument: null; answer: WorkerReport };
   fetch: { argument: FetchRequest; answer: FetchedBlock };
-  forward: {
-    argument: { nodeId: string; head: ForwardHead; requestBody: MessagePort; answerBody: MessagePort };
-    answer: ForwardAnswerHead;
-  };
 }
 
 export type CallName = keyof WorkerCalls;
@@ -110,8 +87,6 @@ export type ToWorker =
   | { kind: "peers"; peers: readonly KnownNode[] }
   | { kind: "publish"; record: LoadRecord }
   | { kind: "cancel"; id: number }
-  | { kind: "answered"; id: number; head: ForwardAnswerHead }
-  | { kind: "not-answered"; id: number; message: string }
   | { kind: "stop" }
   | CallMessage;
 
@@ -135,14 +110,6 @@ export type FromWorker =
   | { kind: "counts"; counts: Counts }
   | { kind: "answer"; id: number; answer: WorkerCalls[CallName]["answer"] }
   | { kind: "failure"; id: number; code: P2pErrorCode; message: string }
-  | {
-      kind: "forwarded";
-      id: number;
-      head: ForwardHead;
-      peerId: string;
-      requestBody: MessagePort;
-      answerBody: MessagePort;
-    }
   | { kind: "log"; level: "debug" | "info" | "warn"; message: string; fields: Readonly<Record<string, unknown>> };
 
 /** One open connection. */

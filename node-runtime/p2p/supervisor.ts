@@ -1,5 +1,5 @@
 /** Keeps a worker thread running: started anew with growing pauses after it has died, for whatever cause. */
-import { Worker, type Transferable, type WorkerOptions } from "node:worker_threads";
+import { Worker, type WorkerOptions } from "node:worker_threads";
 import { ExponentialBackoff, type IBackoff } from "cockatiel";
 import type { Logger } from "pino";
 import { messageOf, type P2pErrorCode } from "./errors.ts";
@@ -77,9 +77,9 @@ export class Supervisor {
   }
 
   /** @returns whether there is a worker to take it */
-  send(message: ToWorker, transfer: readonly Transferable[] = []): boolean {
+  send(message: ToWorker): boolean {
     if (this.#worker === undefined) return false;
-    this.#worker.postMessage(message, transfer);
+    this.#worker.postMessage(message);
     return true;
   }
 

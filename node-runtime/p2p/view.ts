@@ -1,37 +1,8 @@
 /** What the rest of the node sees of peer-to-peer, whether it is on or off. Nothing in the node waits for it. */
 import type { P2pError } from "./errors.ts";
 import type { LoadRecord } from "./load-records.ts";
-import type {
-  ConnectionReport,
-  FetchedBlock,
-  FetchRequest,
-  ForwardAnswerHead,
-  Member,
-  TargetReport,
-} from "./protocol.ts";
+import type { ConnectionReport, FetchedBlock, FetchRequest, Member, TargetReport } from "./protocol.ts";
 import type { WorkerStatus } from "./supervisor.ts";
-
-/** A request that goes to another node. */
-export interface ForwardRequest {
-  method: string;
-  /** Path and query. */
-  path: string;
-  /** The client's headers; those that may not go on are left out. */
-  headers: Readonly<Record<string, string | readonly string[] | undefined>>;
-  /** Undefined for none. */
-  body?: AsyncIterable<Uint8Array> | undefined;
-  /** The client's address as this node sees it: limits and allowlists of the other node look at it. */
-  clientAddress: string;
-  /** Milliseconds for the whole exchange. Default 60,000. */
-  timeLimit?: number;
-  signal?: AbortSignal | undefined;
-}
-
-/** The answer of another node. */
-export interface ForwardedAnswer extends ForwardAnswerHead {
-  /** To be read to its end, or left early; otherwise it holds the stream until the time limit. */
-  body: AsyncIterable<Uint8Array>;
-}
 
 /** Figures since the process started. */
 interface P2pTotals {
@@ -65,10 +36,6 @@ export interface P2pView {
   peersLoad(): ReadonlyMap<string, LoadRecord>;
   /** Tells who belongs to the cluster. From then on only they and `p2p.allowed_peers` are let in. */
   setMembers(members: readonly Member[]): void;
-  /** @throws P2pError */
-  forward(nodeId: string, request: ForwardRequest): Promise<ForwardedAnswer>;
-  /** Whether calls of a node are kept away by its circuit breaker, by target. */
-  breakers(): Iterable<readonly [target: string, open: boolean]>;
   /** @throws P2pError block-absent, block-incomplete (to be tried again), block-corrupt, p2p-off, p2p-unavailable */
   fetchBlock(request: FetchRequest, signal?: AbortSignal): Promise<FetchedBlock>;
 }
@@ -85,7 +52,7 @@ export function noTotals(): P2pTotals {
   return structuredClone(nothing);
 }
 
-/** Peer-to-peer where it is off. @param refusal what forwarding and fetching answer */
+/** Peer-to-peer where it is off. @param refusal the error of every fetch */
 export function p2pOff(refusal: P2pError): P2pView {
   return {
     status: () =>
@@ -105,8 +72,6 @@ export function p2pOff(refusal: P2pError): P2pView {
     targets: () => Promise.resolve([]),
     peersLoad: () => new Map(),
     setMembers: () => undefined,
-    forward: () => Promise.reject(refusal),
-    breakers: () => [],
     fetchBlock: () => Promise.reject(refusal),
   };
 }

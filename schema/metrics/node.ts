@@ -201,7 +201,7 @@ export const nodeMetrics = {
   breakerOpen: define({
     name: "breaker_open",
     type: "gauge",
-    help: "1 while a circuit breaker keeps requests away from its target (api or p2p, and the node id), else 0.",
+    help: "1 while a circuit breaker keeps requests away from its target (api/ and the node id), else 0.",
     labels: ["target"],
   }),
   ...faultToleranceMetrics,

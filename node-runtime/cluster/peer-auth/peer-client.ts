@@ -167,7 +167,6 @@ export async function openPeerClient(
 /** Breakers around calls of the API of other nodes. */
 export function apiBreakers(live: LiveConfig): Breakers {
   return new Breakers({
-    way: "api",
     isFailure: (error) => error instanceof PeerUnreachableError,
     refusal: (nodeId, cause) =>
       new PeerUnreachableError(`${nodeId} failed several times in a row; it is asked again in a while`, { cause }),

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { Worker } from "node:worker_threads";
 import { recordingLog, temporaryDirectory } from "../../node/testing/in-process-node.ts";
-import type { LocalDispatch } from "../forwarding.ts";
 import type { LoadRecord } from "../load-records.ts";
 import { PeerToPeer, type P2pEvent } from "../peer-to-peer.ts";
 import type { KnownNode, Member, WorkerSettings } from "../protocol.ts";
@@ -23,7 +22,6 @@ export interface TestPeerOptions {
   peers?: readonly KnownNode[];
   allowedPeers?: readonly string[];
   listen?: string;
-  dispatch?: LocalDispatch;
   gossipInterval?: number;
   dht?: WorkerSettings["dht"];
   memory?: MemoryLimits;
@@ -94,10 +92,7 @@ export async function startTestPeer(
       timings: { ...defaultTimings, hello: 10_000, redialFirst: 50, redialLongest: 500, stall: 60_000 },
     }),
     localLoad: () => loadOf(nodeId),
-    dispatch: options.dispatch ?? (() => Promise.reject(new Error("no API in this test"))),
-    keyHeaders: () => [],
     metrics: undefined,
-    breakersEnabled: () => true,
     log,
     gossipInterval: options.gossipInterval ?? 200,
     restartFirstPause: 20,

@@ -16,7 +16,6 @@ import type {
 import { Blocks } from "./blocks.ts";
 import { Counter, Gossip, type GossipHost } from "./gossip.ts";
 import { Dialer, peerIdIn } from "./dialer.ts";
-import { Forward, type Dispatch } from "./forward.ts";
 import { Hello } from "./hello.ts";
 import { startHost } from "./host.ts";
 import { loadIdentity } from "./identity.ts";
@@ -25,7 +24,6 @@ import { Trust } from "./trust.ts";
 /** How the peer reaches the thread of the API. */
 interface PeerLinks {
   send: (message: FromWorker) => void;
-  dispatch: Dispatch;
 }
 
 interface Parts {
@@ -34,7 +32,6 @@ interface Parts {
   dialer: Dialer;
   gossip: Gossip;
   blocks: Blocks;
-  forward: Forward;
   counter: Counter;
   links: PeerLinks;
   /** The node's own entry of the membership is not called. */
@@ -111,7 +108,6 @@ export class Peer {
           counter.add("blockBytesReceived", bytes);
         },
       }),
-      forward: new Forward(host, { trust, stallMilliseconds: timings.stall, dispatch: links.dispatch }),
     };
     const peer = new Peer(parts);
     await peer.#open(settings, refused);
@@ -119,7 +115,7 @@ export class Peer {
   }
 
   async #open(settings: WorkerSettings, refused: (peerId: string, reason: string) => void): Promise<void> {
-    const { host, trust, blocks, forward, gossip, links, counter } = this.#parts;
+    const { host, trust, blocks, gossip, links, counter } = this.#parts;
     this.#follow();
     if (settings.mdns || settings.dht !== "off") this.#followDiscovery();
     const hello = new Hello(host, {
@@ -133,7 +129,7 @@ export class Peer {
         links.send({ kind: "peer-trusted", peerId, nodeId: trust.nodeIdOf(peerId) });
       },
     });
-    await Promise.all([hello.start(), blocks.start(), forward.start()]);
+    await Promise.all([hello.start(), blocks.start()]);
     gossip.start();
     counter.start();
     const peerId = host.peerId.toString();
@@ -204,16 +200,11 @@ export class Peer {
   }
 
   answer(message: CallMessage, signal: AbortSignal): Promise<WorkerCalls[CallName]["answer"]> {
-    const { blocks, forward } = this.#parts;
     switch (message.name) {
       case "report":
         return Promise.resolve(this.#report());
       case "fetch":
-        return blocks.fetch(message.argument, signal);
-      case "forward": {
-        const { nodeId, head, ...bodies } = message.argument;
-        return forward.send(nodeId, head, bodies, signal);
-      }
+        return this.#parts.blocks.fetch(message.argument, signal);
     }
   }
 

@@ -10,12 +10,12 @@ import type { z } from "zod";
 const readAheadBytes = 512 * 1024;
 
 /** The stream ended before what was asked for had come. */
-export class StreamEndedError extends Error {
+class StreamEndedError extends Error {
   override readonly name = "StreamEndedError";
 }
 
 /** Nothing came, or nothing could be sent, for too long. */
-export class StreamStalledError extends Error {
+class StreamStalledError extends Error {
   override readonly name = "StreamStalledError";
 
   constructor(milliseconds: number) {
@@ -201,16 +201,4 @@ export async function writeBody(
 /** Says that the body is complete. */
 function endBody(stream: Stream, stallMilliseconds: number): Promise<void> {
   return writeFrame(stream, noBytes, stallMilliseconds);
-}
-
-/** Gives a body as it comes. @throws FrameError past the limit */
-export async function* readBody(reader: StreamReader, limitBytes: number): AsyncGenerator<Uint8Array, void, undefined> {
-  let received = 0;
-  for (;;) {
-    const chunk = await readFrame(reader, bodyFrameBytes);
-    if (chunk.byteLength === 0) return;
-    received += chunk.byteLength;
-    if (received > limitBytes) throw new FrameError(`the body is larger than ${limitBytes} bytes`);
-    yield chunk;
-  }
 }

@@ -1,17 +1,12 @@
 /** The thread of libp2p. If it dies, the API of the node goes on and this is started anew. */
-import { MessageChannel, parentPort, workerData, type MessagePort } from "node:worker_threads";
+import { parentPort, workerData, type MessagePort } from "node:worker_threads";
 import { messageOf, P2pError } from "../errors.ts";
-import type { CallMessage, ForwardAnswerHead, FromWorker, ToWorker, WorkerSettings } from "../protocol.ts";
+import type { CallMessage, FromWorker, ToWorker, WorkerSettings } from "../protocol.ts";
 import { Peer } from "./peer.ts";
-
-/** Answers to requests that came from peers and are now with the API. */
-type Forwarded = Map<number, { resolve: (head: ForwardAnswerHead) => void; reject: (error: Error) => void }>;
 
 class WorkerThread {
   readonly #port: MessagePort;
-  readonly #forwarded: Forwarded = new Map();
   readonly #calls = new Map<number, AbortController>();
-  #nextId = 1;
   #peer: Peer | undefined;
 
   constructor(port: MessagePort) {
@@ -27,16 +22,6 @@ class WorkerThread {
         send: (message) => {
           this.#send(message);
         },
-        dispatch: (head, peerId) => {
-          const id = this.#nextId++;
-          const request = new MessageChannel();
-          const answer = new MessageChannel();
-          const { promise, resolve, reject } = Promise.withResolvers<ForwardAnswerHead>();
-          this.#forwarded.set(id, { resolve, reject });
-          const ports = { requestBody: request.port2, answerBody: answer.port2 };
-          this.#send({ kind: "forwarded", id, head, peerId, ...ports }, Object.values(ports));
-          return { answer: promise, requestBody: request.port1, answerBody: answer.port1 };
-        },
       });
     } catch (error) {
       const code = error instanceof P2pError ? error.code : "p2p-start-failed";
@@ -45,8 +30,8 @@ class WorkerThread {
     }
   }
 
-  #send(message: FromWorker, ports: MessagePort[] = []): void {
-    this.#port.postMessage(message, ports);
+  #send(message: FromWorker): void {
+    this.#port.postMessage(message);
   }
 
   #handle(message: ToWorker): void {
@@ -56,14 +41,6 @@ class WorkerThread {
         return;
       case "cancel":
         this.#calls.get(message.id)?.abort();
-        return;
-      case "answered":
-        this.#forwarded.get(message.id)?.resolve(message.head);
-        this.#forwarded.delete(message.id);
-        return;
-      case "not-answered":
-        this.#forwarded.get(message.id)?.reject(new Error(message.message));
-        this.#forwarded.delete(message.id);
         return;
       case "members":
         this.#peer?.setMembers(message.members);
