@@ -84,10 +84,10 @@ function shareOf(part: string, all: string): string {
   return `(${part} or 0 * ${all}) / (${all} > 0)`;
 }
 
-function nodeRatios({ node, metrics, input, window, workload }: RuleContext, burn: BurnWindow): RecordingRule[] {
+function nodeRatios({ node, metrics, input, window }: RuleContext, burn: BurnWindow): RecordingRule[] {
   const within = window(burn);
   const count = (matchers: Matchers) => rateOf(node(metrics.node.requests, { ...clientRequests, ...matchers }, within));
-  const timed = timedRequests(workload);
+  const timed = timedRequests(input.system);
   const duration = metrics.node.requestDuration;
   const fast = rateOf(
     node(`${duration}_bucket`, { ...timed, le: boundMatcher(boundOf(input.objectives.latency)) }, within),
@@ -118,9 +118,9 @@ function quantile(share: number, by: string, buckets: string): string {
   return `histogram_quantile(${share}, sum by (${by}, le) (rate(${buckets})))`;
 }
 
-function requestRules({ node, metrics, window, workload }: RuleContext): RecordingRule[] {
+function requestRules({ node, metrics, input, window }: RuleContext): RecordingRule[] {
   const within = window("5m");
-  const buckets = node(`${metrics.node.requestDuration}_bucket`, timedRequests(workload), within);
+  const buckets = node(`${metrics.node.requestDuration}_bucket`, timedRequests(input.system), within);
   return [
     rule(records.requests, rateOf(node(metrics.node.requests, clientRequests, within))),
     rule(records.requestSeconds("p50"), quantile(0.5, "cluster", buckets)),

@@ -41,10 +41,10 @@ test("every request counts but probes, and what is asked of regions", () => {
 
 test("the time of a claim is not the node's own", () => {
   const timed = routes.filter(
-    (route) => takes(clientRequests.route, route) && !takes(timedRequests("tasks").route, route),
+    (route) => takes(clientRequests.route, route) && !takes(timedRequests("coordinator").route, route),
   );
   assert.deepEqual(timed.sort(), ["/api/tasks/claim", "/api/v1/tasks/claim"]);
-  assert.deepEqual(timedRequests("vectors"), clientRequests);
+  assert.deepEqual(timedRequests("grape"), clientRequests);
 });
 
 test("the time of an answer of a model, and what nodes pass on, are not the node's own", () => {
@@ -53,10 +53,10 @@ test("the time of an answer of a model, and what nodes pass on, are not the node
   const passedOn = "/api/v1/inference/backends/:name/forward/*";
   for (const route of [...models, ...openAi]) {
     assert.ok(takes(clientRequests.route, route), route);
-    assert.ok(!takes(timedRequests("inference").route, route), route);
+    assert.ok(!takes(timedRequests("ollamamax").route, route), route);
   }
   for (const route of ["/api/tags", "/v1/models", "/api/v1/inference/backends", "/api/v1/inference/explain"]) {
-    assert.ok(takes(timedRequests("inference").route, route), route);
+    assert.ok(takes(timedRequests("ollamamax").route, route), route);
   }
   assert.ok(!takes(clientRequests.route, passedOn));
 });

@@ -1,36 +1,13 @@
 /** Which requests count for objectives and latencies, and which bound of a histogram an objective means. */
-import { parseDuration, requestSeconds } from "@quorumkit/schema";
-import type { Workload } from "./input.ts";
+import { getUntimedRoutes, parseDuration, requestSeconds, type SystemName, uncountedRoutes } from "@quorumkit/schema";
 import type { Matcher, Matchers } from "./promql.ts";
 
-/** Probes ask all the time and are answered by 503 on purpose; they are no work that a client wants done. */
-const probes = ["/health", "/api/health(/.*)?", "/api/v1/(health(/.*)?|ready|startup)"] as const;
-
-/** What nodes ask of each other in place of a client, whose request is counted where it came in. */
-const passedOn = "/api/v1/inference/backends/[^/]+/forward/.*";
-
-/** Requests whose time is the client's choice, or a model's: it says nothing about the node. */
-const waiting: Readonly<Record<Workload, readonly string[]>> = {
-  tasks: ["/api/(v1/)?tasks/claim"],
-  inference: [
-    "/api/(v1/)?(generate|chat|embed|embeddings|pull|push|create|copy|blobs/.*)",
-    "/v1/((chat/)?completions|embeddings)",
-  ],
-  vectors: [],
-  artifacts: [],
-};
-
-/** A standby says 503 to checks of DNS for as long as it is one, and a switch takes its time. */
-const regions = "/api/v1/regions(/.*)?";
-
-const uncounted = [...probes, passedOn, regions];
-
 /** Requests of clients to a node. */
-export const clientRequests: Matchers = { route: { matchesNot: uncounted.join("|") } };
+export const clientRequests: Matchers = { route: { matchesNot: uncountedRoutes } };
 
 /** Those whose time is the node's own. */
-export function timedRequests(workload: Workload): Matchers {
-  return { route: { matchesNot: [...uncounted, ...waiting[workload]].join("|") } };
+export function timedRequests(system: SystemName): Matchers {
+  return { route: { matchesNot: getUntimedRoutes(system) } };
 }
 
 /** Answers that are the cluster's fault. 501 is not: it is asked for what this system has not got. */
@@ -39,7 +16,7 @@ export const failed: Matcher = { matches: "50[02-9]|5[1-9]." };
 /** Requests of clients to the load balancer. */
 export const balancedRequests: Matchers = { kind: { not: "health" } };
 
-/** Those whose time is not the client's choice: a write may be a claim that waits, or an inference. */
+/** Those that count for latency. Writes do not, because a write may be a long poll. */
 export const timedBalancedRequests: Matchers = { kind: { matches: "read|search" } };
 
 /** The smallest bound of the request histograms within which an objective lies, in seconds. */

@@ -120,3 +120,5 @@ export {
   type VolumeSpec,
 } from "./workloads/engine.ts";
 export { type Engine, type EngineKind, engines, getWorkload, type WorkloadName, workloads } from "./workloads/index.ts";
+export type { RouteClass, RouteTable } from "./workloads/routes.ts";
+export { getRouteClasses, getRouteTable, getUntimedRoutes, globalRouteTables, uncountedRoutes } from "./routes.ts";

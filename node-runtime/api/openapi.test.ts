@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { startTestNode } from "../node/testing/in-process-node.ts";
-import { describedSystems, openApiFiles, openApiText } from "../../toolchain/release/codegen/write-openapi.ts";
+import { describedSystems, openApiFile, openApiText } from "../../toolchain/release/codegen/write-openapi.ts";
 
 interface Operation {
   summary?: string;
@@ -17,7 +17,7 @@ interface OpenApi {
 for (const system of describedSystems) {
   test(`the document of ${system} in docs/ is what its nodes serve`, async () => {
     const made: unknown = JSON.parse(await openApiText(system));
-    const checkedIn: unknown = JSON.parse(await readFile(openApiFiles[system], "utf8"));
+    const checkedIn: unknown = JSON.parse(await readFile(openApiFile(system), "utf8"));
     assert.deepEqual(checkedIn, made, "run: node toolchain/release/codegen/write-openapi.ts");
   });
 }

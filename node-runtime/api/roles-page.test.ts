@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { readNodeConfig } from "@quorumkit/schema";
-import { openApiFiles } from "../../toolchain/release/codegen/write-openapi.ts";
+import { describedSystems, openApiFile } from "../../toolchain/release/codegen/write-openapi.ts";
 import { grants } from "../http/access/permissions.ts";
 
 /** The cells of each line of the table that begins with this heading. */
@@ -26,7 +26,7 @@ test("docs/security.md has the permissions of all operations, and the default ro
     names.filter((_, index) => marks[index] === "yes"),
   ]);
 
-  const documents = await Promise.all(Object.values(openApiFiles).map((file) => readFile(file, "utf8")));
+  const documents = await Promise.all(describedSystems.map((system) => readFile(openApiFile(system), "utf8")));
   const needed = documents.flatMap((text) =>
     Array.from(text.matchAll(/"bearer": \[\s*"([^"]+)"/g), ([, name = ""]) => name),
   );

@@ -1,6 +1,6 @@
 /** The balancer: asks the nodes, and tells nginx who gets what. */
 import { readFile } from "node:fs/promises";
-import { nodeConfigSchema, parseDuration } from "@quorumkit/schema";
+import { getRouteClasses, nodeConfigSchema, parseDuration } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
 import { Turns } from "../common/turns.ts";
@@ -122,7 +122,7 @@ export class Balancer {
     const { certificate, metrics } = config;
     if (certificate !== undefined) await this.#followCertificate(certificate);
     this.#closing.push(
-      await listenForRequests(config.requestsPort, (request) => {
+      await listenForRequests(config.requestsPort, getRouteClasses(config.system), (request) => {
         this.#meter.answered(request);
         // A node failed a request: whether it is still there shouldn't be asked only at the next interval.
         if (request.furtherNodes > 0) this.#watch.wake();

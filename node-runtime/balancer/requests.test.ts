@@ -1,31 +1,33 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { getRouteClasses } from "@quorumkit/schema";
 import { readRequestLine } from "./requests.ts";
 
+const read = (text: string) => readRequestLine(text, getRouteClasses("ollamamax"));
 const line = (words: string) => `<190>Nov 21 10:26:12 quorumkit_request: ${words}`;
 
 test("a request that was answered", () => {
-  assert.deepEqual(readRequestLine(line("read read 200 0.008 PASSED,PASSED 200")), {
+  assert.deepEqual(read(line("read read 200 0.008 PASSED,PASSED 200")), {
     kind: "read",
     status: "200",
     seconds: 0.008,
     furtherNodes: 0,
     limited: false,
   });
-  assert.equal(readRequestLine(line("write write 200 1.5 , 502, 504, 200"))?.furtherNodes, 2);
-  assert.equal(readRequestLine(line("write once 200 1.5 PASSED,PASSED 502 : 200"))?.furtherNodes, 1);
-  assert.equal(readRequestLine(line("read stream 200 3600.000 , 200"))?.seconds, undefined);
-  assert.equal(readRequestLine(line("read read 429 0.000 REJECTED, "))?.limited, true);
-  assert.equal(readRequestLine(line("read read 429 0.000 ,REJECTED "))?.limited, true);
-  assert.equal(readRequestLine(line("  400 0.000 , -"))?.kind, "other");
+  assert.equal(read(line("write write 200 1.5 , 502, 504, 200"))?.furtherNodes, 2);
+  assert.equal(read(line("write once 200 1.5 PASSED,PASSED 502 : 200"))?.furtherNodes, 1);
+  assert.equal(read(line("read stream 200 3600.000 , 200"))?.seconds, undefined);
+  assert.equal(read(line("read read 429 0.000 REJECTED, "))?.limited, true);
+  assert.equal(read(line("read read 429 0.000 ,REJECTED "))?.limited, true);
+  assert.equal(read(line("  400 0.000 , -"))?.kind, "other");
   for (const route of ["inference", "blobs"]) {
-    const { kind, seconds } = readRequestLine(line(`inference ${route} 200 12.5 , 200`)) ?? {};
+    const { kind, seconds } = read(line(`inference ${route} 200 12.5 , 200`)) ?? {};
     assert.deepEqual([kind, seconds], ["inference", undefined]);
   }
 });
 
 test("anything else is not counted", () => {
   for (const text of ["", "hello", line("read"), line("read read abc 1 , 200")]) {
-    assert.equal(readRequestLine(text), undefined, text);
+    assert.equal(read(text), undefined, text);
   }
 });

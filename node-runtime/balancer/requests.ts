@@ -1,13 +1,13 @@
 /** Hears from nginx what was answered, and counts it with what the balancer itself does. */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { loadBalancerMetrics as registry } from "@quorumkit/schema";
+import { loadBalancerMetrics as registry, type RouteClass } from "@quorumkit/schema";
 import type { Metrics } from "../metrics/metrics.ts";
 import type { Decision, Observation } from "./decide.ts";
 
 /** An answered request, as the format `requests` of components/services/load-balancer/nginx-config.ts tells it. */
 interface AnsweredRequest {
-  kind: Kind;
+  kind: string;
   status: string;
   /** From its first byte to the last of the answer; undefined for a stream, whose length says nothing. */
   seconds: number | undefined;
@@ -17,27 +17,27 @@ interface AnsweredRequest {
   limited: boolean;
 }
 
-const kinds = ["read", "write", "search", "inference", "admin", "health", "other"] as const;
+/** The built-in values of the label `kind`; route classes of workloads add theirs. */
+const kinds: ReadonlySet<string> = new Set(["read", "write", "search", "admin", "health"]);
 
-type Kind = (typeof kinds)[number];
-
-/** Routes whose requests last as long as somebody listens, or as there is something to send. */
-const streams: ReadonlySet<string> = new Set(["stream", "inference", "blobs", "regions"]);
+/** Built-in routes whose requests last as long as the client listens or there is data to send. */
+const streams: ReadonlySet<string> = new Set(["stream", "regions"]);
 
 /** The tag of the lines. */
 const tag = "quorumkit_request: ";
 
 /** Reads a line of syslog; undefined for anything else. */
-export function readRequestLine(line: string): AnsweredRequest | undefined {
+export function readRequestLine(line: string, classes: ReadonlyMap<string, RouteClass>): AnsweredRequest | undefined {
   const start = line.indexOf(tag);
   if (start === -1) return undefined;
   const words = /^(\S*) (\S*) (\d{3}) (\d+(?:\.\d+)?) (\S*) ?(.*)$/s.exec(line.slice(start + tag.length).trimEnd());
   if (words === null) return undefined;
   const [, kind = "", route = "", status = "", seconds = "", limits = "", nodes = ""] = words;
+  const routeClass = classes.get(route);
   return {
-    kind: kinds.find((name) => name === kind) ?? "other",
+    kind: kinds.has(kind) || kind === routeClass?.kind ? kind : "other",
     status,
-    seconds: streams.has(route) ? undefined : Number(seconds),
+    seconds: streams.has(route) || routeClass?.streaming !== undefined ? undefined : Number(seconds),
     // `502, 200` within a group, `502 : 200` from one group to another.
     furtherNodes: (nodes.match(/[,:]/g) ?? []).length,
     limited: limits.split(",").includes("REJECTED"),
@@ -106,11 +106,12 @@ const bufferBytes = 4 * 1024 * 1024;
 /** Syslog over UDP on the loopback address: counting never holds up a request. @returns what ends it */
 export async function listenForRequests(
   port: number,
+  classes: ReadonlyMap<string, RouteClass>,
   onRequest: (request: AnsweredRequest) => void,
 ): Promise<() => Promise<void>> {
   const socket = createSocket("udp4");
   socket.on("message", (message) => {
-    const request = readRequestLine(message.toString("latin1"));
+    const request = readRequestLine(message.toString("latin1"), classes);
     if (request !== undefined) onRequest(request);
   });
   socket.bind(port, "127.0.0.1");

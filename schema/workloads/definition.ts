@@ -5,6 +5,7 @@ import type { MetricDefinition } from "../metrics/definition.ts";
 import type { EngineSpec, VolumeSpec } from "./engine.ts";
 import type { Rule } from "../rules/rule.ts";
 import type { SharedConfig } from "../sections.ts";
+import type { WorkloadRoutes } from "./routes.ts";
 
 /** The system that runs a workload: what users select with `system`. */
 export interface SystemDefinition<Name extends string = string> {
@@ -68,6 +69,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   implicitValues?: Readonly<Record<string, (node: { members: number; dataDir: string }) => unknown>>;
   /** Defaults that depend on other options of the cluster spec. */
   clusterDefaults?: (spec: ClusterSpec) => Record<string, unknown>;
+  /** What shared code needs to know about its HTTP routes. */
+  routes?: WorkloadRoutes;
   /** Metrics whose names a standard defines, and which therefore get no prefix. */
   standardMetrics?: Readonly<Record<string, MetricDefinition>>;
 }

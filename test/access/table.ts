@@ -3,9 +3,9 @@ import { randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { request as requestPlain, type RequestOptions } from "node:http";
 import { request as requestSecure } from "node:https";
-import { readNodeConfig } from "@quorumkit/schema";
+import { readNodeConfig, type SystemName } from "@quorumkit/schema";
 import { grants } from "../../node-runtime/http/access/permissions.ts";
-import { openApiFiles } from "../../toolchain/release/codegen/write-openapi.ts";
+import { openApiFile } from "../../toolchain/release/codegen/write-openapi.ts";
 
 /** The roles that there are by default. */
 const { roles } = readNodeConfig({ system: "coordinator", node: { id: "node-1" } }).value?.security.rbac ?? {
@@ -37,8 +37,8 @@ interface Operation {
 }
 
 /** Every operation that a system describes. */
-export async function readOperations(system: keyof typeof openApiFiles): Promise<Operation[]> {
-  const { paths } = JSON.parse(await readFile(openApiFiles[system], "utf8")) as {
+export async function readOperations(system: SystemName): Promise<Operation[]> {
+  const { paths } = JSON.parse(await readFile(openApiFile(system), "utf8")) as {
     paths: Record<string, Record<string, Pick<Operation, "security">>>;
   };
   return Object.entries(paths).flatMap(([path, methods]) =>

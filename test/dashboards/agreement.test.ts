@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { alertInputOf, alertRules, runbookBase, select } from "@quorumkit/alerts";
 import { dashboardsFor } from "@quorumkit/dashboards";
-import { readClusterSpec, systemNames, systems, type ClusterSpec } from "@quorumkit/schema";
+import { readClusterSpec, systemNames, type ClusterSpec } from "@quorumkit/schema";
 import { boundMatcher, boundOf, clientRequests, failed, timedRequests } from "../../alerts/requests.ts";
 import { select as ownSelect, type Matchers } from "../../dashboards/kit/query.ts";
 import * as own from "../../dashboards/kit/requests.ts";
@@ -26,9 +26,8 @@ for (const system of systemNames) {
     });
 
     it("count the same requests", () => {
-      const { workload } = systems[system];
       assert.equal(written(own.clientRequests), select("requests", clientRequests));
-      assert.equal(written(own.timedRequests(system)), select("requests", timedRequests(workload)));
+      assert.equal(written(own.timedRequests(system)), select("requests", timedRequests(system)));
       assert.equal(written({ status: own.failedStatus }), select("requests", { status: failed }));
       for (const latency of ["1ms", "30ms", spec.observability.alerts.objectives.latency, "1s", "10s"]) {
         const le = boundMatcher(boundOf(latency));

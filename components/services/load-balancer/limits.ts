@@ -3,7 +3,6 @@
  * cache of searches.
  */
 import type { ClusterSpec } from "@quorumkit/schema";
-import type { Route } from "./routes.ts";
 import { block, bytes, quotePath, seconds } from "./text.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
@@ -45,7 +44,7 @@ export function limitZones({ loadBalancer }: Spec): string[] {
 }
 
 /** Lines of a location. */
-export function limitLines({ loadBalancer }: Spec, route: Route): string[] {
+export function limitLines({ loadBalancer }: Spec, route: string): string[] {
   const { rateLimits } = loadBalancer;
   if (!rateLimits.enabled) return [];
   const limit = (name: "api" | "search" | "credential") => {

@@ -1,10 +1,9 @@
 /** The load balancer of a cluster as a service: nginx and the balancer beside it, in one container. Pure. */
-import { checksumOf, type ClusterSpec, parseDuration, parseSize, writeYaml } from "@quorumkit/schema";
+import { checksumOf, type ClusterSpec, getRouteClasses, parseDuration, parseSize, writeYaml } from "@quorumkit/schema";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
 import { configDirectory, nodeAccount } from "../../resources/containers.ts";
 import { nginxConfig, workers } from "./nginx-config.ts";
 import { type Page, pagePorts, pageUsers } from "./pages.ts";
-import { servesModels } from "./routes.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
 
@@ -233,12 +232,11 @@ function userFiles({ loadBalancer: { tls, access } }: ClusterSpec): string[] {
 
 /** Everything else is read-only. The cache is in memory, too: it is gone with the container, and costs no volume. */
 function temporaryDirectories(spec: ClusterSpec, place: BalancerPlace): { path: string; mebibytes: number }[] {
-  const { loadBalancer, inference } = spec;
+  const { loadBalancer } = spec;
   const mebibytes = (size: string) => Math.ceil(parseSize(size) / 2 ** 20);
-  const largest = Math.max(
-    mebibytes(loadBalancer.maxBodySize),
-    servesModels(spec) ? mebibytes(inference.limits.maxBody) : 0,
-  );
+  const buffered = [...getRouteClasses(spec.system).values()].filter(({ streaming }) => streaming !== "both");
+  const limits = [loadBalancer.maxBodySize, ...buffered.flatMap(({ maxBody }) => maxBody?.size(spec) ?? [])];
+  const largest = Math.max(...limits.map(mebibytes));
   const bodies = Math.min(bodyMebibytes.most, Math.max(bodyMebibytes.least, 2 * largest));
   const { cache } = loadBalancer;
   return [

@@ -1,5 +1,5 @@
 /** What becomes of requests: a location for each route. */
-import type { ClusterSpec } from "@quorumkit/schema";
+import { type ClusterSpec, getRouteClasses, getRouteTable, type RouteClass } from "@quorumkit/schema";
 import { cacheLines, limitLines } from "./limits.ts";
 import type { BalancedNode, BalancerPlace } from "./load-balancer.ts";
 import { errorPages, problemLocations } from "./problems.ts";
@@ -15,10 +15,7 @@ import {
   withoutBasicAuth,
 } from "./proxying.ts";
 import { isStandby } from "./regions.ts";
-import { modelPaths, servesModels, type Route } from "./routes.ts";
 import { block, bytes, milliseconds, quotePath } from "./text.ts";
-
-type Spec = Pick<ClusterSpec, "system" | "loadBalancer" | "security" | "inference" | "storage" | "regions">;
 
 /** How long a stream may be silent. */
 const streamSilence = "1h";
@@ -35,12 +32,12 @@ const toRoute = [
 ];
 
 /** The locations of a server that answers requests. */
-export function locations(spec: Spec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
+export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
   const readers = passTo("readers", nodes);
   const leader = passTo("leader", nodes);
   return [
     ...block("location /", toRoute),
-    ...modelLocations(spec),
+    ...bodyLimitLocations(spec),
     ...healthLocation(spec, readers),
     ...metricsLocation(spec, place),
     ...route(spec, "read", [...repeatReads(spec), readers]),
@@ -51,8 +48,9 @@ export function locations(spec: Spec, nodes: readonly BalancedNode[], place: Bal
       readers,
     ]),
     ...route(spec, "search", searchLines(spec, readers)),
-    ...route(spec, "inference", inferenceLines(spec, readers)),
-    ...(servesModels(spec) ? route(spec, "blobs", blobLines(spec, readers)) : []),
+    ...[...getRouteClasses(spec.system)].flatMap(([name, routeClass]) =>
+      route(spec, name, [...classLines(spec, routeClass), routeClass.upstream === "leader" ? leader : readers]),
+    ),
     ...route(spec, "write", [...repeatWrites(spec), leader]),
     ...route(spec, "once", [...onceLines(), leader]),
     ...route(spec, "admin", [...adminLines(spec), ...onceLines(), leader]),
@@ -64,7 +62,7 @@ export function locations(spec: Spec, nodes: readonly BalancedNode[], place: Bal
 }
 
 /** Asks a node, as long as one is ready (ruling ollamamax.lb_health_static). It is never limited: monitors ask often. */
-export function healthLocation(spec: Spec, readers: string): string[] {
+export function healthLocation(spec: ClusterSpec, readers: string): string[] {
   return block("location = /health", [
     "if ($ready_nodes = 0) {",
     "    return 503;",
@@ -76,7 +74,7 @@ export function healthLocation(spec: Spec, readers: string): string[] {
   ]);
 }
 
-function route(spec: Spec, name: Route, lines: readonly string[]): string[] {
+function route(spec: ClusterSpec, name: string, lines: readonly string[]): string[] {
   return block(`location @${name}`, [
     ...limitLines(spec, name),
     ...hiddenHeaders(spec),
@@ -86,7 +84,7 @@ function route(spec: Spec, name: Route, lines: readonly string[]): string[] {
 }
 
 /** Neither asks for a network or a password: checkers of DNS have none, and the node asks regions for the admin token. */
-function regionLocations(spec: Spec, readers: string, leader: string): string[] {
+function regionLocations(spec: ClusterSpec, readers: string, leader: string): string[] {
   if (!isStandby(spec)) return [];
   const silence = milliseconds(streamSilence);
   return [
@@ -103,7 +101,7 @@ function regionLocations(spec: Spec, readers: string, leader: string): string[] 
   ];
 }
 
-function searchLines(spec: Spec, readers: string): string[] {
+function searchLines(spec: ClusterSpec, readers: string): string[] {
   const timeout = milliseconds(spec.loadBalancer.timeouts.search);
   return [
     ...repeatWrites(spec),
@@ -114,39 +112,22 @@ function searchLines(spec: Spec, readers: string): string[] {
   ];
 }
 
-/** Paths of model servers, which take bodies of other sizes. nginx looks at the length of a body before it knows the route. */
-function modelLocations(spec: Spec): string[] {
-  if (!servesModels(spec)) return [];
-  const most = { blobs: spec.storage.maxSize, inference: spec.inference.limits.maxBody };
-  return modelPaths.flatMap(({ route: name, expression }) =>
-    block(`location ~ ^${expression}`, [bodyLimit(most[name]), ...toRoute]),
+/** nginx checks Content-Length before it has chosen a route, so a class with its own body limit needs a location by path. */
+function bodyLimitLocations(spec: ClusterSpec): string[] {
+  const { classes, matches } = getRouteTable(spec.system);
+  return [...new Set(matches.flatMap((match) => classes[match.class]?.maxBody ?? []))].flatMap(({ path, size }) =>
+    block(`location ~ ^${path}`, [bodyLimit(size(spec)), ...toRoute]),
   );
 }
 
-/** Any node can run a model, and streams what it says word by word. */
-function inferenceLines(spec: Spec, readers: string): string[] {
-  const timeout = milliseconds(spec.loadBalancer.timeouts.inference);
+function classLines(spec: ClusterSpec, { retry, maxBody, streaming, timeout }: RouteClass): string[] {
+  const pause = timeout && milliseconds(timeout(spec));
   return [
-    // What a node says is its last word: it has asked other model servers itself, and says when to come again.
-    ...(servesModels(spec) ? [...repeatUnsent(spec), bodyLimit(spec.inference.limits.maxBody)] : repeatWrites(spec)),
-    `proxy_send_timeout ${timeout};`,
-    `proxy_read_timeout ${timeout};`,
-    "proxy_buffering off;",
-    readers,
-  ];
-}
-
-/** A part of a model is as large as it is: it goes through as it comes. */
-function blobLines(spec: Spec, readers: string): string[] {
-  const timeout = milliseconds(spec.loadBalancer.timeouts.inference);
-  return [
-    ...repeatUnsent(spec),
-    bodyLimit(spec.storage.maxSize),
-    "proxy_request_buffering off;",
-    `proxy_send_timeout ${timeout};`,
-    `proxy_read_timeout ${timeout};`,
-    "proxy_buffering off;",
-    readers,
+    ...(retry === "unsent" ? repeatUnsent(spec) : repeatWrites(spec)),
+    ...(maxBody === undefined ? [] : [bodyLimit(maxBody.size(spec))]),
+    ...(streaming === "both" ? ["proxy_request_buffering off;"] : []),
+    ...(pause === undefined ? [] : [`proxy_send_timeout ${pause};`, `proxy_read_timeout ${pause};`]),
+    ...(streaming === undefined ? [] : ["proxy_buffering off;"]),
   ];
 }
 
@@ -160,7 +141,7 @@ function onceLines(): string[] {
 }
 
 /** Whoever is in the networks, and knows the password, may ask; the node then asks for its own credential. */
-function adminLines(spec: Spec): string[] {
+function adminLines(spec: ClusterSpec): string[] {
   const { adminNetworks, adminPasswordFile } = spec.loadBalancer.access;
   return [
     ...(adminNetworks.length > 0 ? [...adminNetworks.map((network) => `allow ${network};`), "deny all;"] : []),
@@ -175,7 +156,7 @@ function adminLines(spec: Spec): string[] {
 }
 
 /** Where a write that must not be repeated goes when no node has got any of it. */
-function unsentLocation(spec: Spec, nodes: readonly BalancedNode[]): string[] {
+function unsentLocation(spec: ClusterSpec, nodes: readonly BalancedNode[]): string[] {
   return block("location @unsent", [
     "if ($outcome = unknown) {",
     "    return 502;",
@@ -188,7 +169,7 @@ function unsentLocation(spec: Spec, nodes: readonly BalancedNode[]): string[] {
 }
 
 /** The load balancer's own metrics: a node's would be another node's at the next request. */
-function metricsLocation({ loadBalancer: { access } }: Spec, place: BalancerPlace): string[] {
+function metricsLocation({ loadBalancer: { access } }: ClusterSpec, place: BalancerPlace): string[] {
   const { metricsNetworks } = access;
   if (metricsNetworks.length === 0) return block("location = /metrics", ["return 404;"]);
   return block("location = /metrics", [

@@ -59,8 +59,6 @@ function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, place: Ba
   ];
 }
 
-type Spec = Pick<ClusterSpec, "system" | "loadBalancer" | "security" | "inference" | "storage" | "regions">;
-
 /** Worker processes: as many as a container of ours may use cores, which nginx can't see. */
 export const workers = 2;
 
@@ -68,7 +66,11 @@ export const workers = 2;
 const oldWorkerSeconds = 300;
 
 /** The text of nginx.conf. It includes the file of the upstreams, which the balancer writes. */
-export function nginxConfig(spec: Spec, nodes: readonly BalancedNode[], given: Partial<BalancerPlace> = {}): string {
+export function nginxConfig(
+  spec: ClusterSpec,
+  nodes: readonly BalancedNode[],
+  given: Partial<BalancerPlace> = {},
+): string {
   const place = placeOf(given);
   const lines = [
     "# Made by quorumkit from the spec of the cluster: changes here are lost.",
@@ -84,7 +86,7 @@ export function nginxConfig(spec: Spec, nodes: readonly BalancedNode[], given: P
   return `${lines.join("\n")}\n`;
 }
 
-function httpLines(spec: Spec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
+function httpLines(spec: ClusterSpec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
   return [
     ...basics(spec, place),
     ...keptConnections(spec),
@@ -108,7 +110,7 @@ function httpLines(spec: Spec, nodes: readonly BalancedNode[], place: BalancerPl
   ];
 }
 
-function basics({ loadBalancer }: Spec, place: BalancerPlace): string[] {
+function basics({ loadBalancer }: ClusterSpec, place: BalancerPlace): string[] {
   const temporary = (name: string) => quotePath("the temporary directory", `${place.temporaryDirectory}/${name}`);
   return [
     "server_tokens off;",
@@ -136,7 +138,7 @@ function basics({ loadBalancer }: Spec, place: BalancerPlace): string[] {
 }
 
 /** Behind proxies that are trusted the client is the last address that none of them has: limits, networks and logs go by it. */
-function clientAddress({ loadBalancer: { trustedProxies } }: Spec): string[] {
+function clientAddress({ loadBalancer: { trustedProxies } }: ClusterSpec): string[] {
   if (trustedProxies.length === 0) return [];
   return [
     ...trustedProxies.map((network) => `set_real_ip_from ${network};`),
@@ -154,7 +156,7 @@ function requestIdMap(): string[] {
 }
 
 /** What `consistent_hash` goes by. Whoever shows no credential is told apart by the address. */
-function balanceKey({ loadBalancer }: Spec): string[] {
+function balanceKey({ loadBalancer }: ClusterSpec): string[] {
   const keys = { path: "$request_path", client: "$remote_addr", credential: "$credential_hash" } as const;
   return block(`map ${keys[loadBalancer.hashKey]} $balance_key`, [
     `"" $remote_addr;`,

@@ -1,6 +1,5 @@
 /** Errors that nginx itself makes, as problem documents (RFC 9457) like those of the nodes. */
-import type { ClusterSpec } from "@quorumkit/schema";
-import { servesModels } from "./routes.ts";
+import { type ClusterSpec, getRouteClasses, getWorkload, type SystemName } from "@quorumkit/schema";
 import { block } from "./text.ts";
 
 interface Problem {
@@ -8,8 +7,6 @@ interface Problem {
   code: string;
   title: string;
   detail: string;
-  /** The same where requests go to model servers, if that is another. */
-  modelDetail?: string;
   /** Seconds after which the request may be sent again. */
   retryAfter?: number;
   /** What nginx calls it, where that isn't the status; all these come before nginx knows the path. */
@@ -60,8 +57,6 @@ const problems: readonly Problem[] = [
     code: "body-too-large",
     title: "The body is too large",
     detail: "the body is larger than load_balancer.max_body_size",
-    modelDetail:
-      "the body is larger than inference.limits.max_body, or storage.max_size for blobs, or load_balancer.max_body_size for other paths",
   },
   { status: 414, code: "uri-too-long", title: "The URL is too long", detail: "the URL is too long", early: true },
   {
@@ -116,15 +111,11 @@ const problems: readonly Problem[] = [
 export function problemMaps(spec: Pick<ClusterSpec, "system">): string[] {
   // One number for each node that was tried, the bytes that it was sent; `-` where there was no connection.
   const outcome = block("map $upstream_bytes_sent $outcome", [`"~[1-9]" unknown;`, "default not-applied;"]);
-  return servesModels(spec) ? [...outcome, ...errorMaps()] : outcome;
-}
-
-/** What stands around the text of an error where clients of OpenAI's API look for it; those of Ollama take it as it is. */
-function errorMaps(): string[] {
-  const around = { open: `{"message":`, close: `,"type":"load_balancer_error","param":null,"code":null}` };
-  return Object.entries(around).flatMap(([name, text]) =>
-    block(`map $request_path $error_${name}`, [`"~^/v1/" '${text}';`, `default "";`]),
-  );
+  const field = getWorkload(spec.system).routes?.errorField;
+  if (field === undefined) return outcome;
+  const wrapper = (side: "open" | "close"): string[] =>
+    block(`map $request_path $error_${side}`, [`"~^${field.path}" '${field[side]}';`, `default "";`]);
+  return [...outcome, ...wrapper("open"), ...wrapper("close")];
 }
 
 /** Which problem each error becomes. `except` are handled by the location itself. */
@@ -139,7 +130,6 @@ export function errorPages(except: readonly number[] = []): string[] {
 
 /** The locations that answer them. `headers` are those of every answer; `spec` is that of the API, where there is one. */
 export function problemLocations(headers: readonly string[], spec?: Pick<ClusterSpec, "system">): string[] {
-  const models = spec !== undefined && servesModels(spec);
   return problems.flatMap((problem) => {
     const { status, retryAfter, early } = problem;
     return block(`location ${early === true ? "= " : ""}${placeOf(status, early === true)}`, [
@@ -147,7 +137,7 @@ export function problemLocations(headers: readonly string[], spec?: Pick<Cluster
       "default_type application/problem+json;",
       ...headers,
       ...(retryAfter === undefined ? [] : [`add_header Retry-After ${retryAfter} always;`]),
-      `return ${status} '${documentOf(problem, models)}';`,
+      `return ${status} '${documentOf(problem, spec?.system)}';`,
     ]);
   });
 }
@@ -157,8 +147,15 @@ function placeOf(status: number, early: boolean): string {
   return early ? `/.load-balancer/problem/${status}` : `@problem_${status}`;
 }
 
-function documentOf({ status, code, title, outcome, ...details }: Problem, models: boolean): string {
-  const detail = models ? (details.modelDetail ?? details.detail) : details.detail;
+/** Names the body limits of the system's route classes, if it has any. */
+function describeBodyLimits(system: SystemName): string | undefined {
+  const limits = [...getRouteClasses(system).values()].flatMap(({ maxBody }) => maxBody?.description ?? []);
+  if (limits.length === 0) return undefined;
+  return `the body is larger than ${limits.join(", or ")}, or load_balancer.max_body_size for other paths`;
+}
+
+function documentOf({ status, code, title, outcome, ...problem }: Problem, system: SystemName | undefined): string {
+  const detail = (system !== undefined && status === 413 ? describeBodyLimits(system) : undefined) ?? problem.detail;
   const document = {
     type: `urn:quorumkit:problem:${code}`,
     title,
@@ -169,6 +166,7 @@ function documentOf({ status, code, title, outcome, ...details }: Problem, model
     request_id: "$answer_request_id",
   };
   const text = JSON.stringify(document);
-  const error = models ? `,"error":$error_open${JSON.stringify(detail)}$error_close}` : "}";
+  const hasErrorField = system !== undefined && getWorkload(system).routes?.errorField !== undefined;
+  const error = hasErrorField ? `,"error":$error_open${JSON.stringify(detail)}$error_close}` : "}";
   return `${text.slice(0, -1)}${error}`.replaceAll("'", "\\'");
 }

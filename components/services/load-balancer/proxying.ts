@@ -105,8 +105,8 @@ function connectingTime({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalancer
 }
 
 /**
- * What a model server does goes to another node only where there was no connection; nginx would repeat a DELETE also when
- * a connection broke, which does no harm. Answers are passed on, whatever they say.
+ * Tries another node only if there was no connection; every response is passed on. nginx also repeats an idempotent
+ * request if its connection broke, which is harmless.
  */
 export function repeatUnsent(spec: Pick<Spec, "loadBalancer">): string[] {
   return ["proxy_next_upstream error timeout;", connectingTime(spec)];

@@ -1,21 +1,7 @@
 /** Which way a request goes, by its method and path. */
-import { systems, type ClusterSpec } from "@quorumkit/schema";
+import { type ClusterSpec, getRouteTable, globalRouteTables, type RouteTable, systems } from "@quorumkit/schema";
 import { isStandby, regionRoutes } from "./regions.ts";
 import { block } from "./text.ts";
-
-/** The ways: each is a location of its own. */
-export type Route =
-  | "read"
-  | "stream"
-  | "search"
-  | "inference"
-  | "blobs"
-  | "write"
-  | "once"
-  | "admin"
-  | "check"
-  | "regions"
-  | "other";
 
 /** Paths that only administrators use, whatever the method. */
 const adminPaths = ["/admin", "/api/debug", "/api/maintenance", "/api/v1/maintenance"];
@@ -24,35 +10,6 @@ const adminPaths = ["/admin", "/api/debug", "/api/maintenance", "/api/v1/mainten
 const adminChangePaths = ["/api/v1/cluster", "/api/v1/config"];
 
 const healthPaths = ["/health", "/api/health", "/api/v1/health", "/api/v1/ready", "/api/v1/startup"];
-
-/** Operations of Ollama's own API that any node passes on to a model server. */
-const ollamaOperations = [
-  "generate",
-  "chat",
-  "embed",
-  "embeddings",
-  "show",
-  "pull",
-  "push",
-  "create",
-  "copy",
-  "delete",
-] as const;
-
-/** Paths of model servers: OpenAI's API, and Ollama's. As expressions, without their beginning. */
-const modelPath = `/(?:v1/|api/(?:${ollamaOperations.join("|")})(?:/|$))`;
-const blobsPath = "/api/blobs/";
-
-/** Paths of model servers, each with the route that its requests take, in the order in which they are compared. */
-export const modelPaths = [
-  { route: "blobs", expression: blobsPath },
-  { route: "inference", expression: modelPath },
-] as const;
-
-/** Whether requests of the system go to model servers. */
-export function servesModels({ system }: Pick<ClusterSpec, "system">): boolean {
-  return systems[system].workload === "inference";
-}
 
 /** Headers and parameters that make a write conditional. */
 const conditions = "$http_if_match$http_if_none_match$http_if_unmodified_since$arg_compare_revision";
@@ -66,7 +23,8 @@ export function routeMaps(spec: Pick<ClusterSpec, "system" | "regions">): string
   const ownAdmin = [...adminPaths, paths.admin].filter((path) => !adminChangePaths.includes(path));
   const health = anyOf([...healthPaths, paths.health]);
   const safe = "(?:GET|HEAD|OPTIONS)";
-  const models = servesModels(spec);
+  const table = getRouteTable(spec.system);
+  const classesByKind = Map.groupBy(Object.entries(table.classes), ([, { kind }]) => kind);
   return [
     ...block("map $request_uri $request_path", [`"~^(?<path_alone>[^?#]*)" $path_alone;`, `default "";`]),
     ...block(`map "${conditions}" $conditional`, [`"" "";`, "default conditional;"]),
@@ -78,18 +36,12 @@ export function routeMaps(spec: Pick<ClusterSpec, "system" | "regions">): string
       ...regionRoutes(spec),
       `"~^[A-Z]+ \\w* \\w* ${anyOf(ownAdmin)}(?:/|$)" admin;`,
       `"~^(?!${safe} )[A-Z]+ \\w* \\w* ${anyOf(adminChangePaths)}(?:/|$)" admin;`,
-      ...(models
-        ? [
-            `"~^(?:POST|DELETE|HEAD) \\w* \\w* ${blobsPath}" blobs;`,
-            `"~^[A-Z]+ \\w* \\w* /v1/" inference;`,
-            `"~^(?:POST|DELETE|HEAD) \\w* \\w* ${modelPath}" inference;`,
-          ]
-        : []),
+      ...matchLines(table),
       `"~^GET \\w* stream " stream;`,
       `"~^GET \\w* \\w* /.*[-/](?:watch|stream)$" stream;`,
       `"~^${safe} " read;`,
       `"~^POST \\w* \\w* /api/(?:.*/)?search/?$" search;`,
-      `"~^POST \\w* \\w* /api/(?:v1/)?(?:generate|chat|inference)(?:/|$)" inference;`,
+      ...globalRouteTables.flatMap(matchLines),
       `"~^(?:PUT|DELETE) conditional " once;`,
       `"~^(?:POST|PUT|PATCH|DELETE) " write;`,
       "default other;",
@@ -99,12 +51,19 @@ export function routeMaps(spec: Pick<ClusterSpec, "system" | "regions">): string
       `"~^(?:read|stream) " read;`,
       `"~^(?:write|once) " write;`,
       `"~^search " search;`,
-      ...(models ? [`"~^(?:inference|blobs) " inference;`] : []),
+      ...[...classesByKind].map(([kind, classes]) => `"~^${anyOf(classes.map(([name]) => name))} " ${kind};`),
       `"~^admin " admin;`,
       ...(isStandby(spec) ? [`"~^check " health;`, `"~^regions " admin;`] : []),
       "default other;",
     ]),
   ];
+}
+
+function matchLines({ matches }: RouteTable): string[] {
+  return matches.map(({ methods, path, class: name }) => {
+    const method = methods === undefined ? "[A-Z]+" : methods.length === 1 ? methods.join("") : anyOf(methods);
+    return `"~^${method} \\w* \\w* ${path}" ${name};`;
+  });
 }
 
 function anyOf(paths: readonly string[]): string {

@@ -53,10 +53,8 @@ export function tlsLines({
   ];
 }
 
-type Spec = Pick<ClusterSpec, "system" | "loadBalancer" | "security" | "inference" | "storage" | "regions">;
-
 /** All servers. */
-export function servers(spec: Spec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
+export function servers(spec: ClusterSpec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
   const { tls, redirectHttp } = spec.loadBalancer;
   const answering = locations(spec, nodes, place);
   const http = tls.enabled && redirectHttp ? redirectLocations(spec, nodes) : answering;
@@ -76,7 +74,11 @@ interface Listener {
 }
 
 /** With a server name, whatever is sent to another host is refused; only /health is there for everybody. */
-function hostServers(spec: Spec, nodes: readonly BalancedNode[], { listen, tls, locations }: Listener): string[] {
+function hostServers(
+  spec: ClusterSpec,
+  nodes: readonly BalancedNode[],
+  { listen, tls, locations }: Listener,
+): string[] {
   const { serverName } = spec.loadBalancer;
   if (serverName === undefined) {
     return block("server", [`listen ${listen} default_server;`, ...tls, "server_name _;", ...locations]);
@@ -101,7 +103,7 @@ function hostServers(spec: Spec, nodes: readonly BalancedNode[], { listen, tls, 
 }
 
 /** 308 keeps the method; 301 would make a GET of every write. */
-function redirectLocations(spec: Spec, nodes: readonly BalancedNode[]): string[] {
+function redirectLocations(spec: ClusterSpec, nodes: readonly BalancedNode[]): string[] {
   const { serverName, httpsPort } = spec.loadBalancer;
   const host = serverName === undefined ? "$host" : hostText(serverName);
   const port = httpsPort === 443 ? "" : `:${httpsPort}`;
@@ -125,12 +127,12 @@ function statusServer({ status }: BalancerPlace): string[] {
   ]);
 }
 
-function listenHttp({ loadBalancer }: Spec, place: BalancerPlace): string {
+function listenHttp({ loadBalancer }: ClusterSpec, place: BalancerPlace): string {
   return `${place.listenAddress}:${loadBalancer.httpPort}`;
 }
 
 /** As a parameter, which nginx 1.22 knows; from 1.25 on it warns that there is a directive. */
-function listenHttps({ loadBalancer }: Spec, place: BalancerPlace): string {
+function listenHttps({ loadBalancer }: ClusterSpec, place: BalancerPlace): string {
   return `${place.listenAddress}:${loadBalancer.httpsPort} ssl${loadBalancer.http2 ? " http2" : ""}`;
 }
 

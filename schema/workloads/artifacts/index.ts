@@ -8,6 +8,7 @@ const shape = { name: "artifacts", system, options: artifacts, metrics: {} } as 
 /** The workload `artifacts`: replicated blob storage. */
 export const artifactsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
+  routes: { plannedPrefixes: ["/api/v1/artifacts"] },
   rules,
   clusterRules,
   regionOptions: ["artifacts.placement.specificRegions"],

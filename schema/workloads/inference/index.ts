@@ -4,6 +4,7 @@ import { ollama } from "./engine.ts";
 import { genAiMetrics, inferenceMetrics } from "./metrics.ts";
 import { modelServers } from "./model-servers.ts";
 import { inference } from "./options.ts";
+import { routes } from "./routes.ts";
 import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
 
@@ -19,6 +20,7 @@ const shape = {
 /** The workload `inference`: LLM inference on Ollama model servers. */
 export const inferenceWorkload: TypedWorkload<typeof shape> = {
   ...shape,
+  routes,
   rules,
   clusterRules,
   ports: {

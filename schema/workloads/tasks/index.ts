@@ -9,5 +9,6 @@ const shape = { name: "tasks", system, options: tasks, metrics: taskMetrics } as
 /** The workload `tasks`: a task queue and a key-value store. */
 export const tasksWorkload: TypedWorkload<typeof shape> = {
   ...shape,
+  routes: { untimed: ["/api/(v1/)?tasks/claim"], openApiFile: "openapi.json" },
   rules,
 };

@@ -9,6 +9,7 @@ const shape = { name: "vectors", system, options: vectors, metrics: vectorMetric
 /** The workload `vectors`: vector search. */
 export const vectorsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
+  routes: { plannedPrefixes: ["/api/v1/collections", "/api/v1/documents", "/api/v1/vectors", "/api/v1/search"] },
   rules,
   clusterRules,
   implicitValues: { "vectors.replicationFactor": ({ members }) => Math.min(3, members) },

@@ -1,24 +1,25 @@
 /** Writes the OpenAPI documents of the systems that have a workload to docs/: `node toolchain/release/codegen/write-openapi.ts`. */
 import { writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
-import { configChecksum, readNodeConfig } from "@quorumkit/schema";
+import { configChecksum, getWorkload, readNodeConfig, type SystemName, systemNames } from "@quorumkit/schema";
 import pino from "pino";
 import { assemble } from "../../../node-runtime/node/assemble.ts";
 import { buildApp } from "../../../node-runtime/api/app.ts";
 
-/** Where the documents are checked in, by their systems. */
-export const openApiFiles = {
-  coordinator: fileURLToPath(new URL("../../../docs/openapi.json", import.meta.url)),
-  ollamamax: fileURLToPath(new URL("../../../docs/openapi-ollamamax.json", import.meta.url)),
-};
+/** The systems whose workload declares an OpenAPI document. */
+export const describedSystems: readonly SystemName[] = systemNames.filter(
+  (system) => getWorkload(system).routes?.openApiFile !== undefined,
+);
 
-/** A system whose document is checked in. */
-type DescribedSystem = keyof typeof openApiFiles;
-
-export const describedSystems = Object.keys(openApiFiles) as DescribedSystem[];
+/** Returns the path of a system's checked-in document. */
+export function openApiFile(system: SystemName): string {
+  const name = getWorkload(system).routes?.openApiFile;
+  if (name === undefined) throw new Error(`System ${system} has no OpenAPI document.`);
+  return fileURLToPath(new URL(`../../../docs/${name}`, import.meta.url));
+}
 
 /** The document as it is checked in. Nothing is opened and nothing listens. */
-export async function openApiText(system: DescribedSystem): Promise<string> {
+export async function openApiText(system: SystemName): Promise<string> {
   const { value: config } = readNodeConfig({ system, node: { id: "node-1" } });
   if (config === undefined) throw new Error("the smallest config is not valid");
   const loaded = {
@@ -39,5 +40,5 @@ export async function openApiText(system: DescribedSystem): Promise<string> {
 }
 
 if (import.meta.main) {
-  for (const system of describedSystems) await writeFile(openApiFiles[system], await openApiText(system));
+  for (const system of describedSystems) await writeFile(openApiFile(system), await openApiText(system));
 }

@@ -1,0 +1,57 @@
+/** What the load balancer, the SLOs and the API documents need to know about a workload's HTTP routes. */
+import type { ClusterSpec } from "../cluster-spec.ts";
+
+/** How the load balancer proxies one class of requests. */
+export interface RouteClass {
+  /** The label `kind` in the load balancer's metrics and access log. */
+  kind: string;
+  /** Whether requests go to the leader or to any ready node. */
+  upstream: "leader" | "any";
+  /**
+   * When a request is sent to another node. `unsent`: only after a connection error or timeout; every response is final.
+   * `idempotent`: also after a 502, 503 or 504, even for a conditional PUT or DELETE. A POST or PATCH is never sent twice.
+   */
+  retry: "unsent" | "idempotent";
+  /** Which directions are not buffered. Streams are left out of the load balancer's latency histogram. */
+  streaming?: "response" | "both";
+  /** The longest pause while sending or reading. Default: `load_balancer.timeouts.send` and `read`. */
+  timeout?: (spec: ClusterSpec) => string;
+  /** Replaces `load_balancer.max_body_size`. */
+  maxBody?: {
+    size: (spec: ClusterSpec) => string;
+    /** A regular expression for the start of the path: nginx checks Content-Length before it has chosen a class. */
+    path: string;
+    /** How a 413 response names the limit. */
+    description: string;
+  };
+}
+
+/** Route classes, and the requests that belong to them. */
+export interface RouteTable {
+  /** By name: lowercase letters, and not the name of a built-in route of the load balancer such as `read` or `write`. */
+  classes: Readonly<Record<string, RouteClass>>;
+  /** The first match wins. `path` is a regular expression for the start of the path. Without `methods`, all match. */
+  matches: readonly {
+    methods?: readonly ("GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE")[];
+    path: string;
+    class: string;
+  }[];
+}
+
+/** The HTTP routes of a workload. By default, reads go to any node and writes to the leader. */
+export interface WorkloadRoutes {
+  /** Requests that need something other than the default. Admin paths take precedence. */
+  table?: RouteTable;
+  /** Applies on every system, after `table` and the rules for reads. A class in `table` replaces one of the same name. */
+  globalTable?: RouteTable;
+  /** Adds a member `error` to the load balancer's error responses: the detail, between `open` and `close` under `path`. */
+  errorField?: { path: string; open: string; close: string };
+  /** Regular expressions for routes that the latency SLO ignores, because the client or an engine decides how long they take. */
+  untimed?: readonly string[];
+  /** Regular expressions for routes by which nodes forward requests. SLOs count a request only where it arrived. */
+  forwarded?: readonly string[];
+  /** Path prefixes that respond with 501 as long as the node runtime does not implement the workload. */
+  plannedPrefixes?: readonly string[];
+  /** The name of its OpenAPI document in docs/. */
+  openApiFile?: string;
+}
