@@ -10,14 +10,14 @@ import {
   swarmStack,
   unpublishedPorts,
   updateCommands,
-} from "../components/targets/compose/file/index.ts";
-import { planCompose, type ComposePlan } from "../components/targets/compose/spec.ts";
-import { backupPassword } from "../components/plan/backups.ts";
-import { openingsOfServices, reachedByOthers } from "../components/plan/access.ts";
-import { adminToken, balancerSubject, clientNames } from "../components/plan/credentials.ts";
-import { joinSecrets } from "../components/plan/secrets.ts";
-import { balancerName, type ServicePlan } from "../components/plan/service.ts";
-import { pageUsers, pageUsersText } from "../components/services/load-balancer/pages.ts";
+} from "@quorumkit/components/internal/targets/compose/file/index.ts";
+import { planCompose, type ComposePlan } from "@quorumkit/components/internal/targets/compose/spec.ts";
+import { backupPassword } from "@quorumkit/components/internal/plan/backups.ts";
+import { openingsOfServices, reachedByOthers } from "@quorumkit/components/internal/plan/access.ts";
+import { adminToken, balancerSubject, clientNames } from "@quorumkit/components/internal/plan/credentials.ts";
+import { joinSecrets } from "@quorumkit/components/internal/plan/secrets.ts";
+import { balancerName, type ServicePlan } from "@quorumkit/components/internal/plan/service.ts";
+import { pageUsers, pageUsersText } from "@quorumkit/components/internal/services/load-balancer/pages.ts";
 import { provideMaterials, provideNameKey, type WantedMaterials } from "./materials.ts";
 import { type OutputDirectory, takeDirectory, writeDirectory } from "./output-directory.ts";
 import { openPlainStack } from "./stack.ts";

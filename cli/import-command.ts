@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import type { ImportFormat } from "@quorumkit/schema";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { examples, type Surroundings, systems } from "./options.ts";
-import { readTextFile, whyUnreadable } from "../components/plan/stack-file/project.ts";
+import { readTextFile, whyUnreadable } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 
 interface ImportRequest {
   config: string;

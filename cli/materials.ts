@@ -3,12 +3,12 @@
  * in `materials/` of the output directory, which nothing mounts: whoever has it can add nodes to the cluster.
  */
 import { join } from "node:path";
-import type { Materials } from "../components/targets/compose/file/index.ts";
-import type { CertificateSubject } from "../components/plan/credentials.ts";
-import type { Context, Properties } from "../components/provider/core/handler.ts";
-import { readIfThere, writePrivately } from "../components/provider/core/files.ts";
-import { clusterCertificates } from "../components/provider/security/cluster-certificates.ts";
-import { randomToken } from "../components/provider/security/random-token.ts";
+import type { Materials } from "@quorumkit/components/internal/targets/compose/file/index.ts";
+import type { CertificateSubject } from "@quorumkit/components/internal/plan/credentials.ts";
+import type { Context, Properties } from "@quorumkit/components/internal/provider/core/handler.ts";
+import { readIfThere, writePrivately } from "@quorumkit/components/internal/provider/core/files.ts";
+import { clusterCertificates } from "@quorumkit/components/internal/provider/security/cluster-certificates.ts";
+import { randomToken } from "@quorumkit/components/internal/provider/security/random-token.ts";
 
 /** What a cluster needs. */
 export interface WantedMaterials {

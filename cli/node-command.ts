@@ -1,7 +1,7 @@
 /** `quorumkit node …`: the program of a node, quorumkit-node, in the place of this one. */
 import process from "node:process";
 import type { Command } from "commander";
-import { locateRuntime } from "../components/provider/process/programs.ts";
+import { locateRuntime } from "@quorumkit/components/internal/provider/process/programs.ts";
 import type { Surroundings } from "./options.ts";
 
 /** The Node.js that the node program is written for. */

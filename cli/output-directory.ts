@@ -1,8 +1,8 @@
 /** The output directory: recognized as one's own, written file by file, and rid of what is no longer planned. */
 import { chmod, mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { WrittenFile, WrittenFiles } from "../components/targets/compose/file/index.ts";
-import { readIfThere, writePrivately } from "../components/provider/core/files.ts";
+import type { WrittenFile, WrittenFiles } from "@quorumkit/components/internal/targets/compose/file/index.ts";
+import { readIfThere, writePrivately } from "@quorumkit/components/internal/provider/core/files.ts";
 import { z } from "zod";
 
 /** The directory, below that of the output, of what was drawn and issued once. */

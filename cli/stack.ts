@@ -5,11 +5,11 @@
 import { relative } from "node:path";
 import { type ClusterSpec, layer, nearest, type Problem, readClusterSpec, type Validation } from "@quorumkit/schema";
 import { safeParse } from "zod";
-import type { Override } from "../components/plan/args/overrides.ts";
-import { argsFromWire } from "../components/plan/args/wire.ts";
-import type { Plan } from "../components/plan/plan.ts";
-import type { PlannedService, ServicePlan } from "../components/plan/service.ts";
-import { readCluster } from "../components/plan/stack-file/cluster.ts";
+import type { Override } from "@quorumkit/components/internal/plan/args/overrides.ts";
+import { argsFromWire } from "@quorumkit/components/internal/plan/args/wire.ts";
+import type { Plan } from "@quorumkit/components/internal/plan/plan.ts";
+import type { PlannedService, ServicePlan } from "@quorumkit/components/internal/plan/service.ts";
+import { readCluster } from "@quorumkit/components/internal/plan/stack-file/cluster.ts";
 import {
   clusterKey,
   isEncrypted,
@@ -20,15 +20,20 @@ import {
   type StackText,
   textOf,
   withLeaves,
-} from "../components/plan/stack-file/config.ts";
-import { listStacks, projectNameAt, readTextFile, stackFile } from "../components/plan/stack-file/project.ts";
+} from "@quorumkit/components/internal/plan/stack-file/config.ts";
+import {
+  listStacks,
+  projectNameAt,
+  readTextFile,
+  stackFile,
+} from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import {
   byPlace,
   openShared,
   type PlacedProblem,
   type SharedFile,
   syntaxProblem,
-} from "../components/plan/stack-file/shared-spec.ts";
+} from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { count, type Surroundings } from "./options.ts";
 
 /** The file of a stack: its path for people, its text, and the spec that it names. */
@@ -62,8 +67,8 @@ function describeStacks(stacks: readonly string[]): string {
  * Throws where only Pulumi could read all of it, or where it is for another target.
  */
 export async function openPlainStack(stack: string, wanted: "compose" | "kubernetes", surroundings: Surroundings) {
-  const plain = await import("../components/plan/stack-file/plain-stack.ts");
-  const { placedError, placeOf } = await import("../components/plan/stack-file/stack-file.ts");
+  const plain = await import("@quorumkit/components/internal/plan/stack-file/plain-stack.ts");
+  const { placedError, placeOf } = await import("@quorumkit/components/internal/plan/stack-file/stack-file.ts");
   const { path, text } = openStack(stack, surroundings);
   const read = plain.readPlainStack(path, text, surroundings.directory);
   const placed = (problem: Problem) => ({ ...problem, ...read.locate(problem.path) });
@@ -189,19 +194,20 @@ async function planTarget(
 ): Promise<PlannedTarget> {
   switch (kind) {
     case "single-node": {
-      const { planSingleNode, childNames } = await import("../components/targets/single-node/spec.ts");
+      const { planSingleNode, childNames } = await import("@quorumkit/components/internal/targets/single-node/spec.ts");
       return withOverrides(planSingleNode(args, directory), overrides, childNames);
     }
     case "local-cluster": {
-      const { planLocalCluster, childNames } = await import("../components/targets/local-cluster/spec.ts");
+      const { planLocalCluster, childNames } =
+        await import("@quorumkit/components/internal/targets/local-cluster/spec.ts");
       return withOverrides(planLocalCluster(args, directory), overrides, childNames);
     }
     case "compose": {
-      const { planCompose, childNames } = await import("../components/targets/compose/spec.ts");
+      const { planCompose, childNames } = await import("@quorumkit/components/internal/targets/compose/spec.ts");
       return withOverrides(planCompose(args), overrides, childNames);
     }
     case "kubernetes": {
-      const { planKubernetes } = await import("../components/targets/kubernetes/plan.ts");
+      const { planKubernetes } = await import("@quorumkit/components/internal/targets/kubernetes/plan.ts");
       const { value, errors, warnings } = planKubernetes(args, undefined, overrides as Record<string, Override>);
       return { problems: [...errors, ...warnings], plan: value && { ...value.plan, spec: value.spec, services: [] } };
     }
@@ -214,7 +220,7 @@ async function withOverrides(
   overrides: unknown,
   children: readonly string[],
 ): Promise<PlannedTarget> {
-  const { checkOverrides, overrideProblem } = await import("../components/plan/args/overrides.ts");
+  const { checkOverrides, overrideProblem } = await import("@quorumkit/components/internal/plan/args/overrides.ts");
   const wrong = checkOverrides(overrides, children).map(({ path, message }) => overrideProblem(path, message));
   return {
     problems: [...errors, ...warnings, ...wrong],

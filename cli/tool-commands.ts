@@ -1,6 +1,6 @@
 /** The commands of `quorumkit` that run Pulumi, and get what it needs: the scripts of the toolchain, in any project. */
 import { Option, type Command } from "commander";
-import type { ImageTarget } from "../toolchain/image/names.ts";
+import type { ImageTarget } from "@quorumkit/toolchain/image/names.ts";
 import { type Surroundings, withStack } from "./options.ts";
 import type { Scripts } from "./toolchain.ts";
 
@@ -81,7 +81,7 @@ export function addToolCommands(program: Command, { directory, print, warn }: Su
     .option("--no-cache", "build every step again; without it unchanged steps are taken over")
     .action(({ target, cache }: { target?: ImageTarget; cache: boolean }) =>
       printed(async () => {
-        const { makeImages } = await import("../toolchain/image/images.ts");
+        const { makeImages } = await import("@quorumkit/toolchain/image/images.ts");
         return makeImages({ targets: target === undefined ? imageTargets : [target], fresh: !cache });
       }),
     );
@@ -114,7 +114,7 @@ async function projectAround(directory: string): Promise<string> {
 
 /** Pulumi needs it for `destroy` and `refresh`, too, which run no program that would put it in its place. */
 async function provideProvider(warn: Surroundings["warn"]): Promise<void> {
-  const { placeProvider } = await import("../components/resources/host/provider-plugin.ts");
+  const { placeProvider } = await import("@quorumkit/components/internal/resources/host/provider-plugin.ts");
   const { pulumiHome } = await script("locate.mjs");
   const warning = placeProvider(pulumiHome());
   if (warning !== undefined) warn(warning);
@@ -126,7 +126,7 @@ async function provideImages(project: string, stack: string): Promise<void> {
   checkStackFile(stack, project);
   const text = stackText(stack, project);
   if (!needsNamedIn(text).includes("docker")) return;
-  const { makeMissingImages } = await import("../toolchain/image/images.ts");
+  const { makeMissingImages } = await import("@quorumkit/toolchain/image/images.ts");
   await makeMissingImages(text);
 }
 
@@ -140,7 +140,7 @@ async function explained<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();
   } catch (error) {
-    const { explain } = await import("../toolchain/installer/scripts.ts");
+    const { explain } = await import("@quorumkit/toolchain/installer/scripts.ts");
     throw explain(error);
   }
 }

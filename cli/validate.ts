@@ -2,9 +2,18 @@
 import { basename, relative, resolve } from "node:path";
 import { describeProblem, dialectOf, readLocated, readNodeConfig, show } from "@quorumkit/schema";
 import { describePlan, openStack, readStack, type StackTexts, withShared } from "./stack.ts";
-import { clusterKey } from "../components/plan/stack-file/config.ts";
-import { listStacks, readTextFile, stackFile, whyUnreadable } from "../components/plan/stack-file/project.ts";
-import { describePlace, type PlacedProblem, syntaxProblem } from "../components/plan/stack-file/shared-spec.ts";
+import { clusterKey } from "@quorumkit/components/internal/plan/stack-file/config.ts";
+import {
+  listStacks,
+  readTextFile,
+  stackFile,
+  whyUnreadable,
+} from "@quorumkit/components/internal/plan/stack-file/project.ts";
+import {
+  describePlace,
+  type PlacedProblem,
+  syntaxProblem,
+} from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { count, type Surroundings } from "./options.ts";
 
 /** What the command is told. */

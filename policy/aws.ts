@@ -1,5 +1,5 @@
 /** Policies for what the components of `quorumkit/aws` make, which they know by its tags. Pure. */
-import { tags } from "../components/aws/tags.ts";
+import { tags } from "@quorumkit/components/internal/aws/tags.ts";
 import type { Policy } from "./policy.ts";
 import { at, type Resource } from "./resource.ts";
 

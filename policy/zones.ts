@@ -1,7 +1,7 @@
 /** What is meant for production bears the loss of a zone, by the failure planner. Pure. */
 import { type ClusterSpec, clusterSpecSchema, isMap, readClusterArgs } from "@quorumkit/schema";
-import { planLosses, unborneZones } from "../components/plan/planner/planner.ts";
-import { subjectOf } from "../components/plan/planner/table.ts";
+import { planLosses, unborneZones } from "@quorumkit/components/internal/plan/planner/planner.ts";
+import { subjectOf } from "@quorumkit/components/internal/plan/planner/table.ts";
 import type { Finding, Policy } from "./policy.ts";
 import { at, holdsUnknown, type Resource } from "./resource.ts";
 

@@ -2,9 +2,9 @@
 import { dirname } from "node:path";
 import process from "node:process";
 import { readLocated } from "@quorumkit/schema";
-import { stateDirectory } from "../../components/resources/state-directory.ts";
+import { stateDirectory } from "@quorumkit/components/internal/resources/state-directory.ts";
 import { describePlan, openStack, readStack } from "../stack.ts";
-import { findProject, listStacks } from "../../components/plan/stack-file/project.ts";
+import { findProject, listStacks } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import { count, type Surroundings } from "../options.ts";
 import { examine, type Examined } from "./examine.ts";
 import type { Finding } from "./judge.ts";

@@ -1,10 +1,10 @@
 /** Everything that a stack needs of this machine, one finding after the other. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { engine, type ExistingContainer } from "../../components/provider/docker/engine.ts";
-import { connectKubernetes } from "../../components/provider/kubernetes/connection.ts";
+import { engine, type ExistingContainer } from "@quorumkit/components/internal/provider/docker/engine.ts";
+import { connectKubernetes } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";
 import type { TargetPlan } from "../stack.ts";
-import { Problem } from "../../toolchain/installer/scripts.ts";
+import { Problem } from "@quorumkit/toolchain/installer/scripts.ts";
 import { loadScript } from "../toolchain.ts";
 import {
   type Finding,

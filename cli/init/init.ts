@@ -2,8 +2,8 @@
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { shellQuote, type SystemName } from "@quorumkit/schema";
-import { readTextFile } from "../../components/plan/stack-file/project.ts";
-import { version } from "../../components/version.ts";
+import { readTextFile } from "@quorumkit/components/internal/plan/stack-file/project.ts";
+import { version } from "@quorumkit/components/internal/version.ts";
 import { docsPath } from "../docs.ts";
 import { block, type Surroundings } from "../options.ts";
 import { compilerOptions, type ProjectPlan, readme, stackFiles, type Target, titleOf } from "./templates.ts";

@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join, matchesGlob, relative, resolve } from "node:path";
 import { isMap, readLocated } from "@quorumkit/schema";
-import { fromJson, readStackText, specKey } from "../../components/plan/stack-file/config.ts";
-import { projectNameAt } from "../../components/plan/stack-file/project.ts";
-import { sharedPathOf } from "../../components/plan/stack-file/shared-spec.ts";
-import { capture } from "../../toolchain/installer/scripts.ts";
+import { fromJson, readStackText, specKey } from "@quorumkit/components/internal/plan/stack-file/config.ts";
+import { projectNameAt } from "@quorumkit/components/internal/plan/stack-file/project.ts";
+import { sharedPathOf } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
+import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 import type { StackTexts } from "../stack.ts";
 
 /** What a commit has of files. */

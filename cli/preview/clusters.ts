@@ -1,6 +1,6 @@
 /** Judges what a change does to clusters. Pure: where it was found out, from Pulumi or from stack files, doesn't matter. */
 import type { Apply } from "@quorumkit/schema";
-import { quorumOf } from "../../components/plan/clustered.ts";
+import { quorumOf } from "@quorumkit/components/internal/plan/clustered.ts";
 import { doubts, type Finding, type OptionChange } from "./report.ts";
 
 /** An option of one node whose value changes. */

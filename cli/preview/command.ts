@@ -1,7 +1,7 @@
 /** `quorumkit preview`: what a change does to running clusters, for a terminal, a program or a pull request. */
 import { resolve } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import type { Project } from "../../components/plan/stack-file/project.ts";
+import type { Project } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import type { Surroundings } from "../options.ts";
 import { stackAt, type StackFile } from "./changed.ts";
 import { type Forge, openForge, writeSummary } from "./forge/index.ts";

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
 import { mapAt, shellQuote } from "@quorumkit/schema";
-import { readTextFile, stackFile } from "../../components/plan/stack-file/project.ts";
+import { readTextFile, stackFile } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import { describePlan, readStack, type TargetPlan, withShared } from "../stack.ts";
 import type { Git, StackFile } from "./changed.ts";
 import { type Applied, findDifferences } from "./engine/drift.ts";

@@ -9,8 +9,8 @@ import {
   readLocated,
   strongestApply,
 } from "@quorumkit/schema";
-import type { PlannedNode } from "../../components/plan/plan.ts";
-import { effectOf, refuseMigrations } from "../../components/provider/node/decide.ts";
+import type { PlannedNode } from "@quorumkit/components/internal/plan/plan.ts";
+import { effectOf, refuseMigrations } from "@quorumkit/components/internal/provider/node/decide.ts";
 import {
   clusterKey,
   isEncrypted,
@@ -18,8 +18,8 @@ import {
   readStackText,
   specKey,
   textOf,
-} from "../../components/plan/stack-file/config.ts";
-import type { PlacedProblem } from "../../components/plan/stack-file/shared-spec.ts";
+} from "@quorumkit/components/internal/plan/stack-file/config.ts";
+import type { PlacedProblem } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { readStack, type StackTexts, type TargetPlan } from "../stack.ts";
 import { type Judgement, judgeClusters, listed, type NodeChange, type NodeOption } from "./clusters.ts";
 import { compareNamed } from "./engine/watched.ts";

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
 import { isMap } from "@quorumkit/schema";
-import { findProject, listStacks, type Project } from "../../components/plan/stack-file/project.ts";
-import type { Need } from "../../toolchain/installer/provide.mjs";
+import { findProject, listStacks, type Project } from "@quorumkit/components/internal/plan/stack-file/project.ts";
+import type { Need } from "@quorumkit/toolchain/installer/provide.mjs";
 import { loadScript } from "../toolchain.ts";
 import { deletedFrom, type Git, openGit, type StackFile, touchedBy } from "./changed.ts";
 import { askPulumi, type Pulumi, quietEnvironment } from "./engine/pulumi.ts";

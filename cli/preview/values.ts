@@ -1,6 +1,6 @@
 /** Says how the value of an option changes, in words that are the same for all nodes where it does. Pure. */
 import { canonicalJson, isMap } from "@quorumkit/schema";
-import { unknownValue } from "../../components/provider/core/values.ts";
+import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
 import type { OptionChange } from "./report.ts";
 
 type Texts = Pick<OptionChange, "option" | "before" | "after">;

@@ -6,8 +6,8 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { dockerName } from "../../components/plan/docker-host.ts";
-import { inspectContainer, runDocker } from "../../components/provider/container/docker.ts";
+import { dockerName } from "@quorumkit/components/internal/plan/docker-host.ts";
+import { inspectContainer, runDocker } from "@quorumkit/components/internal/provider/container/docker.ts";
 import { type CommandOutput, configOptions, oneOffLabel, type Platform, type WaitOptions } from "./platform.ts";
 import type { DockerCluster } from "./stack-state.ts";
 

@@ -2,12 +2,17 @@
 import { randomBytes } from "node:crypto";
 import { PassThrough } from "node:stream";
 import { z } from "zod";
-import { selectorLabels } from "../../components/plan/kubernetes-names.ts";
-import { poll } from "../../components/provider/core/requests.ts";
-import { connectKubernetes, loadKubeConfig } from "../../components/provider/kubernetes/connection.ts";
-import { execInPod } from "../../components/provider/kubernetes/exec.ts";
-import { withForwards } from "../../components/provider/kubernetes/members.ts";
-import { corePath, type Pod, readPod, readWarning } from "../../components/provider/kubernetes/objects.ts";
+import { selectorLabels } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
+import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
+import { connectKubernetes, loadKubeConfig } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";
+import { execInPod } from "@quorumkit/components/internal/provider/kubernetes/exec.ts";
+import { withForwards } from "@quorumkit/components/internal/provider/kubernetes/members.ts";
+import {
+  corePath,
+  type Pod,
+  readPod,
+  readWarning,
+} from "@quorumkit/components/internal/provider/kubernetes/objects.ts";
 import { docsPath } from "../docs.ts";
 import { memberConfigOptions, nodeContainer, oneOffPod, type StatefulSet, statefulSetSchema } from "./one-off-pod.ts";
 import { type CommandOutput, oneOffLabel, type Platform, type WaitOptions } from "./platform.ts";

@@ -1,8 +1,8 @@
 /** Reads the status and the data of the members, and waits until the cluster is healthy. */
 import { z } from "zod";
-import { isReady, isView, lookAround, missing } from "../../components/provider/cluster/formation.ts";
-import { nodeApi } from "../../components/provider/cluster/node-api.ts";
-import { poll } from "../../components/provider/core/requests.ts";
+import { isReady, isView, lookAround, missing } from "@quorumkit/components/internal/provider/cluster/formation.ts";
+import { nodeApi } from "@quorumkit/components/internal/provider/cluster/node-api.ts";
+import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
 import type { Platform, WaitOptions } from "./platform.ts";
 import type { DeployedCluster } from "./stack-state.ts";
 

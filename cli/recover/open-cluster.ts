@@ -1,5 +1,5 @@
 /** Connects to the cluster of a stack. Pulumi only reads the state. */
-import { capture } from "../../toolchain/installer/scripts.ts";
+import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 import { openLookout, openProject } from "../preview/setup.ts";
 import { dockerPlatform } from "./docker.ts";
 import { kubernetesPlatform } from "./kubernetes.ts";

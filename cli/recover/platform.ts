@@ -1,5 +1,5 @@
 /** The operations that recovery needs from Docker or Kubernetes. */
-import type { ClusterNode } from "../../components/provider/cluster/node-api.ts";
+import type { ClusterNode } from "@quorumkit/components/internal/provider/cluster/node-api.ts";
 
 /** Receives the output of a command while it runs. */
 export interface CommandOutput {

@@ -1,6 +1,6 @@
 /** The procedures that change a cluster. Each one reads the current state first, so it can be rerun after an interruption. */
 import { z } from "zod";
-import { poll } from "../../components/provider/core/requests.ts";
+import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
 import {
   checkReplacement,
   hasQuorum,

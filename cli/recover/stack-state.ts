@@ -4,9 +4,9 @@
  */
 import { isMap } from "@quorumkit/schema";
 import { z } from "zod";
-import { connectionInput } from "../../components/provider/kubernetes/connection.ts";
-import { memberInput } from "../../components/provider/kubernetes/members.ts";
-import { secretSignature, signatureKey } from "../../components/provider/core/values.ts";
+import { connectionInput } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";
+import { memberInput } from "@quorumkit/components/internal/provider/kubernetes/members.ts";
+import { secretSignature, signatureKey } from "@quorumkit/components/internal/provider/core/values.ts";
 
 const resource = z.object({
   type: z.string(),

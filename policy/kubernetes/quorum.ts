@@ -1,7 +1,7 @@
 /** Policies for what happens to members: evictions, rolls, and the volumes that they leave. Pure. */
 import { isMap, mapAt, show } from "@quorumkit/schema";
-import { managedRollout } from "../../components/plan/kubernetes-names.ts";
-import { selects } from "../../components/plan/label-selector.ts";
+import { managedRollout } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
+import { selects } from "@quorumkit/components/internal/plan/label-selector.ts";
 import type { Finding, Policy, PolicyOptions } from "../policy.ts";
 import { at, holdsUnknown, listAt, textsAt, unknownValue } from "../resource.ts";
 import {

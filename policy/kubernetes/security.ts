@@ -3,7 +3,7 @@
  * Pure.
  */
 import { isMap, listOptions, mapAt, nodeConfigSchema, snakeCase } from "@quorumkit/schema";
-import { selects } from "../../components/plan/label-selector.ts";
+import { selects } from "@quorumkit/components/internal/plan/label-selector.ts";
 import { contentOf, readConfigText } from "../configs/pods.ts";
 import type { Finding, Policy } from "../policy.ts";
 import { at, holdsUnknown, listAt, textsAt, unknownValue, type Values } from "../resource.ts";

@@ -1,56 +1,91 @@
-/** A lint plugin that enforces the layers of docs/architecture.md. */
+/** Lint rules that enforce the import boundaries of docs/architecture.md. Tests and their helpers are exempt. */
+import { readFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
 import { dirname, join, relative } from "node:path";
 
-/** Folders by their parent, lowest layer first. A file may import from its own layer and from lower ones. */
+/** The folders of a workspace, lowest layer first. A file may import from its own layer and from lower ones. */
 const layers = {
-  "": ["schema", "alerts", "dashboards", "node-runtime", "components", "policy", "cli"],
-  "components/": ["plan", "resources", "services", "provider", "targets"],
-  "node-runtime/": [
-    ...[
-      "common",
-      "process",
-      "config",
-      "tls",
-      "metrics",
-      "store",
-      "storage",
-      "etcd",
-      "http",
-      "load",
-      "cluster",
-      "p2p",
-      "workloads",
-    ],
-    ...["backup", "regions", "fault-tolerance", "recovery", "api", "node", "balancer", "cli"],
+  components: ["plan", "resources", "services", "provider", "targets"],
+  "node-runtime": [
+    ...["common", "process", "storage", "config", "tls", "metrics", "store", "etcd", "http", "load", "cluster", "p2p"],
+    ...["workloads", "backup", "regions", "fault-tolerance", "recovery", "api", "node", "balancer", "cli"],
   ],
+  toolchain: ["installer", "image", "release", "testing", "bin"],
 };
 
 const root = join(import.meta.dirname, "..", "..");
 
-const noUpwardImport = {
-  /** @param {{ filename: string, report: (problem: { node: object, message: string }) => void }} context */
-  create(context) {
-    const file = relative(root, context.filename);
-    /** @param {{ source?: { value?: unknown } | null }} node */
-    const check = ({ source }) => {
-      if (typeof source?.value !== "string" || !source.value.startsWith(".")) return;
-      const target = join(dirname(file), source.value);
-      for (const [parent, names] of Object.entries(layers)) {
-        const layerOf = (/** @type {string} */ path) => names.findIndex((name) => path.startsWith(`${parent}${name}/`));
-        const [from, to] = [layerOf(file), layerOf(target)];
-        if (from !== -1 && to > from) {
-          const message = `${names[from]} must not import from ${names[to]}: see toolchain/testing/lint-plugin.mjs`;
-          context.report({ node: source, message });
-        }
-      }
+/** @param {string} folder @returns {Record<string, any>} */
+const readManifest = (folder) => JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8"));
+
+/** @type {string[]} */
+const workspaces = readManifest(".").workspaces;
+const manifests = new Map([".", ...workspaces].map((folder) => [folder, readManifest(folder)]));
+
+/** @param {string} path relative to the root @returns {string} its workspace, or "." for the root package */
+const workspaceOf = (path) => workspaces.find((folder) => path.startsWith(`${folder}/`)) ?? ".";
+
+/**
+ * Creates a rule that checks each import and re-export.
+ *
+ * @param {(found: { file: string, specifier: string, target?: string }) => string | undefined} check returns the
+ *   violation, if any. `file` and `target` are relative to the root; only a relative import has a `target`.
+ */
+function importRule(check) {
+  return {
+    /** @param {{ filename: string, report: (problem: { node: object, message: string }) => void }} context */
+    create(context) {
+      const file = relative(root, context.filename);
+      /** @param {{ source?: { value?: unknown } | null }} node */
+      const visit = ({ source }) => {
+        const specifier = source?.value;
+        if (typeof specifier !== "string") return;
+        const target = specifier.startsWith(".") ? join(dirname(file), specifier) : undefined;
+        const message = check({ file, specifier, target });
+        if (message !== undefined) context.report({ node: source, message });
+      };
+      return {
+        ImportDeclaration: visit,
+        ImportExpression: visit,
+        ExportNamedDeclaration: visit,
+        ExportAllDeclaration: visit,
+      };
+    },
+  };
+}
+
+const rules = {
+  "no-upward-import": importRule(({ file, target }) => {
+    const workspace = workspaceOf(file);
+    const names = layers[workspace] ?? [];
+    const [from, to] = [file, target].map((path) =>
+      names.findIndex((name) => path?.startsWith(`${workspace}/${name}/`)),
+    );
+    if (from === -1 || to <= from) return undefined;
+    return `${names[from]} must not import from ${names[to]}: see the layers in toolchain/testing/lint-plugin.mjs`;
+  }),
+
+  "no-test-import": importRule(({ specifier, target = specifier }) =>
+    /^test\/|\/testing\//.test(target) ? "Only tests may import test helpers." : undefined,
+  ),
+
+  "no-relative-packages": importRule(({ file, target }) => {
+    if (target === undefined || workspaceOf(target) === workspaceOf(file)) return undefined;
+    return `Import ${manifests.get(workspaceOf(target)).name} by its package name.`;
+  }),
+
+  "no-undeclared-dependency": importRule(({ file, specifier, target }) => {
+    if (target !== undefined || isBuiltin(specifier)) return undefined;
+    const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
+    const { dependencies, peerDependencies, devDependencies } = manifests.get(workspaceOf(file));
+    // The release build does not ship, so it may use development dependencies.
+    const declared = {
+      ...dependencies,
+      ...peerDependencies,
+      ...(file.startsWith("toolchain/release/") && devDependencies),
     };
-    return {
-      ImportDeclaration: check,
-      ImportExpression: check,
-      ExportNamedDeclaration: check,
-      ExportAllDeclaration: check,
-    };
-  },
+    return name in declared ? undefined : `Add ${name} to the dependencies in ${workspaceOf(file)}/package.json.`;
+  }),
 };
 
-export default { meta: { name: "layers" }, rules: { "no-upward-import": noUpwardImport } };
+export default { meta: { name: "boundaries" }, rules };

@@ -1,8 +1,8 @@
 /** Finds the clusters among the steps of the engine, and what becomes of each node. */
 import { type Apply, applyOrder, hidden, isMap, mapAt } from "@quorumkit/schema";
 import { type ClusterChange, listed, type NodeChange, type NodeOption } from "../clusters.ts";
-import { unknownValue } from "../../../components/provider/core/values.ts";
-import { changeNotes } from "../../../components/provider/node/on-change.ts";
+import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
+import { changeNotes } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { describeChange } from "../values.ts";
 import { nameOf, type Step } from "./steps.ts";
 

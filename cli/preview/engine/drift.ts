@@ -3,7 +3,7 @@ import { canonicalJson, isMap } from "@quorumkit/schema";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { listed } from "../clusters.ts";
 import type { Difference } from "../report.ts";
-import { changeNotes } from "../../../components/provider/node/on-change.ts";
+import { changeNotes } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { optionsOf } from "./clusters-of.ts";
 import { notesOf } from "./judge.ts";
 import { isReal, kindOf, type Step, stepsOf } from "./steps.ts";

@@ -1,7 +1,7 @@
 /** What steps do besides changing nodes. A step is harmless only if a rule here says so. Pure. */
 import { mapAt } from "@quorumkit/schema";
-import { assessDeletion, isOwned, workloadTypes } from "../../../toolchain/installer/deletion.mjs";
-import { readProperty, storedData } from "../../../toolchain/installer/stored-data.mjs";
+import { assessDeletion, isOwned, workloadTypes } from "@quorumkit/toolchain/installer/deletion.mjs";
+import { readProperty, storedData } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { listed } from "../clusters.ts";
 import { doubts, type Finding, type Verdict } from "../report.ts";
 import { describeStep, isRemoval, kindOf, type Step } from "./steps.ts";

@@ -1,5 +1,5 @@
 /** Says in the kit's own words why a preview failed: what others say may quote values of users. Pure. */
-import { unseenMark } from "../../../components/plan/kubernetes-names.ts";
+import { unseenMark } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
 import { listed } from "../clusters.ts";
 import type { Verdict } from "../report.ts";
 import type { EngineRun } from "./pulumi.ts";

@@ -1,10 +1,10 @@
 /** Judges what the engine foresees for a stack. Pure. */
 import { applyOrder, clusterSpecSchema, isMap, listOptions, schemaAt, wirePath } from "@quorumkit/schema";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
-import { refusalNote } from "../../../components/provider/core/handler.ts";
-import { pullNote } from "../../../components/provider/docker/docker-host.ts";
-import { unknownValue } from "../../../components/provider/core/values.ts";
-import type { StateResource } from "../../../toolchain/installer/deletion.mjs";
+import { refusalNote } from "@quorumkit/components/internal/provider/core/handler.ts";
+import { pullNote } from "@quorumkit/components/internal/provider/docker/docker-host.ts";
+import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
+import type { StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { judgeClusters, listed } from "../clusters.ts";
 import { doubts, type Finding, type OptionChange, type StackPreview, summarize } from "../report.ts";
 import { clustersOf, containerType } from "./clusters-of.ts";

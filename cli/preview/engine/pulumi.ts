@@ -4,8 +4,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
-import { byStateVariable } from "../../../components/provider/core/by-state.ts";
-import { capture } from "../../../toolchain/installer/scripts.ts";
+import { byStateVariable } from "@quorumkit/components/internal/provider/core/by-state.ts";
+import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 
 /** Pulumi, and the project that it runs in. */
 export interface Pulumi {

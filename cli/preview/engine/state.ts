@@ -3,9 +3,9 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isMap } from "@quorumkit/schema";
-import { hasEncrypted, isEncrypted, readStackText } from "../../../components/plan/stack-file/config.ts";
-import { secretSignature, signatureKey, textsIn } from "../../../components/provider/core/values.ts";
-import type { StateResource } from "../../../toolchain/installer/deletion.mjs";
+import { hasEncrypted, isEncrypted, readStackText } from "@quorumkit/components/internal/plan/stack-file/config.ts";
+import { secretSignature, signatureKey, textsIn } from "@quorumkit/components/internal/provider/core/values.ts";
+import type { StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { askPulumi, type Pulumi } from "./pulumi.ts";
 import { kindOf, nameOf } from "./steps.ts";
 

@@ -1,6 +1,6 @@
 /** The events of the engine as steps: what becomes of each resource. */
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
-import type { StateResource } from "../../../toolchain/installer/deletion.mjs";
+import type { StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import type { ResourceCount } from "../report.ts";
 
 type Metadata = NonNullable<EngineEvent["resourcePreEvent"]>["metadata"];

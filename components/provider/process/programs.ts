@@ -9,7 +9,7 @@ import type { Context } from "../core/handler.ts";
 import { readIfThere } from "../core/files.ts";
 
 /** They are loaded when a node is started: most runs of the provider start none. */
-type Scripts = typeof import("../../../toolchain/installer/scripts.ts");
+type Scripts = typeof import("@quorumkit/toolchain/installer/scripts.ts");
 
 /** The ways to get them. A test puts others in their place. */
 interface Providers {
@@ -37,7 +37,7 @@ export function providePrograms(
     context.signal.throwIfAborted();
     if (configs.length === 0) return {};
     const { explain, provideEtcd, provideOllama, sendProgressTo } =
-      await import("../../../toolchain/installer/scripts.ts");
+      await import("@quorumkit/toolchain/installer/scripts.ts");
     const ways = providers ?? { etcd: provideEtcd, ollama: provideOllama };
     sendProgressTo({ write: (text) => void context.log("info", text.trim()), interval: 60_000 });
     const found: Record<string, string> = {};

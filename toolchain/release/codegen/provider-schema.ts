@@ -6,9 +6,9 @@
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { schemaFile } from "../../../components/provider/core/server.ts";
-import { handlers } from "../../../components/provider/registry.ts";
-import { version } from "../../../components/version.ts";
+import { schemaFile } from "@quorumkit/components/internal/provider/core/server.ts";
+import { handlers } from "@quorumkit/components/internal/provider/registry.ts";
+import { version } from "@quorumkit/components/internal/version.ts";
 
 const components = join(import.meta.dirname, "..", "..", "..", "components");
 

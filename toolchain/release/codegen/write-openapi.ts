@@ -3,8 +3,8 @@ import { writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { configChecksum, getWorkload, readNodeConfig, type SystemName, systemNames } from "@quorumkit/schema";
 import pino from "pino";
-import { assemble } from "../../../node-runtime/node/assemble.ts";
-import { buildApp } from "../../../node-runtime/api/app.ts";
+import { assemble } from "@quorumkit/node-runtime/internal/node/assemble.ts";
+import { buildApp } from "@quorumkit/node-runtime/internal/api/app.ts";
 
 /** The systems whose workload declares an OpenAPI document. */
 export const describedSystems: readonly SystemName[] = systemNames.filter(

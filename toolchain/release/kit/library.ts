@@ -85,8 +85,8 @@ function placeOf(file: string, module: string): string {
   const to = (target: string) => posix.relative(posix.dirname(file), target).replace(/^(?!\.)/, "./");
   if (/^\.\.?\/.*\.ts$/.test(module)) return module.replace(/\.ts$/, ".js");
   if (module === kubernetesClient.name) return to(kubernetesClient.file);
-  const [, library] = /^@quorumkit\/([a-z-]+)$/.exec(module) ?? [];
-  if (library !== undefined && library in libraries) return to(`${library}/index.js`);
+  const [, library, path = "index"] = /^@quorumkit\/([a-z-]+)(?:\/internal\/(.+)\.ts)?$/.exec(module) ?? [];
+  if (library !== undefined && library in libraries) return to(`${library}/${path}.js`);
   return file.endsWith(".d.ts") ? placeOfTypes(file, module) : module;
 }
 
