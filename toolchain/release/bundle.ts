@@ -6,8 +6,9 @@ import { createHash } from "node:crypto";
 import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, sep } from "node:path";
 import process from "node:process";
-import { build } from "esbuild";
+import { build, type Plugin } from "esbuild";
 import { leanImports, leanText } from "./lean-imports.ts";
+import { copyNativeAddons, findNativeAddons, relocateNativeAddons } from "./native-addons.ts";
 import { keepPlaces, placesPreamble } from "./places-in-bundle.ts";
 
 const root = join(import.meta.dirname, "..", "..");
@@ -39,10 +40,13 @@ export interface RuntimeBundle {
 /** Makes the bundle in a folder, which is emptied first. */
 export async function bundleRuntime(directory: string = defaultOutput): Promise<RuntimeBundle> {
   rmSync(directory, { recursive: true, force: true });
+  const addons = findNativeAddons(source);
+  const plugins = [keepPlaces(source, leanText), leanImports, relocateNativeAddons(addons)];
   const inputs = new Set<string>();
   for (const [top, files] of Map.groupBy(Object.entries(entries), ([, to]) => dirname(to))) {
-    for (const input of await bundleFolder(top, files, directory)) inputs.add(input);
+    for (const input of await bundleFolder(top, files, directory, plugins)) inputs.add(input);
   }
+  copyNativeAddons(addons, directory);
   copyStatusPage(join(directory, "status-page"));
   writeManifest(join(directory, "package.json"));
   writeTypes(join(directory, "index.d.mts"));
@@ -56,6 +60,7 @@ async function bundleFolder(
   folder: string,
   files: readonly (readonly [string, string])[],
   directory: string,
+  plugins: Plugin[],
 ): Promise<string[]> {
   const top = relative(join(directory, folder), directory).replaceAll(sep, "/");
   const extension = extname(files[0]?.[1] ?? "");
@@ -80,7 +85,7 @@ async function bundleFolder(
     minifyWhitespace: true,
     lineLimit: 200,
     legalComments: "external",
-    plugins: [keepPlaces(source, leanText), leanImports],
+    plugins,
     banner: { js: placesPreamble(top) },
   });
   return Object.values(metafile.outputs).flatMap(({ inputs }) =>
@@ -105,7 +110,7 @@ function writeManifest(file: string): void {
   const directory = dirname(file);
   const digest = createHash("sha256");
   for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" }).sort()) {
-    if (/\.m?js$/.test(name)) digest.update(readFileSync(join(directory, name)));
+    if (/\.(?:m?js|node)$/.test(name)) digest.update(readFileSync(join(directory, name)));
   }
   const {
     name,

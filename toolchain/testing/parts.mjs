@@ -47,7 +47,12 @@ export const parts = {
     debian: ["iproute2"],
   },
   cluster: {
-    folders: ["node-runtime", "node-runtime/cluster", "toolchain/release/bundle.system.test.ts"],
+    folders: [
+      "node-runtime",
+      "node-runtime/cluster",
+      "toolchain/release/bundle.system.test.ts",
+      "toolchain/release/native-addons.system.test.ts",
+    ],
     needs: ["etcd"],
   },
   "load-balancer": {
