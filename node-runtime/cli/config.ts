@@ -1,17 +1,14 @@
-/** The commands about config files: validate, check, reload, reset, import. */
+/** The commands about config files: validate, check, reload, reset. */
 import { realpath } from "node:fs/promises";
 import {
   type Apply,
   type Change,
   configChecksum,
-  type ImportFormat,
   listChanges,
   type NodeConfig,
   nodeConfigSchema,
-  reportImport,
   strongestApply,
 } from "@quorumkit/schema";
-import { maximumFileBytes, readText } from "../config/file.ts";
 import { checkConfig, type ConfigFiles, listOf, namedFiles } from "../config/load.ts";
 import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
@@ -160,29 +157,4 @@ async function reloadIfRunning(file: string): Promise<string> {
   } catch (error) {
     return `the node has not taken it over: ${error instanceof Error ? error.message : String(error)}`;
   }
-}
-
-/** What the command line says. */
-export interface ImportRequest {
-  config: string;
-  format?: ImportFormat;
-  name?: string;
-  members?: number;
-}
-
-const severityColours = { error: "red", warning: "yellow" } as const;
-
-/**
- * `import-config`: turns a config file of one of the four systems into a stack file. Prints that on standard output,
- * and what became of each key on standard error.
- * @throws ConfigError where the file can't be read; CommandError where it is rejected
- */
-export async function importCommand({ config: file, ...options }: ImportRequest, output: Output): Promise<void> {
-  const { lines, stack, document } = reportImport(file, await readText(file, maximumFileBytes), options);
-  for (const { word, text } of lines) {
-    const colour = word === "error" || word === "warning" ? severityColours[word] : "dim";
-    output.err(`quorumkit-node: ${output.style(colour, word)}: ${text}`);
-  }
-  if (stack === undefined) throw new CommandError(`${file} was not imported`, exitCode.badConfig, document);
-  printResult(output, document, stack);
 }

@@ -1,6 +1,8 @@
 /** The commands and their help. */
 import { systemNames } from "@quorumkit/schema";
+import { defineImportCommand } from "@quorumkit/schema/import-command";
 import { Command, Option } from "commander";
+import { maximumFileBytes, readText } from "../config/file.ts";
 import { version } from "../node/version.ts";
 import {
   addBackupCommands,
@@ -9,7 +11,6 @@ import {
   addRestoreCommands,
   addSpaceCommand,
 } from "./operations.ts";
-import type { ImportRequest } from "./config.ts";
 import {
   addCommand,
   anyNode,
@@ -20,7 +21,7 @@ import {
   programName as name,
   wholeNumber,
 } from "./options.ts";
-import type { Output } from "./output.ts";
+import { CommandError, exitCode, type Output } from "./output.ts";
 import type { PreStopOptions } from "./pre-stop.ts";
 import { addRegionsCommands } from "./regions-commands.ts";
 import type { StartCommandOptions } from "./start.ts";
@@ -137,20 +138,21 @@ export function buildProgram(output: Output): Command {
       (await import("./config.ts")).resetCommand(options, output),
     );
 
-  program
+  const importCommand = program
     .command("import-config")
-    .description(
-      "Turn a config file of OllamaMax, Coordinator, Grape or MAIF into a stack file, and say what became of each key.",
-    )
-    .requiredOption("-c, --config <file>", "the config file (YAML or JSON)")
-    .addOption(
-      new Option("--format <system>", "what the file is; recognised by its keys where not given").choices(systemNames),
-    )
-    .option("--name <name>", "name of the cluster, where the file has none")
-    .option("--members <number>", "number of members, where the file does not say", wholeNumber)
-    .option("--json", "print one JSON document", false)
-    .addHelpText("after", examples(["import-config --config node1_config.json > stacks/Pulumi.imported.yaml"]))
-    .action(async (options: ImportRequest) => (await import("./config.ts")).importCommand(options, output));
+    .addHelpText("after", examples(["import-config --config node1_config.json > stacks/Pulumi.imported.yaml"]));
+  defineImportCommand(importCommand, {
+    formats: systemNames,
+    parseCount: wholeNumber,
+    readFile: (file) => readText(file, maximumFileBytes),
+    note: (colour, word, text) => {
+      output.err(`${name}: ${output.style(colour, word)}: ${text}`);
+    },
+    print: output.out,
+    fail: (message, document) => {
+      throw new CommandError(message, exitCode.badConfig, document);
+    },
+  });
 
   addInferenceCommands(program, output);
   addBackupCommands(program, output);

@@ -1,0 +1,53 @@
+/**
+ * The `import-config` command of both `quorumkit` and `quorumkit-node`. It has its own entry point and loads the importers
+ * lazily, so that `--help` stays fast.
+ */
+import type { ImportOptions } from "./import-config.ts";
+import type { ImportReport } from "./report.ts";
+
+/** The methods of commander's `Command` that are needed here. This package does not depend on commander. */
+interface CommandBuilder<Option> {
+  description(text: string): this;
+  requiredOption(flags: string, description: string): this;
+  option(flags: string, description: string, defaultValue?: boolean): this;
+  option(flags: string, description: string, parse: (text: string) => number): this;
+  createOption(flags: string, description: string): { choices(values: readonly string[]): Option };
+  addOption(option: Option): this;
+  action(run: (request: ImportOptions & { config: string; json: boolean }) => Promise<void>): this;
+}
+
+/** What differs between the two programs. */
+interface ImportHost {
+  formats: readonly string[];
+  parseCount: (text: string) => number;
+  readFile: (file: string) => string | Promise<string>;
+  /** Prints one line to standard error. */
+  note: (colour: "red" | "yellow" | "dim", word: string, text: string) => void;
+  /** Prints the result to standard output. */
+  print: (text: string) => void;
+  /** Makes the command fail with exit code 78. */
+  fail: (message: string, document: ImportReport["document"], json: boolean) => void;
+}
+
+/** Adds the description, the options and the action to a command. */
+export function defineImportCommand<Option>(command: CommandBuilder<Option>, host: ImportHost): void {
+  const format = command.createOption("--format <system>", "what the file is; recognised by its keys where not given");
+  command
+    .description(
+      "Turn a config file of OllamaMax, Coordinator, Grape or MAIF into a stack file, and say what became of each key.",
+    )
+    .requiredOption("-c, --config <file>", "the config file (YAML or JSON)")
+    .addOption(format.choices(host.formats))
+    .option("--name <name>", "name of the cluster, where the file has none")
+    .option("--members <number>", "number of members, where the file does not say", host.parseCount)
+    .option("--json", "print one JSON document", false)
+    .action(async ({ config: file, json, ...options }) => {
+      const { reportImport } = await import("./report.ts");
+      const { lines, stack, document } = reportImport(file, await host.readFile(file), options);
+      for (const { word, text } of lines) {
+        host.note(word === "error" ? "red" : word === "warning" ? "yellow" : "dim", word, text);
+      }
+      if (stack === undefined) host.fail(`${file} was not imported`, document, json);
+      else host.print(json ? JSON.stringify(document) : stack);
+    });
+}
