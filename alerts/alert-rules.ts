@@ -7,9 +7,9 @@ import { recordingRules as recordingGroups } from "./recordings.ts";
 import { type AlertDefinition, type AlertDefinitions, type RuleGroup, type Surroundings, writeAlerts } from "./rule.ts";
 import { backupAlerts, drillAlerts } from "./rules/backups.ts";
 import { faultAlerts, faultToleranceAlerts } from "./rules/fault-tolerance.ts";
-import { inferenceAlerts } from "./rules/inference.ts";
+import { inferenceAlerts } from "./workloads/inference/requests.ts";
 import { loadBalancerAlerts } from "./rules/load-balancer.ts";
-import { modelServerAlerts } from "./rules/model-servers.ts";
+import { modelServerAlerts } from "./workloads/inference/model-servers.ts";
 import { nodeAlerts } from "./rules/nodes.ts";
 import { quorumAlerts } from "./rules/quorum.ts";
 import { recoveryAlerts } from "./rules/recovery.ts";
@@ -18,8 +18,8 @@ import { requestAlerts } from "./rules/requests.ts";
 import { resourceAlerts } from "./rules/resources.ts";
 import { settingAlerts } from "./rules/settings.ts";
 import { storeAlerts } from "./rules/store.ts";
-import { taskAlerts } from "./rules/tasks.ts";
-import { vectorAlerts } from "./rules/vectors.ts";
+import { taskAlerts } from "./workloads/tasks/alerts.ts";
+import { vectorAlerts } from "./workloads/vectors/alerts.ts";
 import { watchingAlerts } from "./rules/watching.ts";
 
 /** Where the pages of the alerts are; `<AlertName>.md` is added. */

@@ -94,7 +94,7 @@ export const parts = {
     ],
   },
   runbooks: {
-    folders: ["docs/runbooks", "alerts/rules"],
+    folders: ["docs/runbooks", "alerts/rules", "alerts/workloads"],
     needs: ["etcd"],
     debian: [
       ...["prometheus", "prometheus-alertmanager", "prometheus-node-exporter", "prometheus-nginx-exporter"],

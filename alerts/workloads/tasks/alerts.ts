@@ -1,8 +1,8 @@
 /** The workload `tasks`. */
-import { rewriteDuration, seconds } from "../promql.ts";
-import { records } from "../recordings.ts";
-import type { RuleContext } from "../input.ts";
-import type { AlertDefinitions } from "../rule.ts";
+import { rewriteDuration, seconds } from "../../promql.ts";
+import { records } from "../../recordings.ts";
+import type { RuleContext } from "../../input.ts";
+import type { AlertDefinitions } from "../../rule.ts";
 
 /** Share of the queue's limit from which on it is nearly full. */
 const nearlyFull = 0.9;

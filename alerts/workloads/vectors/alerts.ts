@@ -1,8 +1,8 @@
 /** The workload `vectors`. */
-import { rewriteDuration, seconds } from "../promql.ts";
-import { records } from "../recordings.ts";
-import type { RuleContext } from "../input.ts";
-import type { AlertDefinitions } from "../rule.ts";
+import { rewriteDuration, seconds } from "../../promql.ts";
+import { records } from "../../recordings.ts";
+import type { RuleContext } from "../../input.ts";
+import type { AlertDefinitions } from "../../rule.ts";
 
 /** The alerts. */
 export function vectorAlerts({ recorded, input, workload }: RuleContext) {

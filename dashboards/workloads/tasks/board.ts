@@ -1,7 +1,7 @@
 /** The workload `tasks`: the queue, what becomes of tasks, and how long they take. */
-import { units, type Board, type BoardContext, type Row } from "../definition.ts";
-import { maximum, orZero, quantile, rate, sum } from "../kit/query.ts";
-import { badAbove, badFrom, plain, secondsOf, yesOrNo } from "../kit/thresholds.ts";
+import { units, type Board, type BoardContext, type Row } from "../../definition.ts";
+import { maximum, orZero, quantile, rate, sum } from "../../kit/query.ts";
+import { badAbove, badFrom, plain, secondsOf, yesOrNo } from "../../kit/thresholds.ts";
 
 /** The board `tasks`. */
 export function tasksBoard(context: BoardContext): Board {

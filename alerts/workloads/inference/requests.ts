@@ -1,8 +1,8 @@
 /** The workload `inference`: what becomes of requests to models. */
-import { decimal, percent, rewriteDuration, seconds } from "../promql.ts";
-import { failed } from "../requests.ts";
-import type { RuleContext } from "../input.ts";
-import type { AlertDefinitions } from "../rule.ts";
+import { decimal, percent, rewriteDuration, seconds } from "../../promql.ts";
+import { failed } from "../../requests.ts";
+import type { RuleContext } from "../../input.ts";
+import type { AlertDefinitions } from "../../rule.ts";
 
 /** Share of the queue from which on it is nearly full. */
 const nearlyFull = 0.8;

@@ -1,5 +1,5 @@
-import type { CasesOf } from "../case.ts";
-import { histogram } from "../sample.ts";
+import type { CasesOf } from "../../../testing/case.ts";
+import { histogram } from "../../../testing/sample.ts";
 
 export const vectorCases: CasesOf<"vectors"> = ({ node, metrics }) => {
   const searched = (suffix: string, labels: object) =>

@@ -1,11 +1,11 @@
 /** The workload `inference`: what is asked of models, how soon they answer, and which model servers do it. */
-import { units, type Board, type BoardContext, type Row } from "../definition.ts";
-import { maximum, mean, orZero, quantile, rate, sum } from "../kit/query.ts";
-import { badAbove, badBelow, badFrom, plain, secondsOf } from "../kit/thresholds.ts";
-import { refusalRow } from "./inference-trouble.ts";
+import { units, type Board, type BoardContext, type Row } from "../../definition.ts";
+import { maximum, mean, orZero, quantile, rate, sum } from "../../kit/query.ts";
+import { badAbove, badBelow, badFrom, plain, secondsOf } from "../../kit/thresholds.ts";
+import { refusalRow } from "./rejections.ts";
 import { copiesRow, serversRow } from "./model-servers.ts";
 
-/** Shares from which on alerts fire; see alerts/rules/inference.ts. */
+/** Shares from which on alerts fire; see alerts/workloads/inference/requests.ts. */
 const [failing, nearlyFull] = [0.05, 0.8];
 
 /** Seconds that the gateway itself may add to 99 of 100 requests. */

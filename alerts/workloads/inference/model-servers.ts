@@ -1,8 +1,8 @@
 /** Model servers and the copies of models on them. */
 import { nodeJobs } from "@quorumkit/schema";
-import { growth, type Matchers } from "../promql.ts";
-import type { RuleContext } from "../input.ts";
-import type { AlertDefinitions } from "../rule.ts";
+import { growth, type Matchers } from "../../promql.ts";
+import type { RuleContext } from "../../input.ts";
+import type { AlertDefinitions } from "../../rule.ts";
 
 /** Changes of a breaker within 15 minutes: it opens, probes and closes again more than once. */
 const flaps = 6;

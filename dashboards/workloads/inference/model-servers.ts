@@ -1,7 +1,7 @@
 /** Rows of the board `inference` about model servers and the copies of models on them. */
-import { units, type BoardContext, type Row } from "../definition.ts";
-import { maximum, orZero, rate, sum } from "../kit/query.ts";
-import { badFrom, yesOrNo } from "../kit/thresholds.ts";
+import { units, type BoardContext, type Row } from "../../definition.ts";
+import { maximum, orZero, rate, sum } from "../../kit/query.ts";
+import { badFrom, yesOrNo } from "../../kit/thresholds.ts";
 
 /** Which model servers there are, how they are, and what they do. */
 export function serversRow({ metrics: { inference }, select: { nodes, chosen } }: BoardContext): Row {

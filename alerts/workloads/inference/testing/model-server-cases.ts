@@ -1,4 +1,4 @@
-import type { CasesOf } from "../case.ts";
+import type { CasesOf } from "../../../testing/case.ts";
 
 export const modelServerCases: CasesOf<"modelServers"> = ({ node, metrics, job }) => {
   const names = metrics.inference;

@@ -1,9 +1,9 @@
 /** The row of the board `inference` about requests that were refused, tried again or broken off. */
-import { units, type BoardContext, type Row } from "../definition.ts";
-import { orZero, rate, sum } from "../kit/query.ts";
-import { badAbove, badFrom } from "../kit/thresholds.ts";
+import { units, type BoardContext, type Row } from "../../definition.ts";
+import { orZero, rate, sum } from "../../kit/query.ts";
+import { badAbove, badFrom } from "../../kit/thresholds.ts";
 
-/** Shares from which on alerts fire; see alerts/rules/inference.ts. */
+/** Shares from which on alerts fire; see alerts/workloads/inference/requests.ts. */
 const [refusing, cutting] = [0.01, 0.01];
 
 /** What goes wrong with requests to models. */
