@@ -1,15 +1,13 @@
 /**
- * The rules of a cluster. A new alert is a definition in rules/, cases of the same key in testing/cases/, and a page of its name
- * in docs/runbooks/: the compiler and `node --test alerts` say what is missing.
+ * The rules of a cluster. A new alert needs a definition in rules/ or workloads/, test cases of the same key, and a runbook of
+ * its name in docs/runbooks/. The compiler and `node --test alerts` report what is missing.
  */
 import { type AlertInput, ruleContext } from "./input.ts";
 import { recordingRules as recordingGroups } from "./recordings.ts";
 import { type AlertDefinition, type AlertDefinitions, type RuleGroup, type Surroundings, writeAlerts } from "./rule.ts";
 import { backupAlerts, drillAlerts } from "./rules/backups.ts";
 import { faultAlerts, faultToleranceAlerts } from "./rules/fault-tolerance.ts";
-import { inferenceAlerts } from "./workloads/inference/requests.ts";
 import { loadBalancerAlerts } from "./rules/load-balancer.ts";
-import { modelServerAlerts } from "./workloads/inference/model-servers.ts";
 import { nodeAlerts } from "./rules/nodes.ts";
 import { quorumAlerts } from "./rules/quorum.ts";
 import { recoveryAlerts } from "./rules/recovery.ts";
@@ -18,12 +16,13 @@ import { requestAlerts } from "./rules/requests.ts";
 import { resourceAlerts } from "./rules/resources.ts";
 import { settingAlerts } from "./rules/settings.ts";
 import { storeAlerts } from "./rules/store.ts";
-import { taskAlerts } from "./workloads/tasks/alerts.ts";
-import { vectorAlerts } from "./workloads/vectors/alerts.ts";
 import { watchingAlerts } from "./rules/watching.ts";
+import { mergeWorkloads, workloadAlerts } from "./workloads/index.ts";
 
 /** Where the pages of the alerts are; `<AlertName>.md` is added. */
 export const runbookBase = "https://github.com/quorumkit/quorumkit/blob/main/docs/runbooks/";
+
+const workloadGroups = mergeWorkloads("groups");
 
 /** Every group of alerts. */
 export const alertGroups = {
@@ -39,10 +38,7 @@ export const alertGroups = {
   backups: backupAlerts,
   drills: drillAlerts,
   regions: regionAlerts,
-  inference: inferenceAlerts,
-  modelServers: modelServerAlerts,
-  tasks: taskAlerts,
-  vectors: vectorAlerts,
+  ...workloadGroups,
   loadBalancer: loadBalancerAlerts,
   watching: watchingAlerts,
 } as const;
@@ -89,7 +85,9 @@ export function alertRules(input: AlertInput): RuleGroup[] {
 /** The alerts that a cluster has, by groups. */
 export function definedAlerts(input: AlertInput): Record<AlertGroup, AlertDefinitions> {
   const context = ruleContext(input);
+  const ownGroups = workloadAlerts[context.workload]?.groups ?? {};
   const groups = Object.entries(alertGroups).map(([group, define]) => {
+    if (group in workloadGroups && !(group in ownGroups)) return [group, {}];
     const definitions = Object.entries<AlertDefinition>(define(context));
     return [group, Object.fromEntries(definitions.filter(([, { when = true }]) => when))];
   });

@@ -1,5 +1,7 @@
 /** Which alerts keep others back: what follows from something that is told already is not told again. */
 import type { AlertName } from "./alert-rules.ts";
+import { oneOf } from "./rule.ts";
+import { workloadAlerts } from "./workloads/index.ts";
 
 /** While a source fires, its targets with the same values of `equal` are not told of. */
 export interface Inhibition {
@@ -8,8 +10,6 @@ export interface Inhibition {
   targets: readonly string[];
   equal: readonly string[];
 }
-
-const oneOf = (...names: AlertName[]) => `alertname=~"${names.join("|")}"`;
 
 /**
  * What a cluster that can't decide does to its nodes and to what stands in front of them. What may be the cause (a full
@@ -32,7 +32,7 @@ const ofLostQuorum = [
   "LoadBalancerNoBackend",
   "LoadBalancerNoLeader",
   "LoadBalancerRetries",
-  "InferenceModelCopiesMissing",
+  ...Object.values(workloadAlerts).flatMap(({ inhibitedByQuorumLoss = [] }) => inhibitedByQuorumLoss),
   "NodeSuspected",
   "RedundancyReduced",
   "HealingRefused",
@@ -69,21 +69,6 @@ const requestSignals: readonly { signal: string; toldBy: readonly AlertName[] }[
   { signal: "error_share", toldBy: ["AvailabilityBudgetBurn"] },
 ];
 
-/** What is to be seen of a cluster that has no model server at all. */
-const ofNoModelServer = [
-  "InferenceBackendDown",
-  "InferenceBreakerOpen",
-  "InferenceBreakerFlapping",
-  "InferenceModelWithoutCopy",
-  "InferenceModelCopiesMissing",
-  "InferenceQueueFilling",
-  "InferenceRequestsRefused",
-  "InferenceErrors",
-  "InferenceFirstTokenSlow",
-  "InferenceStreamsCut",
-  "InferenceRetryBudgetSpent",
-] as const satisfies readonly AlertName[];
-
 /** The inhibitions of every cluster. */
 export const inhibitions: readonly Inhibition[] = [
   {
@@ -105,23 +90,7 @@ export const inhibitions: readonly Inhibition[] = [
     targets: [oneOf("NginxDown", "LoadBalancerNoBackend", "LoadBalancerNoLeader", "LoadBalancerBackendOut")],
     equal: ["cluster"],
   },
-  { sources: [oneOf("InferenceAllBackendsDown")], targets: [oneOf(...ofNoModelServer)], equal: ["cluster"] },
-  {
-    sources: [oneOf("InferenceBackendDown")],
-    targets: [oneOf("InferenceBreakerOpen", "InferenceBreakerFlapping")],
-    equal: ["cluster", "backend"],
-  },
-  // Copies go on missing where they can't be fetched; refusals say what a queue that fills up has led to.
-  {
-    sources: [oneOf("ModelTransferFailing")],
-    targets: [oneOf("InferenceModelCopiesMissing")],
-    equal: ["cluster"],
-  },
-  {
-    sources: [oneOf("InferenceRequestsRefused")],
-    targets: [oneOf("InferenceQueueFilling")],
-    equal: ["cluster"],
-  },
+  ...Object.values(workloadAlerts).flatMap((workload) => workload.inhibitions ?? []),
   // The drill that failed says more than that no drill succeeded of late.
   {
     sources: [oneOf("DrillFailed")],

@@ -10,6 +10,7 @@ import {
   type SystemMetrics,
   type SystemName,
   systems,
+  type WorkloadName,
 } from "@quorumkit/schema";
 import { type Matchers, promDuration, select } from "./promql.ts";
 
@@ -147,14 +148,11 @@ function faultTolerancePromises(faultTolerance: ClusterSpec["faultTolerance"]): 
   };
 }
 
-/** The name of a workload. */
-export type Workload = (typeof systems)[SystemName]["workload"];
-
 /** What rules are written with. */
 export interface RuleContext {
   input: CompleteInput;
   metrics: SystemMetrics;
-  workload: Workload;
+  workload: WorkloadName;
   /** Matchers that every selector has: those of the cluster. */
   cluster: Matchers;
   /** A series that nodes give; with a window, its values within that. */

@@ -74,3 +74,13 @@ export function growth(metric: string, matchers: Matchers, window: string): stri
   // increase() can't see a series' first value, and a counter with labels often begins with its first event.
   return `(${now} unless ${now} offset ${window} or increase(${select(metric, matchers, window)}))`;
 }
+
+/** The per-second rate of a counter, summed by cluster. */
+export function rateOf(selector: string): string {
+  return `sum by (cluster) (rate(${selector}))`;
+}
+
+/** A quantile of a histogram, grouped by the labels `by`. */
+export function quantile(share: number, by: string, buckets: string): string {
+  return `histogram_quantile(${share}, sum by (${by}, le) (rate(${buckets})))`;
+}

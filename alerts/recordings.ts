@@ -1,7 +1,7 @@
 /** Series that recording rules keep: shared ratios and quantiles, by names that are the same on every system. */
 import { burnWindows, type BurnWindow } from "./blocks.ts";
 import type { RuleContext } from "./input.ts";
-import type { Matchers } from "./promql.ts";
+import { type Matchers, quantile, rateOf } from "./promql.ts";
 import {
   balancedRequests,
   boundMatcher,
@@ -12,6 +12,7 @@ import {
   timedRequests,
 } from "./requests.ts";
 import type { RecordingRule, RuleGroup } from "./rule.ts";
+import { mergeWorkloads, workloadAlerts } from "./workloads/index.ts";
 
 /** Names of the recorded series. Their labels are `cluster`, and `instance` where the name begins with it. */
 export const records = {
@@ -39,12 +40,7 @@ export const records = {
   machineMemoryUsed: "instance:machine_memory_used:ratio",
   /** Share of attempts of the last hour after which the part was well again. */
   healingSuccess: "cluster:quorumkit_healing_success:ratio_increase1h",
-  /** 95th percentile, seconds. */
-  searchSeconds: "cluster:quorumkit_search_duration_seconds:p95",
-  /** 95th percentile, seconds. */
-  queueSeconds: "cluster:quorumkit_task_queue_wait_seconds:p95",
-  /** Share of the tasks that ended within 15 minutes which failed for good. */
-  taskFailures: "cluster:quorumkit_task_failures:ratio_rate15m",
+  ...mergeWorkloads("records"),
 } as const;
 
 /** Longer windows change slowly and read much: they are evaluated once a minute. */
@@ -69,15 +65,13 @@ export function recordingRules(context: RuleContext): RuleGroup[] {
         ...(parts.loadBalancer ? balancerRules(context) : []),
         ...storeRules(context),
         ...machineRules(context),
-        ...workloadRules(context),
+        ...(workloadAlerts[context.workload]?.recordingRules?.(context) ?? []),
       ],
     },
   ];
 }
 
 const rule = (record: string, expression: string): RecordingRule => ({ record, expression });
-
-const rateOf = (selector: string) => `sum by (cluster) (rate(${selector}))`;
 
 /** A share of what happened. Where nothing happened there is none, and where no part of it did it is 0. */
 function shareOf(part: string, all: string): string {
@@ -113,10 +107,6 @@ function balancerRatios({ around, metrics, input, window }: RuleContext, burn: B
 }
 
 const slowShare = (fast: string, all: string) => `1 - ${fast} / (${all} > 0)`;
-
-function quantile(share: number, by: string, buckets: string): string {
-  return `histogram_quantile(${share}, sum by (${by}, le) (rate(${buckets})))`;
-}
 
 function requestRules({ node, metrics, input, window }: RuleContext): RecordingRule[] {
   const within = window("5m");
@@ -178,17 +168,5 @@ function machineRules({ around, metrics, input, window }: RuleContext): Recordin
       `1 - avg by (cluster, instance) (rate(${machine(machineCpu, { mode: "idle" }, window("5m"))}))`,
     ),
     rule(records.machineMemoryUsed, `1 - ${machine(machineMemoryFree)} / ${machine(machineMemory)}`),
-  ];
-}
-
-function workloadRules({ node, metrics, workload, window }: RuleContext): RecordingRule[] {
-  const slowest = (metric: string) => quantile(0.95, "cluster", node(`${metric}_bucket`, {}, window("5m")));
-  if (workload === "vectors") return [rule(records.searchSeconds, slowest(metrics.vectors.searchDuration))];
-  if (workload !== "tasks") return [];
-  const ended = (metric: string) => rateOf(node(metric, {}, window("15m")));
-  const failures = ended(metrics.tasks.failed);
-  return [
-    rule(records.queueSeconds, slowest(metrics.tasks.queueSeconds)),
-    rule(records.taskFailures, `${failures} / (${failures} + ${ended(metrics.tasks.completed)})`),
   ];
 }

@@ -1,5 +1,6 @@
 /** Rules: as this package writes them, as code has them, and as Prometheus reads them. */
 import { writeYaml } from "@quorumkit/schema";
+import type { AlertName } from "./alert-rules.ts";
 
 /**
  * How urgent an alert is: `critical` wakes somebody, `warning` waits for the day, `info` is for the record, `none` for
@@ -67,6 +68,11 @@ export function readAlertKey(key: string): { name: string; severity: Severity } 
     throw new RangeError(`not the key of an alert: ${key}; write it like NodeDown/critical`);
   }
   return { name, severity };
+}
+
+/** Returns an Alertmanager matcher for the alerts of these names. */
+export function oneOf(...names: readonly AlertName[]): string {
+  return `alertname=~"${names.join("|")}"`;
 }
 
 /** What every alert gets beside what it says itself. */

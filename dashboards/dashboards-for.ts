@@ -5,15 +5,14 @@ import { backupsBoard } from "./boards/backups.ts";
 import { clusterBoard } from "./boards/cluster.ts";
 import { consensusBoard } from "./boards/consensus.ts";
 import { faultToleranceBoard } from "./boards/fault-tolerance.ts";
-import { inferenceBoard } from "./workloads/inference/board.ts";
 import { loadBalancerBoard } from "./boards/load-balancer.ts";
 import { nodeBoard } from "./boards/node.ts";
 import { objectivesBoard } from "./boards/objectives.ts";
 import { regionsBoard } from "./boards/regions.ts";
-import { tasksBoard } from "./workloads/tasks/board.ts";
-import type { AlertSettings, Board, BoardContext } from "./definition.ts";
+import type { AlertSettings, BoardContext } from "./definition.ts";
 import { dashboardOf } from "./kit/dashboard.ts";
 import { selectorsOf } from "./kit/query.ts";
+import { workloadBoards } from "./workloads/index.ts";
 
 /** What dashboards depend on. */
 export interface DashboardOptions {
@@ -27,16 +26,6 @@ export interface DashboardOptions {
   /** Whether the cluster has standbys in other regions. Default: it has none. */
   standbys?: boolean;
 }
-
-type Workload = (typeof systems)[SystemName]["workload"];
-
-/** The boards of each workload. */
-const workloadBoards: Readonly<Record<Workload, readonly ((context: BoardContext) => Board)[]>> = {
-  inference: [inferenceBoard],
-  tasks: [tasksBoard],
-  vectors: [],
-  artifacts: [],
-};
 
 /** The dashboards of a system, the overview first. Equal options give equal dashboards; uids stay as they are. */
 export function dashboardsFor({ system, alerts, runbooks, parts = {}, standbys }: DashboardOptions): Dashboard[] {
@@ -54,7 +43,7 @@ export function dashboardsFor({ system, alerts, runbooks, parts = {}, standbys }
     clusterBoard,
     consensusBoard,
     nodeBoard,
-    ...workloadBoards[systems[system].workload],
+    ...(workloadBoards[systems[system].workload] ?? []),
     ...(loadBalancer ? [loadBalancerBoard] : []),
     faultToleranceBoard,
     backupsBoard,

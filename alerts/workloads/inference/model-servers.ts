@@ -14,9 +14,8 @@ const loads = 12;
 const failedTransfers = 3;
 
 /** The alerts. */
-export function modelServerAlerts({ node, metrics, input, cluster, window, workload }: RuleContext) {
+export function modelServerAlerts({ node, metrics, input, cluster, window }: RuleContext) {
   const names = metrics.inference;
-  const when = workload === "inference";
   const healthy = node(names.backendHealthy);
   const best = (metric: string, by: string) => `max by (cluster, ${by}) (${node(metric)})`;
   // A backend is `<node>/<name>`. With its node as `instance`, NodeDown explains it.
@@ -31,7 +30,6 @@ export function modelServerAlerts({ node, metrics, input, cluster, window, workl
       summary: "Model server {{ $labels.backend }} does not answer",
       description:
         "Model server {{ $labels.backend }} of {{ $labels.cluster }} has not been healthy for more than two minutes.",
-      when,
     },
     "InferenceAllBackendsDown/critical": {
       // Also where no node knows of any.
@@ -40,14 +38,12 @@ export function modelServerAlerts({ node, metrics, input, cluster, window, workl
       summary: "Cluster {{ $labels.cluster }} has no model server",
       description:
         "No model server of {{ $labels.cluster }} takes requests: each is down or drained. Every request to a model fails.",
-      when,
     },
     "InferenceDrainForgotten/info": {
       expression: atNode(`max by (cluster, backend) (${node(names.backendDraining)}) == 1`),
       for: "4h",
       summary: "Model server {{ $labels.backend }} is still drained",
       description: "Model server {{ $labels.backend }} has had no requests for more than four hours: it is drained.",
-      when,
     },
     "InferenceBreakerOpen/warning": {
       // One that is down has an alert of its own.
@@ -57,14 +53,12 @@ export function modelServerAlerts({ node, metrics, input, cluster, window, workl
       summary: "Node {{ $labels.instance }} leaves model server {{ $labels.backend }} out",
       description:
         "Model server {{ $labels.backend }} is well, but the breaker of node {{ $labels.instance }} has kept requests away from it for more than two minutes.",
-      when,
     },
     "InferenceBreakerFlapping/warning": {
       expression: `max by (cluster, instance, backend) (changes(${node(names.breakerOpen, {}, window("15m"))})) >= ${flaps}`,
       keepFiringFor: "15m",
       summary: "Model server {{ $labels.backend }} comes and goes",
       description: `The breaker of node {{ $labels.instance }} for model server {{ $labels.backend }} has changed {{ $value }} times within ${window("15m")}.`,
-      when,
     },
     "InferenceModelWithoutCopy/critical": {
       expression: `${best(names.modelCopiesWanted, "model")} > 0 unless on (cluster, model) ${best(names.modelCopies, "model")} > 0`,
@@ -72,14 +66,12 @@ export function modelServerAlerts({ node, metrics, input, cluster, window, workl
       summary: "No model server of {{ $labels.cluster }} has {{ $labels.model }}",
       description:
         "Model {{ $labels.model }} is wanted on {{ $value }} model servers of {{ $labels.cluster }}, and none that is there has it: every request for it fails.",
-      when,
     },
     "InferenceModelCopiesMissing/warning": {
       expression: `${missing} > 0 and on (cluster, model) ${best(names.modelCopies, "model")} > 0`,
       for: "30m",
       summary: "Model {{ $labels.model }} of {{ $labels.cluster }} lacks copies",
       description: "Model {{ $labels.model }} is on {{ $value }} model servers fewer than it should be.",
-      when,
     },
     "InferenceModelThrashing/warning": {
       expression: `sum by (cluster, instance, model) (${risen(names.modelLoads, {}, "15m")}) >= ${loads}`,
@@ -87,21 +79,18 @@ export function modelServerAlerts({ node, metrics, input, cluster, window, workl
       keepFiringFor: "15m",
       summary: "Node {{ $labels.instance }} loads {{ $labels.model }} again and again",
       description: `Model {{ $labels.model }} was loaded {{ $value | humanize }} times within ${window("15m")} on node {{ $labels.instance }}: models push each other out of memory.`,
-      when,
     },
     "ModelServerRestarting/warning": {
       expression: `round(increase(${node(names.modelServerRestarts, {}, window("30m"))})) >= ${restarts}`,
       keepFiringFor: "15m",
       summary: "The model server of {{ $labels.instance }} keeps restarting",
       description: `Node {{ $labels.instance }} has started its model server {{ $value }} times within ${window("30m")}.`,
-      when,
     },
     "ModelTransferFailing/warning": {
       expression: `sum by (cluster, instance, way) (${risen(names.transfers, { outcome: "failed" }, "30m")}) >= ${failedTransfers}`,
       keepFiringFor: "15m",
       summary: "Node {{ $labels.instance }} can't fetch models",
       description: `Node {{ $labels.instance }} failed {{ $value | humanize }} times within ${window("30m")} to fetch a copy of a model ({{ $labels.way }}).`,
-      when,
     },
   } satisfies AlertDefinitions;
 }

@@ -20,11 +20,10 @@ const overhead = 0.025;
 const lacking = "queue-full|queue-timeout|no-backend";
 
 /** The alerts. */
-export function inferenceAlerts({ node, metrics, input, window, workload }: RuleContext) {
+export function inferenceAlerts({ node, metrics, input, window }: RuleContext) {
   const { requests, refused, queued, queueLimit, firstTokenSeconds, overheadSeconds, cutStreams, retriesDenied } =
     metrics.inference;
   const { requestLatency } = input.thresholds;
-  const when = workload === "inference";
   const perSecond = (selector: string, by: string) => `sum by (${by}) (rate(${selector}))`;
   const within = window("5m");
   const refusals = `${perSecond(node(refused, { reason: { matches: lacking } }, within), "cluster")} / ${perSecond(node(requests, {}, within), "cluster")}`;
@@ -32,7 +31,6 @@ export function inferenceAlerts({ node, metrics, input, window, workload }: Rule
     summary: "Cluster {{ $labels.cluster }} refuses requests to models",
     description:
       "{{ $value | humanizePercentage }} of the requests to models of {{ $labels.cluster }} are refused: no model server had room for them.",
-    when,
   };
   // The node that worked on a request; its own name is that of its target, so that NodeDown explains what it cut off.
   const byWorker = (metric: string) =>
@@ -44,7 +42,6 @@ export function inferenceAlerts({ node, metrics, input, window, workload }: Rule
       summary: "The queue of {{ $labels.instance }} is filling up",
       description:
         "{{ $value | humanizePercentage }} of the requests that may wait on node {{ $labels.instance }} for a model server are waiting.",
-      when,
     },
     "InferenceRequestsRefused/warning": {
       ...refusal,
@@ -64,7 +61,6 @@ export function inferenceAlerts({ node, metrics, input, window, workload }: Rule
       keepFiringFor: "5m",
       summary: "Requests to models of {{ $labels.cluster }} fail ({{ $labels.operation }})",
       description: `{{ $value | humanizePercentage }} of the requests "{{ $labels.operation }}" are answered with 5xx (limit ${percent(errors)}).`,
-      when,
     },
     // Not the whole answer: the time it takes depends on its length.
     "InferenceFirstTokenSlow/warning": {
@@ -73,7 +69,6 @@ export function inferenceAlerts({ node, metrics, input, window, workload }: Rule
       keepFiringFor: "5m",
       summary: "Model {{ $labels.model }} of {{ $labels.cluster }} is slow to begin",
       description: `1 of 20 answers of {{ $labels.model }} takes longer than {{ $value | humanizeDuration }} to begin (limit ${rewriteDuration(requestLatency)}).`,
-      when,
     },
     "InferenceStreamsCut/warning": {
       expression: `${byWorker(cutStreams)} / ${byWorker(requests)} > ${cut}`,
@@ -82,7 +77,6 @@ export function inferenceAlerts({ node, metrics, input, window, workload }: Rule
       summary: "Answers from {{ $labels.instance }} break off",
       description:
         "{{ $value | humanizePercentage }} of the answers that the model servers of node {{ $labels.instance }} began were not brought to their end.",
-      when,
     },
     "InferenceRetryBudgetSpent/warning": {
       expression: `sum by (cluster) (rate(${node(retriesDenied, {}, within)})) > 0`,
@@ -90,7 +84,6 @@ export function inferenceAlerts({ node, metrics, input, window, workload }: Rule
       summary: "Cluster {{ $labels.cluster }} has more failures than it may try again",
       description:
         "{{ $value | humanize }} requests a second fail in {{ $labels.cluster }} without a further try: the budget for retries is used up.",
-      when,
     },
     "InferenceOverheadHigh/warning": {
       expression: `histogram_quantile(0.99, sum by (cluster, instance, le) (rate(${node(`${overheadSeconds}_bucket`, {}, within)}))) > ${decimal(overhead)}`,
@@ -98,7 +91,6 @@ export function inferenceAlerts({ node, metrics, input, window, workload }: Rule
       keepFiringFor: "5m",
       summary: "Node {{ $labels.instance }} holds requests to models up",
       description: `1 of 100 requests waits {{ $value | humanizeDuration }} in node {{ $labels.instance }} itself, the queue apart (limit ${decimal(overhead * 1000)}ms).`,
-      when,
     },
   } satisfies AlertDefinitions;
 }

@@ -1,11 +1,11 @@
 /** The workload `vectors`. */
 import { rewriteDuration, seconds } from "../../promql.ts";
-import { records } from "../../recordings.ts";
+import { records } from "./recordings.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
 
 /** The alerts. */
-export function vectorAlerts({ recorded, input, workload }: RuleContext) {
+export function vectorAlerts({ recorded, input }: RuleContext) {
   const { searchLatency } = input.thresholds;
   return {
     "HighSearchLatency/warning": {
@@ -14,7 +14,6 @@ export function vectorAlerts({ recorded, input, workload }: RuleContext) {
       keepFiringFor: "5m",
       summary: "Searches of {{ $labels.cluster }} are slow",
       description: `1 of 20 searches takes longer than {{ $value | humanizeDuration }} (limit ${rewriteDuration(searchLatency)}).`,
-      when: workload === "vectors",
     },
   } satisfies AlertDefinitions;
 }

@@ -1,0 +1,8 @@
+import type { WorkloadAlerts } from "../definition.ts";
+import { taskAlerts } from "./alerts.ts";
+import { recordingRules, records } from "./recordings.ts";
+
+const groups = { tasks: taskAlerts };
+
+/** The rules of the workload `tasks`. */
+export const tasks: WorkloadAlerts<typeof groups, typeof records> = { groups, records, recordingRules };
