@@ -50,7 +50,6 @@ export { backupConflict, restoreFailure } from "./concerns/restore.ts";
 export { defaultEnginePorts, engineOf } from "./concerns/consensus.ts";
 export { isLoopback } from "./concerns/loopback.ts";
 export { commonHostOf, leastStopSeconds, stopPhasesSeconds } from "./concerns/kubernetes.ts";
-export { hasModelServers } from "./workloads/inference/model-servers.ts";
 export { listenPort } from "./concerns/p2p.ts";
 export {
   firstPrimaryOf,

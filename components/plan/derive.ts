@@ -1,6 +1,7 @@
 /** The config of one node, taken out of the spec of its cluster. */
 import {
   defaultEnginePorts,
+  engines,
   listenPort,
   nodeConfigSchema,
   tlsPortOf,
@@ -10,7 +11,7 @@ import {
 import { withBackups, type BackupPlace } from "./backups.ts";
 import { isClustered } from "./clustered.ts";
 import { withAdminToken } from "./credentials.ts";
-import { shiftModelServer, withModelServer, type ModelServerPlace } from "./model-servers.ts";
+import { type SidecarPlacement, withEngine } from "./sidecar.ts";
 
 /** Which node of a cluster. */
 export interface NodeIdentity {
@@ -39,8 +40,8 @@ export interface NodePlace {
   adminTokenFile?: string;
   /** The password of its backups, and where they lie. */
   backups?: BackupPlace;
-  /** The model server beside it, where the spec has some (system ollamamax). */
-  modelServer?: ModelServerPlace;
+  /** How its sidecar runs, if the workload has one. */
+  sidecar?: SidecarPlacement;
 }
 
 /** What a target decides for its nodes. Everything else in a node config is the same on every target. */
@@ -74,8 +75,6 @@ export const targetOptions = [
   "cluster.peers",
   "consensus.client_port",
   "consensus.peer_port",
-  "inference.backends",
-  "inference.model_server",
   "monitoring.metrics_host",
   "monitoring.metrics_port",
   "node.address",
@@ -86,6 +85,7 @@ export const targetOptions = [
   "security.admin_token_file",
   "security.local_admin",
   "storage.data_dir",
+  ...engines.flatMap(({ options }) => [options.settings, options.url]),
 ] as const;
 
 /** Sections that a node config takes over from a spec as they are. */
@@ -121,9 +121,8 @@ export function deriveNodeConfig(
     ...structuredClone(shared),
     ...(place.region?.multiRegion === undefined ? {} : { multiRegion: structuredClone(place.region.multiRegion) }),
   };
-  config.inference = withModelServer(spec, identity.role, config.inference, own.modelServer);
   const closed = withAdminToken(
-    withFiles(config, own, isClustered(spec)),
+    withFiles(withEngine(spec, config, own.sidecar, own.portShift ?? 0), own, isClustered(spec)),
     own.adminTokenFile,
     place.listenAddress ?? config.api.host,
   );
@@ -227,7 +226,6 @@ function shiftPorts(config: NodeConfig, shift: number, several: boolean): NodeCo
           peerPort: (consensus.peerPort ?? defaultEnginePorts.peer) + shift,
         }
       : consensus,
-    inference: shiftModelServer(config.inference, shift),
   };
 }
 

@@ -1,6 +1,7 @@
 /** What a node listens on, read from its config, and how others reach it. */
 import {
   defaultEnginePorts,
+  type EngineKind,
   engineOfNode,
   listenPort,
   type NodeConfig,
@@ -10,20 +11,13 @@ import {
   tlsPortOf,
 } from "@quorumkit/schema";
 import type { PlannedNode } from "./plan.ts";
+import { findManagedEngine } from "./sidecar.ts";
 
 /** One listening port of a node. */
 export interface Endpoint {
   /** The option that sets it, as in files. */
   option: string;
-  purpose:
-    | "api"
-    | "api-tls"
-    | "metrics"
-    | "p2p"
-    | "p2p-discovery"
-    | "consensus-client"
-    | "consensus-peer"
-    | "model-server";
+  purpose: "api" | "api-tls" | "metrics" | "p2p" | "p2p-discovery" | "consensus-client" | "consensus-peer" | EngineKind;
   /** The address that is bound. */
   host: string;
   port: number;
@@ -64,9 +58,10 @@ export function listEndpoints(config: NodeConfig): Endpoint[] {
     });
     endpoints.push({ option: "consensus.peer_port", purpose: "consensus-peer", host: api.host, port: peerPort });
   }
-  const { managed, port } = config.inference.modelServer;
-  if (systems[config.system].workload === "inference" && managed) {
-    endpoints.push({ option: "inference.model_server.port", purpose: "model-server", host: "127.0.0.1", port });
+  const engine = findManagedEngine(config);
+  if (engine !== undefined) {
+    const { port } = engine.settings(config);
+    endpoints.push({ option: `${engine.options.settings}.port`, purpose: engine.kind, host: "127.0.0.1", port });
   }
   return endpoints;
 }

@@ -2,7 +2,7 @@
  * A program of a cluster, as every target makes it: a container, a service of a compose file, a workload of Kubernetes.
  * Pure data: a plan of services is the same for all of them.
  */
-import { checksumOf } from "@quorumkit/schema";
+import { checksumOf, type EngineKind } from "@quorumkit/schema";
 
 /** Name of the load balancer among the services, and of the certificate that the kit issues for it. */
 export const balancerName = "load-balancer";
@@ -84,7 +84,7 @@ export interface PlannedService {
   name: string;
   kind:
     | "node"
-    | "model-server"
+    | EngineKind
     | "load-balancer"
     | "prometheus"
     | "alertmanager"

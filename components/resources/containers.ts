@@ -2,7 +2,7 @@
  * What holds for containers of the kit on every target: what a program may do there, and where a node has its things. Each
  * target says it in its own words; a systemd unit does in plan/systemd-unit.ts. Pure.
  */
-import type { NodeConfig } from "@quorumkit/schema";
+import { containerDataDirectory, type NodeConfig } from "@quorumkit/schema";
 import { healthCheckCommand } from "../plan/endpoints.ts";
 import type { PlannedService } from "../plan/service.ts";
 
@@ -40,7 +40,7 @@ export function copiesBeside(directory: string): string {
 }
 
 /** Where it has its data. The image prepares it for the node's account: a volume elsewhere would be root's. */
-export const dataDirectory = "/var/lib/quorumkit";
+export const dataDirectory = containerDataDirectory;
 
 /** Directories in memory. */
 export const nodeTemporary = [{ path: "/tmp", size: "64m" }];

@@ -24,7 +24,10 @@ export interface EngineSettings {
   startTimeout: string;
 }
 
-/** The options of the cluster spec that control how targets deploy the engine. */
+/**
+ * The options of the cluster spec that control how targets deploy the engine. An option behind `placement`, or behind
+ * `keep` of a volume, must declare `decides: ["compose"]`, because it determines which resources exist.
+ */
 export interface EngineDeployment {
   /** `beside`: the target deploys it. `external`: it does not. `auto`: it does on Compose and Kubernetes. */
   placement: "auto" | "beside" | "external";
@@ -86,7 +89,7 @@ export interface EngineSpec<Kind extends string = string> {
   volumes: readonly VolumeSpec[];
   /** The paths, as in files, of {@link settings}, of {@link deployment}, and of the option that gets the engine's URL. */
   options: { settings: string; deployment: string; url: string };
-  settings: (config: NodeConfig) => EngineSettings;
+  settings: (config: ClusterSpec | NodeConfig) => EngineSettings;
   deployment: (spec: ClusterSpec) => EngineDeployment;
   /** The arguments of its executable or image, and its environment. On Kubernetes all members get those of the first. */
   command: (config: NodeConfig, context: EngineContext) => { args: string[]; env: Record<string, string> };

@@ -1,5 +1,5 @@
 /** What steps do besides changing nodes. A step is harmless only if a rule here says so. Pure. */
-import { mapAt } from "@quorumkit/schema";
+import { engines, mapAt } from "@quorumkit/schema";
 import { assessDeletion, isOwned, workloadTypes } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { readProperty, storedData } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { listed } from "../clusters.ts";
@@ -131,7 +131,11 @@ const rules: readonly Rule[] = [
     update: only(/^(?:metadata\.(?:labels|annotations)|spec\.resources)\b/),
   },
   { kinds: ["docker:Container", "kubernetes:Deployment"], names: /-load-balancer$/, removal: outage },
-  { kinds: ["docker:Container"], names: /-ollama$/, removal: failedRequests },
+  ...engines.map(({ name }) => ({
+    kinds: ["docker:Container"],
+    names: new RegExp(`-${name}$`),
+    removal: failedRequests,
+  })),
   { kinds: ["docker:Network"], update: () => unpredictable, removal: outage },
   {
     kinds: ["kubernetes:StatefulSet"],

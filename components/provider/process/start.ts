@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, open } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { configChecksum, type NodeConfig } from "@quorumkit/schema";
+import { configChecksum, engines, engineVariable, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress, listEndpoints, type Endpoint } from "../../plan/endpoints.ts";
 import { readIfThere } from "../core/files.ts";
 import { askReady, type ReadyAnswer } from "../node/ready.ts";
@@ -34,7 +34,7 @@ const passedOn = [
   "NODE_EXTRA_CA_CERTS",
   // Which programs these are decides nothing about the node's config.
   "QUORUMKIT_ETCD",
-  "QUORUMKIT_OLLAMA",
+  ...engines.map(engineVariable),
 ];
 
 /** A start. */
@@ -132,14 +132,15 @@ async function spawnDetached({ runtime, files, config, programs }: Start): Promi
 }
 
 /**
- * What has to be free for a node. The etcd and the model server of one that was killed may still run: the node takes them
+ * What has to be free for a node. The etcd and the engine of one that was killed may still run: the node takes them
  * over, or says itself whose port it is. It has them only where it has been started before.
  */
 export function portsToCheck(config: NodeConfig): Endpoint[] {
   const startedBefore = (directory: string) => existsSync(join(config.storage.dataDir, directory));
   const left = [
     ...(startedBefore("etcd") ? ["consensus-client", "consensus-peer"] : []),
-    ...(startedBefore("models") ? ["model-server"] : []),
+    // An engine's home directory is named after its kind.
+    ...engines.map(({ kind }) => kind).filter(startedBefore),
   ];
   return listEndpoints(config).filter(({ purpose }) => !left.includes(purpose));
 }

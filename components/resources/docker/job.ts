@@ -1,6 +1,7 @@
 /** What the resources of a cluster on a Docker host are made from. Plans use it too, so it loads no SDK. */
 import type * as docker from "@pulumi/docker";
 import type * as pulumi from "@pulumi/pulumi";
+import { engines } from "@quorumkit/schema";
 import type { PlannedService } from "../../plan/service.ts";
 import type { Parent } from "../children.ts";
 import type { Place } from "../host/cluster.ts";
@@ -20,7 +21,7 @@ export const dockerChildNames = [
   "ready",
   "leader",
   "node",
-  "model-server",
+  ...engines.map(({ kind }) => kind),
   "load-balancer",
   "prometheus",
   "alertmanager",

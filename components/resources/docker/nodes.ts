@@ -1,6 +1,7 @@
 /** The nodes of a cluster as containers of a Docker host, replaced one at a time. */
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
+import { camelCase, type EngineKind } from "@quorumkit/schema";
 import { configArgs, override } from "../children.ts";
 import { LeaderLast, type LeaderLastArgs } from "../host/cluster.ts";
 import { NodeConfigFile, type NodeConfigFileArgs, NodeReady, type NodeReadyArgs } from "../host/nodes.ts";
@@ -26,8 +27,8 @@ export interface NodeJob {
   address: pulumi.Output<string>;
   /** What its files are from, where they aren't in the plan (join token, certificates). */
   provided?: Provided;
-  /** The model server beside it, which has a volume of its. */
-  modelServer?: { shape: ServiceShape; service: pulumi.Output<PlannedService> };
+  /** The workload's engine, which shares volumes of the node. */
+  sidecar?: { shape: ServiceShape; service: pulumi.Output<PlannedService> } | undefined;
 }
 
 /** What the nodes are made from. */
@@ -40,15 +41,18 @@ export interface NodesJob extends ClusterJob {
   dependsOn?: readonly pulumi.Resource[];
 }
 
-/** The resources of a node. */
-export interface NodeChildren {
+type CamelCase<Name extends string> = Name extends `${infer Head}-${infer Tail}`
+  ? `${Head}${Capitalize<CamelCase<Tail>>}`
+  : Name;
+
+/** The resources of a node. Those of its sidecar are under the engine's kind, in camel case. */
+export interface NodeChildren extends Partial<Record<CamelCase<EngineKind>, ServiceChildren>> {
   config: NodeConfigFile;
   volumes: docker.Volume[];
   /** Directories beside that of the config. */
   files: ServiceFiles[];
   container: docker.Container;
   ready: NodeReady;
-  modelServer?: ServiceChildren;
 }
 
 /** The resources of the nodes. */
@@ -61,7 +65,7 @@ export interface NodesChildren {
 
 /**
  * Makes the containers of nodes. An update replaces one at a time, each when the one before is ready, and moves the
- * leadership first; so it does with the model servers beside them. A node counts as started when it waits for others that
+ * leadership first; their sidecars are replaced one at a time too. A node counts as started when it waits for others that
  * come after it, as long as none of them serves. Hot changes of the config, and of the files beside it, are reloaded.
  */
 export function createNodes(job: NodesJob): NodesChildren {
@@ -93,12 +97,24 @@ export function createNodes(job: NodesJob): NodesChildren {
     { parent: component, dependsOn: [host.check] },
   );
   const made: NodeChildren[] = [];
-  for (const part of parts) {
+  let previousSidecar: pulumi.Resource[] = [];
+  for (const [position, part] of parts.entries()) {
     const previous = made.at(-1);
     const after = [leader, ...dependsOn, ...(previous === undefined ? [] : [previous.ready])];
-    const node = createNode(job, part, { image, position: made.length, after });
-    const modelServer = createModelServer(job, part, node, previous?.modelServer);
-    made.push({ ...node, ...(modelServer === undefined ? {} : { modelServer }) });
+    const node = createNode(job, part, { image, position, after });
+    made.push(node);
+    const { shape, sidecar } = part.node;
+    if (sidecar === undefined) continue;
+    const children = createService({
+      ...job,
+      ...sidecar,
+      position,
+      // The node's container initializes the volumes that they share.
+      dependsOn: [node.container, ...previousSidecar],
+      replaceWith: replacedWith(job, shape, part.volumes),
+    });
+    Object.assign(node, { [camelCase(sidecar.shape.kind.replaceAll("-", "_"))]: children });
+    previousSidecar = [children.ready];
   }
   return { image, leader, nodes: made };
 }
@@ -187,19 +203,6 @@ function createNode(job: NodesJob, parts: Parts, { image, position, after }: Sta
     { parent: job.component, dependsOn: [container] },
   );
   return { config, volumes, files, container, ready };
-}
-
-/** Behind the container of its node, which makes their volume, and behind the model server of the node before. */
-function createModelServer(
-  job: NodesJob,
-  { node: { shape, modelServer }, volumes }: Parts,
-  { container }: NodeChildren,
-  previous: ServiceChildren | undefined,
-): ServiceChildren | undefined {
-  if (modelServer === undefined) return undefined;
-  const position = job.nodes.findIndex((node) => node.modelServer === modelServer);
-  const dependsOn = [container, ...(previous === undefined ? [] : [previous.ready])];
-  return createService({ ...job, ...modelServer, position, dependsOn, replaceWith: replacedWith(job, shape, volumes) });
 }
 
 function configFileArgs(job: NodesJob, node: NodeJob): NodeConfigFileArgs {

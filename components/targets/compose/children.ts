@@ -24,6 +24,7 @@ import { dockerName } from "../../plan/docker-host.ts";
 import { adminToken, balancerSubject, clientNames } from "../../plan/credentials.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService } from "../../plan/service.ts";
+import { findSidecarService, isEngineKind } from "../../plan/sidecar.ts";
 import { type ChildName, type ComposePlan, publishedAddress } from "./spec.ts";
 import { pageUsers, pageUsersText } from "../../services/load-balancer/pages.ts";
 import type { PlacedShape } from "./compose-cluster.ts";
@@ -96,15 +97,9 @@ export function createChildren(job: Job): Children {
   const made = createNodes({
     ...cluster,
     dependsOn: checkBootstrap(job, { members: storage, paths, password: backups }),
-    nodes: nodeShapes.map((shape) => {
-      const modelServer = modelServerOf(job, shape);
-      const node = nodeJob(
-        job,
-        shape,
-        provide(shape.name, { token, adminToken, backups, certificates }, ownCertificates),
-      );
-      return { ...node, ...(modelServer === undefined ? {} : { modelServer }) };
-    }),
+    nodes: nodeShapes.map((shape) =>
+      nodeJob(job, shape, provide(shape.name, { token, adminToken, backups, certificates }, ownCertificates)),
+    ),
     joinToken: token.token,
   });
   const members = joinMembers(
@@ -159,7 +154,7 @@ function createServices(
   };
   const services: Record<string, ServiceChildren> = {};
   for (const [position, shape] of shapes.entries()) {
-    if (shape.kind === "node" || shape.kind === "model-server") continue;
+    if (shape.kind === "node" || isEngineKind(shape.kind)) continue;
     const needed = shape.after.flatMap((name) => services[name]?.ready ?? []);
     services[shape.name] = createService({
       ...cluster,
@@ -173,7 +168,8 @@ function createServices(
   return services;
 }
 
-function nodeJob({ plan, known }: Job, shape: ServiceShape, provided: Provided): NodeJob {
+function nodeJob({ plan, known, shapes }: Job, shape: ServiceShape, provided: Provided): NodeJob {
+  const sidecar = findSidecarService(shapes, shape.name);
   return {
     shape,
     service: plan.apply((planned) => serviceOf(planned, shape.name)),
@@ -184,14 +180,8 @@ function nodeJob({ plan, known }: Job, shape: ServiceShape, provided: Provided):
       return publishedAddress(planned.spec, node, position);
     }),
     provided,
+    sidecar: sidecar && { shape: sidecar, service: plan.apply((planned) => serviceOf(planned, sidecar.name)) },
   };
-}
-
-/** The model server beside a node: the one that starts after it. */
-function modelServerOf({ plan, shapes }: Job, node: ServiceShape): NodeJob["modelServer"] {
-  const shape = shapes.find(({ kind, after }) => kind === "model-server" && after.includes(node.name));
-  if (shape === undefined) return undefined;
-  return { shape, service: plan.apply((planned) => serviceOf(planned, shape.name)) };
 }
 
 function serviceOf({ services }: ComposePlan, name: string): PlannedService {

@@ -1,5 +1,5 @@
-/** A node, and the model server beside it, as services of a Docker host. Pure. */
-import { checksumOf, type ClusterSpec, hasModelServers, reachOf } from "@quorumkit/schema";
+/** A node as a service of a Docker host. Pure. */
+import { checksumOf, type ClusterSpec, reachOf } from "@quorumkit/schema";
 import {
   backsUpToFolder,
   backupPassword,
@@ -11,17 +11,16 @@ import { fileNames, isClustered, isIssued, sharedFiles, userFiles } from "../../
 import { adminToken, clientNames, drawsAdminToken } from "../../plan/credentials.ts";
 import type { Place } from "../../plan/derive.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
-import { modelsDirectory, modelServerEnvironment, modelServerName, modelServerPort } from "../../plan/model-servers.ts";
-import type { Plan, PlannedNode } from "../../plan/plan.ts";
+import type { PlannedNode } from "../../plan/plan.ts";
 import { restoreMounts } from "../../plan/restore.ts";
 import {
   balancerName,
   type PlannedService,
   type ServiceFile,
-  type ServiceGpus,
   type ServicePort,
   type ServiceVolume,
 } from "../../plan/service.ts";
+import { findSidecar, planVolumes, sidecarName } from "../../plan/sidecar.ts";
 import {
   configDirectory,
   dataDirectory,
@@ -29,9 +28,11 @@ import {
   nodeHealthCheck,
   nodeTemporary,
 } from "../../resources/containers.ts";
+import { nodeVolume } from "./sidecar.ts";
 
 /** The nodes of a Docker host have an address each, so that all listen on the same ports. */
 export function composePlace(spec: ClusterSpec, ownCertificates: boolean): Place {
+  const engine = findSidecar(spec)?.engine;
   return {
     listenAddress: "0.0.0.0",
     loadBalancer: spec.loadBalancer.enabled ? balancerName : undefined,
@@ -41,7 +42,7 @@ export function composePlace(spec: ClusterSpec, ownCertificates: boolean): Place
       dataDirectory,
       ...sharedFiles(spec, configDirectory, ownCertificates),
       backups: { passwordFile: `${configDirectory}/${backupPasswordFile}` },
-      modelServer: { url: `http://${modelServerName(id)}:${modelServerPort}`, modelsDirectory },
+      ...(engine === undefined ? {} : { sidecar: { host: sidecarName(engine, id) } }),
     }),
   };
 }
@@ -82,7 +83,7 @@ export function planNodeService(
     volumes: [
       { name: `${id}-data`, path: dataDirectory, keep: compose.keepData },
       ...backupVolumes(spec, position),
-      ...(node.role === "member" && hasModelServers(spec) ? [modelsVolume(spec, id)] : []),
+      ...planVolumes(spec, node.role).map((volume) => nodeVolume(id, volume)),
     ],
     temporary: nodeTemporary,
     ports: nodePorts(spec, node, position),
@@ -111,11 +112,6 @@ function backupVolumes(spec: ClusterSpec, position: number): ServiceVolume[] {
     backups: true,
   };
   return [position === 0 ? volume : { ...volume, shared: true }];
-}
-
-/** The volume with the models of the model server beside a node. The image of the node prepares it for the account of both. */
-function modelsVolume({ modelServers }: ClusterSpec, id: string): ServiceVolume {
-  return { name: `${id}-models`, path: modelsDirectory, keep: modelServers.keepModels };
 }
 
 function nodeFiles(spec: ClusterSpec, id: string, ownCertificates: boolean): ServiceFile[] {
@@ -147,56 +143,4 @@ function nodePorts(spec: ClusterSpec, node: PlannedNode, position: number): Serv
         }
       : {}),
   }));
-}
-
-/** The model servers beside nodes: one for each member, where the spec has any, in the order of the members. */
-export function planModelServers(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
-  if (!hasModelServers(spec)) return [];
-  return nodes.filter(({ role }) => role === "member").map((node) => planModelServer(spec, node));
-}
-
-function planModelServer(spec: ClusterSpec, { id }: PlannedNode): PlannedService {
-  const { modelServers, inference } = spec;
-  const { image, limits, requests } = modelServers;
-  const environment = Object.entries(modelServerEnvironment(spec, "0.0.0.0"));
-  const gpus = gpusOf(spec);
-  const made = {
-    name: modelServerName(id),
-    kind: "model-server",
-    image: { name: image, option: "model_servers.image" },
-    command: ["serve"],
-    environment: Object.fromEntries(environment.map(([name, text]) => [name, { text }])),
-    user: nodeAccount,
-    files: [],
-    hostPaths: [],
-    temporary: nodeTemporary,
-    // The nodes reach it, and nobody else: it asks for no credential.
-    ports: [{ name: "api", port: modelServerPort }],
-    healthCheck: {
-      command: ["ollama", "list"],
-      interval: "5s",
-      timeout: "5s",
-      startPeriod: inference.modelServer.startTimeout,
-      retries: 3,
-    },
-    limits,
-    ...(gpus === undefined ? {} : { gpus }),
-    stopTimeout: "30s",
-    // The volume with the models belongs to the account of both as soon as the node's container is there.
-    after: [id],
-    aliases: [],
-    labels: { "quorumkit.model-server-of": id },
-  } satisfies Omit<PlannedService, "volumes" | "requests" | "checksum">;
-  return {
-    ...made,
-    requests: { cpu: requests.cpu, memory: requests.memory },
-    volumes: [{ ...modelsVolume(spec, id), shared: true }],
-    checksum: checksumOf(made),
-  };
-}
-
-function gpusOf({ modelServers }: ClusterSpec): ServiceGpus | undefined {
-  const { driver, count, deviceIds } = modelServers.gpus;
-  if (deviceIds.length > 0) return { driver, devices: { ids: [...deviceIds] } };
-  return count > 0 ? { driver, devices: { count } } : undefined;
 }

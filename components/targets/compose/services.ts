@@ -17,7 +17,8 @@ import { apiEndpoint, bracketed } from "../../plan/endpoints.ts";
 import { planCluster, type Plan } from "../../plan/plan.ts";
 import type { PlannedService, ServicePlan } from "../../plan/service.ts";
 import { presenceOf } from "../../services/watcher.ts";
-import { composePlace, planModelServers, planNodeService } from "./node-service.ts";
+import { composePlace, planNodeService } from "./node-service.ts";
+import { planSidecarService } from "./sidecar.ts";
 
 /** The nodes of a spec, and all services in an order in which they can start. */
 export interface Services {
@@ -30,7 +31,8 @@ export function planServices(spec: ClusterSpec, ownCertificates = spec.p2p.tls.e
   const plan = planCluster(spec, composePlace(spec, ownCertificates));
   const nodes = plan.nodes.map((node, position) => planNodeService(spec, node, position, ownCertificates));
   const { subnet } = spec.target.compose;
-  const around = [...planModelServers(spec, plan), ...planBalancer(spec, plan), ...planWatchers(spec, plan)];
+  const sidecars = plan.nodes.flatMap((node) => planSidecarService(spec, node) ?? []);
+  const around = [...sidecars, ...planBalancer(spec, plan), ...planWatchers(spec, plan)];
   const services = [...nodes, ...around];
   return { plan, services: { cluster: spec.name, services, ...(subnet === undefined ? {} : { subnet }) } };
 }

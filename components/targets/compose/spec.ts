@@ -14,7 +14,7 @@ import type { Override } from "../../plan/args/overrides.ts";
 import { clusterProblems, configProblems } from "../../plan/clustered.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
 import { apiEndpoint, portsMeet } from "../../plan/endpoints.ts";
-import { modelServerProblems } from "../../plan/model-servers.ts";
+import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { dataDirectory } from "../../resources/containers.ts";
@@ -63,7 +63,7 @@ export function planCompose(args: Readonly<Record<string, unknown>>): Validation
   const problems = [
     ...errors,
     ...clusterProblems(spec),
-    ...modelServerProblems(spec),
+    ...sidecarProblems(spec),
     ...dockerHost,
     ...ofPaths.filter(({ severity }) => severity === "error"),
     ...pageProblems(spec),

@@ -156,21 +156,15 @@ export function secondsOf(duration: string): number {
   return Math.ceil(parseDuration(duration) / 1_000);
 }
 
-/** Names of a node's ports, of at most 15 characters, as those of a container's ports have to be. */
-const portNames: Readonly<Record<Endpoint["purpose"], string>> = {
-  api: "api",
-  "api-tls": "api-tls",
-  metrics: "metrics",
-  p2p: "p2p",
-  "p2p-discovery": "p2p-discovery",
+/** Short names for the purposes that exceed the 15 characters that Kubernetes allows for a port name. */
+const portNames: Readonly<Partial<Record<Endpoint["purpose"], string>>> = {
   "consensus-client": "etcd-client",
   "consensus-peer": "etcd-peer",
-  "model-server": "ollama",
 };
 
 /** The name of a port. */
 export function portName({ purpose }: Pick<Endpoint, "purpose">): string {
-  return portNames[purpose];
+  return portNames[purpose] ?? purpose;
 }
 
 /** What nodes use of each other. */

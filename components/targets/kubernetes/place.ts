@@ -14,7 +14,6 @@ import { adminToken } from "../../plan/credentials.ts";
 import { fileNames, isClustered, isIssued } from "../../plan/clustered.ts";
 import { backupPasswordFile, defaultBackupFolder } from "../../plan/backups.ts";
 import type { Place } from "../../plan/derive.ts";
-import { modelsDirectory, modelServerPort } from "../../plan/model-servers.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { type Part, votersElsewhere } from "../../plan/regions/parts.ts";
 import { joinSecrets, splitSecrets, type WireMap } from "../../plan/secrets.ts";
@@ -105,7 +104,7 @@ export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSour
         // Taken over while the node runs, as all that is said about backups.
         backups: { passwordFile: `${directories.credentials}/${backupPasswordFile}` },
         adminTokenFile: `${directories.credentials}/${adminToken}`,
-        modelServer: { url: `http://127.0.0.1:${modelServerPort}`, modelsDirectory },
+        sidecar: { host: "127.0.0.1" },
       };
       const joinTokenFile = `${directories.secret}/${fileNames.joinToken}`;
       const drawn = isClustered(spec) ? { ...own, joinTokenFile } : own;

@@ -1,10 +1,11 @@
 /** What the kit's own resources are told of a plan. Pure, but for the Outputs that its parts are. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type ClusterSpec, clientTlsOf, hasModelServers } from "@quorumkit/schema";
+import { type ClusterSpec, clientTlsOf } from "@quorumkit/schema";
 import { isIssued } from "../../plan/clustered.ts";
 import { balancerSubject, type CertificateSubject, clientNames, issuesForClients } from "../../plan/credentials.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
 import { namespaceOf, objectName, serviceFqdn, serviceHost } from "../../plan/kubernetes-names.ts";
+import { findSidecar, planVolumes } from "../../plan/sidecar.ts";
 import { votersElsewhere } from "../../plan/regions/parts.ts";
 import type {
   KubernetesConnection,
@@ -77,19 +78,15 @@ export function elsewhereOf({ plan: { nodes }, part }: KubernetesPlan): MemberEl
   }));
 }
 
-/** Options that say how large the volumes of members are, by the names of their claims. */
-const sizeOptions: Readonly<Record<string, string>> = {
-  data: "resources.requests.storage",
-  models: "model_servers.requests.storage",
-};
-
 /** The volumes that each member has. */
-export function volumesOf({ objects }: KubernetesPlan) {
+export function volumesOf({ spec: cluster, objects }: KubernetesPlan) {
+  const sizeOptions = new Map(planVolumes(cluster).map(({ name, options }) => [name, options.size]));
+  sizeOptions.set("data", "resources.requests.storage");
   const members = objects.find(({ key }) => key === "nodes")?.manifest["spec"] as WorkloadSpec;
   return (members.volumeClaimTemplates ?? []).map(({ metadata: { name }, spec }) => ({
     name,
     size: spec.resources.requests.storage,
-    option: sizeOptions[name] ?? "overrides.nodes",
+    option: sizeOptions.get(name) ?? "overrides.nodes",
     ...(spec.storageClassName === undefined ? {} : { storageClass: spec.storageClassName }),
   }));
 }
@@ -156,9 +153,10 @@ function wantedObjects({ spec, certificates }: KubernetesPlan): WantedObject[] {
     want("Secret", mount.secret, `mounts[${index}].secret`);
     want("ConfigMap", mount.configMap, `mounts[${index}].config_map`);
   }
-  const { runtimeClass } = spec.modelServers.gpus;
-  if (hasModelServers(spec) && runtimeClass !== undefined) {
-    objects.push({ kind: "RuntimeClass", name: runtimeClass, option: "model_servers.gpus.runtime_class" });
+  const sidecar = findSidecar(spec);
+  if (sidecar?.gpus?.runtimeClass !== undefined) {
+    const option = `${sidecar.engine.options.deployment}.gpus.runtime_class`;
+    objects.push({ kind: "RuntimeClass", name: sidecar.gpus.runtimeClass, option });
   }
   if (certificates === "cert-manager") {
     const { issuer, issuerKind } = kubernetes.certificates;

@@ -15,7 +15,7 @@ import { backupPasswordFile } from "../../plan/backups.ts";
 import { clusterProblems, configProblems, sharedFiles } from "../../plan/clustered.ts";
 import type { NodePlace, Place } from "../../plan/derive.ts";
 import { type Endpoint, portsMeet, reachable } from "../../plan/endpoints.ts";
-import { modelServerProblems } from "../../plan/model-servers.ts";
+import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { type Plan, planCluster } from "../../plan/plan.ts";
 
 /** Children whose arguments can be overridden; an override of `process` holds for each node. */
@@ -56,7 +56,7 @@ export function planLocalCluster(
 ): Validation<LocalClusterPlan> {
   const { value: spec, errors, warnings } = readClusterArgs(args);
   if (spec === undefined) return { value: undefined, errors, warnings };
-  const problems = [...errors, ...clusterProblems(spec), ...modelServerProblems(spec), ...sharedPaths(spec)];
+  const problems = [...errors, ...clusterProblems(spec), ...sidecarProblems(spec), ...sharedPaths(spec)];
   if (problems.length > 0) return { value: undefined, errors: problems, warnings };
   const plan = planCluster(spec, placeOf(spec, args, directory));
   const further = [...configProblems(plan), ...listCollisions(plan, spec.target.localCluster.portStep)];
@@ -84,7 +84,7 @@ function placeOf(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, dir
         ...sharedFiles(spec, home, spec.p2p.tls.enabled),
         // One folder for all: any member may lead and make backups.
         backups: { passwordFile: `${home}/${backupPasswordFile}`, path: `${directory}/backups` },
-        modelServer: "managed",
+        sidecar: "process",
       };
     },
   };

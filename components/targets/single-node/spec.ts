@@ -18,7 +18,7 @@ import { keyFiles } from "../../plan/clustered.ts";
 import type { NodePlace, Place } from "../../plan/derive.ts";
 import type { Endpoint } from "../../plan/endpoints.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
-import { modelServerProblems } from "../../plan/model-servers.ts";
+import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { nodeIdOf, type Plan, planCluster, type PlannedNode } from "../../plan/plan.ts";
 import { unitConfigDirectory } from "../../plan/systemd-unit.ts";
 import { configDirectory, dataDirectory } from "../../resources/containers.ts";
@@ -63,8 +63,7 @@ export interface SingleNodePlan {
  */
 export function planSingleNode(args: Readonly<Record<string, unknown>>, directory = ""): Validation<SingleNodePlan> {
   const { value: spec, errors, warnings } = readClusterArgs(withDataDirectory(args, `${directory}/data`));
-  const found =
-    spec === undefined ? [] : [...countProblems(spec), ...dockerProblems(spec), ...modelServerProblems(spec)];
+  const found = spec === undefined ? [] : [...countProblems(spec), ...dockerProblems(spec), ...sidecarProblems(spec)];
   const problems = [...errors, ...found];
   if (spec === undefined || problems.length > 0) return { value: undefined, errors: problems, warnings };
   const plan = planCluster(spec, placeOf(spec, directory));
@@ -87,9 +86,9 @@ function placeOf(spec: ClusterSpec, directory: string): Place {
         of: () => ({ dataDirectory, ...files(configDirectory) }),
       };
     case "systemd":
-      return { of: ({ id }) => ({ modelServer: "managed", ...files(unitConfigDirectory(id)) }) };
+      return { of: ({ id }) => ({ sidecar: "process", ...files(unitConfigDirectory(id)) }) };
     case "process":
-      return { of: () => ({ modelServer: "managed", ...files(directory) }) };
+      return { of: () => ({ sidecar: "process", ...files(directory) }) };
   }
 }
 

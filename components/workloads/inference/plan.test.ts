@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { readClusterSpec, type ClusterSpec, type NodeConfig } from "@quorumkit/schema";
-import type { Place } from "./derive.ts";
-import { modelServerProblems } from "./model-servers.ts";
-import { planCluster } from "./plan.ts";
+import type { Place } from "../../plan/derive.ts";
+import { sidecarProblems } from "../../plan/sidecar-problems.ts";
+import { planCluster } from "../../plan/plan.ts";
 
 function specOf(more: Record<string, unknown> = {}): ClusterSpec {
   const smallest = { name: "models", system: "ollamamax", members: 3, target: { kind: "compose" } };
@@ -14,7 +14,7 @@ function specOf(more: Record<string, unknown> = {}): ClusterSpec {
 }
 
 const beside: Place = {
-  of: ({ id }) => ({ modelServer: { url: `http://${id}-ollama:11434`, modelsDirectory: "/models" } }),
+  of: ({ id }) => ({ sidecar: { host: `${id}-ollama` } }),
 };
 
 const configsOf = (spec: ClusterSpec, place: Place = beside): NodeConfig[] =>
@@ -31,7 +31,7 @@ describe("the backends of nodes", () => {
             url: `http://models-${number}-ollama:11434`,
             weight: 1,
             maxConcurrent: 2,
-            modelsDirectory: "/models",
+            modelsDirectory: "/var/lib/quorumkit/models",
           },
         ]),
         [],
@@ -73,7 +73,7 @@ describe("the backends of nodes", () => {
 
 describe("a model server that its node keeps running", () => {
   const target = { kind: "local-cluster" };
-  const managed: Place = { of: (_identity, position) => ({ modelServer: "managed", portShift: position * 10 }) };
+  const managed: Place = { of: (_identity, position) => ({ sidecar: "process", portShift: position * 10 }) };
 
   test("has a port of its own on a machine of several nodes, on the loopback address", () => {
     const plan = planCluster(specOf({ target, model_servers: { placement: "beside" } }), managed);
@@ -102,7 +102,7 @@ describe("a model server that its node keeps running", () => {
 
 describe("what can't be made is refused", () => {
   const problemsOf = (more: Record<string, unknown>) =>
-    modelServerProblems(specOf(more)).map(({ path, message }) => [path, message]);
+    sidecarProblems(specOf(more)).map(({ path, message }) => [path, message]);
   const single = (runOn: string) => ({
     members: 1,
     target: {

@@ -4,7 +4,6 @@ import { imageName } from "../../kit/address.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { cpuQuantity, objectName } from "../../kit/text.ts";
-import type { SystemName } from "../index.ts";
 
 const kit = { source: "quorumkit" } as const;
 
@@ -115,15 +114,3 @@ export const modelServers = section(
     }),
   },
 );
-
-/** Where the target makes model servers, `auto` resolved. */
-export function hasModelServers(spec: {
-  system: SystemName;
-  target: { kind: string };
-  modelServers: { placement: "auto" | "beside" | "external" };
-}): boolean {
-  if (spec.system !== "ollamamax" || spec.modelServers.placement === "external") return false;
-  return (
-    spec.modelServers.placement === "beside" || spec.target.kind === "compose" || spec.target.kind === "kubernetes"
-  );
-}

@@ -2,6 +2,7 @@
 import { coresOf } from "@quorumkit/schema";
 import { dnsOptions } from "../../../plan/docker-host.ts";
 import type { PlannedService, ServicePlan } from "../../../plan/service.ts";
+import { findSidecarService } from "../../../plan/sidecar.ts";
 import { dockerWords } from "../../../resources/containers.ts";
 import {
   commonParts,
@@ -89,12 +90,9 @@ export function composeFile(plan: ServicePlan, materials: Pick<Materials, "texts
 export function updateCommands({ services }: ServicePlan, file: string): string[] {
   const up = `docker compose --file ${file} up --detach --wait`;
   const nodes = services.filter(({ kind }) => kind === "node");
-  const withModelServer = (node: string) => [
-    node,
-    ...services.filter(({ kind, after }) => kind === "model-server" && after.includes(node)).map(({ name }) => name),
-  ];
+  const withSidecar = (node: string) => [node, findSidecarService(services, node)?.name ?? []].flat();
   const update = ({ name, ports }: PlannedService) =>
-    [`${up} --no-deps ${withModelServer(name).join(" ")}`, ...readyCommands(ports)].join(" && ");
+    [`${up} --no-deps ${withSidecar(name).join(" ")}`, ...readyCommands(ports)].join(" && ");
   return [...nodes.map(update), up];
 }
 

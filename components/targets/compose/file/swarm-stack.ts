@@ -1,6 +1,6 @@
 /** A plan of services as a `stack.yaml` for `docker stack deploy`, with the files of its configs and secrets. Pure. */
 import { createHmac } from "node:crypto";
-import { formatDuration, parseDuration, parseSize, show, type Problem } from "@quorumkit/schema";
+import { engines, formatDuration, parseDuration, parseSize, show, type Problem } from "@quorumkit/schema";
 import { goTemplateText } from "../../../plan/go-template.ts";
 import type { PlannedService, ServiceGpus, ServicePlan, ServicePort } from "../../../plan/service.ts";
 import {
@@ -140,7 +140,8 @@ export function swarmProblems({ subnet, services }: ServicePlan): Problem[] {
   const named = services.find(({ gpus }) => gpus !== undefined && "ids" in gpus.devices);
   if (named !== undefined) {
     const want = "left out; use count: a swarm chooses the devices";
-    const path = "model_servers.gpus.device_ids";
+    const section = engines.find(({ kind }) => kind === named.kind)?.options.deployment ?? named.name;
+    const path = `${section}.gpus.device_ids`;
     problems.push({ severity: "error", path, message: `${path} must be ${want}`, want, rule: "swarm-chooses-devices" });
   }
   for (const service of services) {

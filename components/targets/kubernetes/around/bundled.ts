@@ -67,7 +67,7 @@ function dashboardFiles({ files }: PlannedService): ServiceFile[] {
   return files.flatMap((directory) => (directory.reload?.kind === "watches" ? directory.files : []));
 }
 
-/** `dashboard-quorumkit-coordinator-tasks`; uids may have what names of objects may not. */
+/** `dashboard-quorumkit-coordinator-cluster`; uids may have what names of objects may not. */
 function keyOf({ name }: ServiceFile): string {
   return `dashboard-${name
     .replace(/\.json$/, "")

@@ -1,74 +1,14 @@
-/** The containers of a node's pod: the node, and the model server beside a member. Pure. */
+/** The node's container in its pod. Pure. */
 import type { types } from "@pulumi/kubernetes";
-import { type ClusterSpec, hasModelServers, leastStopSeconds } from "@quorumkit/schema";
+import { type ClusterSpec, leastStopSeconds } from "@quorumkit/schema";
 import { isClustered } from "../../../plan/clustered.ts";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
-import { modelsDirectory, modelServerEnvironment } from "../../../plan/model-servers.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
+import { planVolumes } from "../../../plan/sidecar.ts";
 import { directories } from "../place.ts";
-import { containerSecurity, portName, quantityOf, secondsOf, unexpanded } from "../common.ts";
+import { containerSecurity, portName, quantityOf, secondsOf } from "../common.ts";
 import { admissionFile, configFile } from "./config.ts";
 import { backupsVolume, dataVolume, hasBackupsVolume, type Mounted, mountsOf } from "./pod.ts";
-
-/** Name of the container of the model server. */
-export const modelServerContainerName = "ollama";
-
-/** Name of the volume claim with its models. */
-export const modelsVolume = "models";
-
-const temporaryVolume = "ollama-tmp";
-const startupPeriodSeconds = 5;
-
-/** Whether nodes of a role have a model server in their pods. */
-export function hasModelServer(spec: ClusterSpec, role: PlannedNode["role"]): boolean {
-  return role === "member" && hasModelServers(spec);
-}
-
-/** How node and model server see the models. */
-const modelsMount: types.input.core.v1.VolumeMount = { name: modelsVolume, mountPath: modelsDirectory };
-
-/** What it may write to beside its models: the root of its container is read-only. */
-export const modelServerTemporary: types.input.core.v1.Volume = {
-  name: temporaryVolume,
-  emptyDir: { sizeLimit: "1Gi" },
-};
-
-/** The container. It listens on the loopback address of the pod, so that probes have to ask inside of it. */
-export function modelServerContainer(spec: ClusterSpec): types.input.core.v1.Container {
-  const { modelServers, inference, target } = spec;
-  const { image, requests, limits, gpus } = modelServers;
-  const exec = { command: ["ollama", "list"] };
-  const start = secondsOf(inference.modelServer.startTimeout);
-  return {
-    name: modelServerContainerName,
-    image,
-    imagePullPolicy: target.kubernetes.imagePullPolicy,
-    args: ["serve"],
-    env: Object.entries(modelServerEnvironment(spec, "127.0.0.1")).map(([name, value]) => ({
-      name,
-      value: unexpanded(value),
-    })),
-    startupProbe: {
-      exec,
-      periodSeconds: startupPeriodSeconds,
-      timeoutSeconds: 5,
-      failureThreshold: Math.ceil(start / startupPeriodSeconds),
-    },
-    // No readiness: without its model server a node serves those of others.
-    livenessProbe: { exec, periodSeconds: 30, timeoutSeconds: 10, failureThreshold: 3 },
-    resources: {
-      requests: { cpu: requests.cpu, memory: quantityOf(requests.memory) },
-      limits: {
-        cpu: limits.cpu,
-        memory: quantityOf(limits.memory),
-        ...(gpus.count === 0 ? {} : { [gpus.resource]: String(gpus.count) }),
-      },
-    },
-    securityContext: containerSecurity,
-    terminationMessagePolicy: "FallbackToLogsOnError",
-    volumeMounts: [{ name: temporaryVolume, mountPath: "/tmp" }, modelsMount],
-  };
-}
 
 /** Name of the node's container. */
 export const containerName = "node";
@@ -116,7 +56,7 @@ export function nodeContainer(
       ...(node.role === "member" && hasBackupsVolume(spec)
         ? [{ name: backupsVolume, mountPath: directories.backups }]
         : []),
-      ...(hasModelServer(spec, node.role) ? [modelsMount] : []),
+      ...planVolumes(spec, node.role).map(({ name, path }) => ({ name, mountPath: path })),
     ],
   };
 }

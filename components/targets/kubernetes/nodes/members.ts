@@ -3,9 +3,9 @@ import type { types } from "@pulumi/kubernetes";
 import { isIssued, quorumOf } from "../../../plan/clustered.ts";
 import { headlessName, objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import type { Endpoint } from "../../../plan/endpoints.ts";
+import { planVolumes } from "../../../plan/sidecar.ts";
 import { claimSpec, makeObject, nodesOf, portName } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { hasModelServer, modelsVolume } from "./container.ts";
 import { backupsVolume, dataVolume, hasBackupsVolume, nodeSelector, podTemplate } from "./pod.ts";
 import { ownVoters } from "./voters.ts";
 
@@ -25,10 +25,7 @@ export function planMembers(layout: Layout): PlannedObject[] {
   const name = objectName(spec);
   const selector = { matchLabels: selectorLabels(spec, "node") };
   const backupsClaim = objectName(spec, "backups");
-  const claims = [
-    { name: dataVolume, size: spec.resources.requests.storage },
-    ...(hasModelServer(spec, "member") ? [{ name: modelsVolume, size: spec.modelServers.requests.storage }] : []),
-  ];
+  const claims = [{ name: dataVolume, size: spec.resources.requests.storage }, ...planVolumes(spec)];
   return [
     makeObject(
       layout,

@@ -4,11 +4,12 @@ import { clusterSpecSchema, formatDuration, parseDuration, rangeOf } from "@quor
 import { isIssued } from "../../../plan/clustered.ts";
 import { labelsOf, namespaceOf, objectName } from "../../../plan/kubernetes-names.ts";
 import { nodeIdOf } from "../../../plan/plan.ts";
+import { findSidecar } from "../../../plan/sidecar.ts";
 import { makeObject, nodesOf, quantityOf } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { namesOfNode } from "../place.ts";
 import { mountedNames } from "./config.ts";
-import { containerName, hasModelServer, modelServerContainerName } from "./container.ts";
+import { containerName } from "./container.ts";
 
 /** The namespace, where the kit makes it. It outlives its cluster as long as the volumes in it do. */
 export function planNamespace({ spec }: Layout): PlannedObject[] {
@@ -87,6 +88,7 @@ export function planVertical(layout: Layout): PlannedObject[] {
   const { mode, cpu, memory } = spec.autoscaling.vertical;
   if (mode === "off") return [];
   const name = objectName(spec);
+  const sidecar = findSidecar(spec);
   return [
     makeObject(
       layout,
@@ -105,8 +107,8 @@ export function planVertical(layout: Layout): PlannedObject[] {
                 minAllowed: { cpu: cpu.min, memory: quantityOf(memory.min) },
                 maxAllowed: { cpu: cpu.max, memory: quantityOf(memory.max) },
               },
-              // What a model takes is known, and asking for less would have it killed.
-              ...(hasModelServer(spec, "member") ? [{ containerName: modelServerContainerName, mode: "Off" }] : []),
+              // The engine's memory use comes in bursts, and a lower request would get it killed.
+              ...(sidecar === undefined ? [] : [{ containerName: sidecar.engine.name, mode: "Off" }]),
             ],
           },
         },

@@ -9,8 +9,9 @@ import type { Layout } from "../object.ts";
 import { directories } from "../place.ts";
 import { componentOf, confinedPod, fileMode, podLabels, pullSecrets, secondsOf } from "../common.ts";
 import { configFile, mountedNames, ownJoinToken } from "./config.ts";
-import { hasModelServer, modelServerContainer, modelServerTemporary, nodeContainer } from "./container.ts";
+import { nodeContainer } from "./container.ts";
 import { accountName } from "./objects.ts";
+import { planSidecarContainer } from "./sidecar.ts";
 import { hostsFile, ownVoters } from "./voters.ts";
 
 /** Name of the volume at the data directory: a claim's for members. */
@@ -113,8 +114,8 @@ export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: read
   const { scheduling, stopTimeout } = spec.target.kubernetes;
   const mounted = volumesOf(layout);
   const { nodeSelector: machines, tolerations, priorityClass } = scheduling;
-  const withModelServer = hasModelServer(spec, node.role);
-  const { runtimeClass } = spec.modelServers.gpus;
+  const sidecar = planSidecarContainer(spec, node);
+  const { runtimeClassName } = sidecar;
   return {
     metadata: {
       labels: { ...podLabels(spec, componentOf[node.role]), ...nodeLabel },
@@ -131,16 +132,9 @@ export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: read
       ...(Object.keys(machines).length === 0 ? {} : { nodeSelector: machines }),
       ...(tolerations.length === 0 ? {} : { tolerations: tolerations.map(tolerationOf) }),
       ...(priorityClass === undefined ? {} : { priorityClassName: priorityClass }),
-      ...(withModelServer && runtimeClass !== undefined ? { runtimeClassName: runtimeClass } : {}),
-      containers: [
-        withOwnName(layout, nodeContainer(spec, node, mounted)),
-        ...(withModelServer ? [modelServerContainer(spec)] : []),
-      ],
-      volumes: [
-        ...mounted.map(({ volume }) => volume),
-        ...(withModelServer ? [modelServerTemporary] : []),
-        ...dataVolumes,
-      ],
+      ...(runtimeClassName === undefined ? {} : { runtimeClassName }),
+      containers: [withOwnName(layout, nodeContainer(spec, node, mounted)), ...sidecar.containers],
+      volumes: [...mounted.map(({ volume }) => volume), ...sidecar.volumes, ...dataVolumes],
     },
   } satisfies types.input.core.v1.PodTemplateSpec;
 }

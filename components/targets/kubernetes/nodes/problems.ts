@@ -1,7 +1,7 @@
 /** What a spec asks for that Kubernetes, or a node on it, would refuse. Found before anything is made. Pure. */
 import { clusterSpecSchema, listPaths, show, toWire, type ClusterSpec, type Problem } from "@quorumkit/schema";
 import { clusterProblems, mostGateways, quorumOf, userFiles } from "../../../plan/clustered.ts";
-import { modelServerProblems } from "../../../plan/model-servers.ts";
+import { sidecarProblems } from "../../../plan/sidecar-problems.ts";
 import { planCluster } from "../../../plan/plan.ts";
 import { backsUpToFolder } from "../../../plan/backups.ts";
 import { isIn } from "../../../plan/paths.ts";
@@ -15,7 +15,7 @@ import { hasBackupsVolume } from "./pod.ts";
 export function nodeProblems(spec: ClusterSpec): Problem[] {
   return [
     ...clusterProblems(spec).filter(({ path }) => path === "consensus.mode"),
-    ...modelServerProblems(spec),
+    ...sidecarProblems(spec),
     ...nameProblems(spec),
     ...machineProblems(spec),
     ...mountProblems(spec),

@@ -1,0 +1,93 @@
+/** Rejects a spec whose target cannot deploy the workload's engine or volumes. Pure. */
+import {
+  type ClusterSpec,
+  coresOf,
+  type Engine,
+  engineProblem,
+  engineTitle,
+  getWorkload,
+  parseSize,
+  type Problem,
+  snakeCase,
+} from "@quorumkit/schema";
+import { nodeIdOf } from "./plan.ts";
+import { findSidecar, planVolumes, type Sidecar, sidecarName } from "./sidecar.ts";
+
+export function sidecarProblems(spec: ClusterSpec): Problem[] {
+  const { engine } = getWorkload(spec.system);
+  const sidecar = findSidecar(spec);
+  return [
+    ...(engine === undefined ? [] : placementProblems(spec, engine)),
+    ...(sidecar?.engine.validate?.(spec) ?? []),
+    ...(sidecar === undefined ? [] : containerProblems(spec, sidecar)),
+    ...retentionProblems(spec, engine ?? { kind: "volume" }),
+  ];
+}
+
+function placementProblems(spec: ClusterSpec, engine: Engine): Problem[] {
+  const { kind, singleNode } = spec.target;
+  const { options } = engine;
+  const title = engineTitle(engine);
+  const runOn = kind === "single-node" ? singleNode.runOn : undefined;
+  const problems: Problem[] = [];
+  if (runOn !== undefined && runOn !== "process" && findSidecar(spec) !== undefined) {
+    const want = `external, with the ${title} in ${options.url}, or target.single_node.run_on: process`;
+    const reason = `beside a ${runOn} no ${title} is made`;
+    problems.push(engineProblem(engine, `${options.deployment}.placement`, "beside", want, reason));
+  }
+  if ((kind === "compose" || kind === "kubernetes" || runOn === "container") && engine.settings(spec).managed) {
+    const [want, reason] = ["false where nodes are containers", `the node's image has no ${title}`];
+    problems.push(engineProblem(engine, `${options.settings}.managed`, true, want, reason));
+  }
+  return problems;
+}
+
+function containerProblems({ name, members, target }: ClusterSpec, sidecar: Sidecar): Problem[] {
+  if (target.kind !== "compose" && target.kind !== "kubernetes") return [];
+  const { engine, requests, limits, gpus } = sidecar;
+  const problems: Problem[] = [];
+  const reject = (option: string, got: unknown, want: string, reason?: string): void => {
+    problems.push(engineProblem(engine, `${engine.options.deployment}.${option}`, got, want, reason));
+  };
+  if (coresOf(requests.cpu) > coresOf(limits.cpu)) {
+    reject("requests.cpu", requests.cpu, `at most the ${limits.cpu} of its limit`);
+  }
+  if (parseSize(requests.memory) > parseSize(limits.memory)) {
+    reject("requests.memory", requests.memory, `at most the ${limits.memory} of its limit`);
+  }
+  if (gpus !== undefined && gpus.deviceIds.length > 0) {
+    if (gpus.count > 0) {
+      reject("gpus.count", gpus.count, "left out beside device_ids", "it names the devices, so count is theirs");
+    }
+    if (target.kind === "kubernetes") {
+      reject("gpus.device_ids", gpus.deviceIds, "left out; use count", "Kubernetes chooses the devices");
+    }
+  }
+  const excess = sidecarName(engine, nodeIdOf(name, "member", members)).length - 63;
+  if (target.kind === "compose" && excess > 0) {
+    const reason = `${engineTitle(engine)}s are named after their nodes, in at most 63 characters`;
+    problems.push(engineProblem(engine, "name", name, `at most ${name.length - excess} characters`, reason));
+  }
+  return problems;
+}
+
+/** Only Compose can keep or delete a volume independently of the member's data. */
+function retentionProblems(spec: ClusterSpec, owner: { kind: string }): Problem[] {
+  const { target } = spec;
+  if (target.kind === "compose") return [];
+  const section = ({ kubernetes: "kubernetes", "local-cluster": "localCluster", "single-node": "singleNode" } as const)[
+    target.kind
+  ];
+  const { keepData } = target[section];
+  const want = `${keepData}, as target.${snakeCase(section)}.keep_data is`;
+  return planVolumes(spec)
+    .filter(({ keep }) => keep !== keepData)
+    .map(({ name, options, keep }) => {
+      const reasons = {
+        kubernetes: "Kubernetes keeps or deletes all volumes of a StatefulSet together",
+        localCluster: `the ${name} lie in the data directories`,
+        singleNode: `the ${name} lie in the data directory`,
+      };
+      return engineProblem(owner, options.keep, keep, want, reasons[section]);
+    });
+}
