@@ -4,8 +4,8 @@ import { afterEach, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
 import { inputsOf, labelsOf } from "../../resources/docker/testing/fixtures.ts";
-import type { ComposeClusterArgs } from "./spec.ts";
-import { ComposeCluster } from "./compose-cluster.ts";
+import type { ComposeClusterArgs } from "../../targets/compose/spec.ts";
+import { ComposeCluster } from "../../targets/compose/compose-cluster.ts";
 
 let resources: Registered[];
 

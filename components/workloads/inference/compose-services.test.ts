@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { PlannedService } from "../../plan/service.ts";
-import { decide } from "./compose-cluster.ts";
-import { planCompose } from "./spec.ts";
+import { decide } from "../../targets/compose/compose-cluster.ts";
+import { planCompose } from "../../targets/compose/spec.ts";
 
 const smallest = { name: "models", system: "ollamamax", members: 3, target: { kind: "compose" } };
 

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { planCompose } from "../spec.ts";
-import type { ServicePlan } from "../../../plan/service.ts";
-import { composeFile, labelCommands, swarmProblems, swarmStack, updateCommands } from "./index.ts";
-import type { WrittenFiles } from "./written-files.ts";
+import { planCompose } from "../../targets/compose/spec.ts";
+import type { ServicePlan } from "../../plan/service.ts";
+import { composeFile, labelCommands, swarmProblems, swarmStack, updateCommands } from "../../targets/compose/file/index.ts";
+import type { WrittenFiles } from "../../targets/compose/file/written-files.ts";
 
 interface Parsed {
   services: Record<

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { ClusterSpec } from "@quorumkit/schema";
-import { planNodes } from "./index.ts";
-import { layoutOf, specAt, specOf } from "./testing/layouts.ts";
+import { planNodes } from "../../targets/kubernetes/nodes/index.ts";
+import { layoutOf, specAt, specOf } from "../../targets/kubernetes/nodes/testing/layouts.ts";
 
 interface Template {
   spec: Record<string, unknown> & {
