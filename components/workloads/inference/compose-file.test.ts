@@ -4,7 +4,13 @@ import { test } from "node:test";
 import { parse } from "yaml";
 import { planCompose } from "../../targets/compose/spec.ts";
 import type { ServicePlan } from "../../plan/service.ts";
-import { composeFile, labelCommands, swarmProblems, swarmStack, updateCommands } from "../../targets/compose/file/index.ts";
+import {
+  composeFile,
+  labelCommands,
+  swarmProblems,
+  swarmStack,
+  updateCommands,
+} from "../../targets/compose/file/index.ts";
 import type { WrittenFiles } from "../../targets/compose/file/written-files.ts";
 
 interface Parsed {
