@@ -1,10 +1,11 @@
 /** Everything that a stack needs of this machine, one finding after the other. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { type Engine, engineVariable } from "@quorumkit/schema";
 import { engine, type ExistingContainer } from "@quorumkit/components/internal/provider/docker/engine.ts";
 import { connectKubernetes } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";
 import type { TargetPlan } from "../stack.ts";
-import { Problem } from "@quorumkit/toolchain/installer/scripts.ts";
+import { engineTools, Problem } from "@quorumkit/toolchain/installer/scripts.ts";
 import { loadScript } from "../toolchain.ts";
 import {
   type Finding,
@@ -87,8 +88,8 @@ async function* examineTools(stack: Examined, env: NodeJS.ProcessEnv): AsyncGene
 }
 
 async function* examinePrograms(needs: Needs, { option }: Examined, env: NodeJS.ProcessEnv): AsyncGenerator<Finding> {
-  const { etcdTool, ollamaTool, dockerPlugin, kubernetesPlugin } = await loadScript("tools.mjs");
-  const { locateEtcd, locateOllama, locatePlugin, programsOnPath } = await loadScript("locate.mjs");
+  const { etcdTool, dockerPlugin, kubernetesPlugin } = await loadScript("tools.mjs");
+  const { locateEtcd, locatePlugin, programsOnPath } = await loadScript("locate.mjs");
   const tools = `npx quorumkit tools${option}`;
   if (needs.etcd) {
     const { minorVersion } = etcdTool;
@@ -96,10 +97,7 @@ async function* examinePrograms(needs: Needs, { option }: Examined, env: NodeJS.
       locateEtcd({ env, minorVersion, onRejected }),
     );
   }
-  if (needs.ollama) {
-    const { minimumVersion } = ollamaTool;
-    yield await examineProgram("Ollama", tools, (onRejected) => locateOllama({ env, minimumVersion, onRejected }));
-  }
+  if (needs.engine !== undefined) yield await examineEngine(needs.engine, tools, env);
   const plugins = [
     ...(needs.docker === undefined ? [] : [{ name: "Docker plugin", tool: dockerPlugin }]),
     ...(needs.kubernetes === undefined ? [] : [{ name: "Kubernetes plugin", tool: kubernetesPlugin }]),
@@ -110,6 +108,15 @@ async function* examinePrograms(needs: Needs, { option }: Examined, env: NodeJS.
   if (needs.ssh !== undefined) {
     yield judgeProgram("ssh", programsOnPath("ssh", env)[0], [], `install it; the node is on ${needs.ssh}`);
   }
+}
+
+async function examineEngine(declared: Engine, tools: string, env: NodeJS.ProcessEnv): Promise<Finding> {
+  const { locateEngine, programsOnPath } = await loadScript("locate.mjs");
+  const { name, binary, installHint } = declared;
+  const tool = engineTools.find((each) => each.name === binary);
+  if (tool !== undefined)
+    return examineProgram(tool.title, tools, (onRejected) => locateEngine(tool, { env, onRejected }));
+  return judgeProgram(name, env[engineVariable(declared)] || programsOnPath(binary, env)[0], [], installHint);
 }
 
 /** One that nodes start. */

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { readStack } from "../stack.ts";
 import { needsOf } from "./needs.ts";
 
-async function needs(options: string) {
+async function needs(options: string, system = "coordinator") {
   const { plan } = await readStack(
-    { text: `config: { "quorumkit:cluster": { name: orders, system: coordinator, ${options} } }` },
+    { text: `config: { "quorumkit:cluster": { name: orders, system: ${system}, ${options} } }` },
     "/state",
   );
   assert.ok(plan);
@@ -20,7 +20,7 @@ test("a lone node needs its ports and a disk", async () => {
   );
   assert.deepEqual(others, {
     etcd: false,
-    ollama: false,
+    engine: undefined,
     docker: undefined,
     kubernetes: undefined,
     ssh: undefined,
@@ -34,6 +34,13 @@ test("several nodes of one machine need etcd", async () => {
   const { etcd, dataDirectories } = await needs("members: 3, target: { kind: local-cluster }");
   assert.equal(etcd, true);
   assert.equal(dataDirectories.length, 3);
+});
+
+test("nodes need their workload's engine only if they run it on this host", async () => {
+  const engineOn = async (kind: string) =>
+    (await needs(`model_servers: { placement: beside }, target: { kind: ${kind} }`, "ollamamax")).engine?.name;
+  assert.equal(await engineOn("single-node"), "ollama");
+  assert.equal(await engineOn("compose"), undefined);
 });
 
 test("containers need Docker, and what is elsewhere nothing of this machine", async () => {

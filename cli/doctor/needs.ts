@@ -1,5 +1,5 @@
 /** What a stack needs of the machine that runs Pulumi. Pure. */
-import { coresOf, parseSize } from "@quorumkit/schema";
+import { coresOf, type Engine, engines, parseSize } from "@quorumkit/schema";
 import type { TargetPlan } from "../stack.ts";
 
 /** A port that is to be free. */
@@ -12,7 +12,8 @@ export interface WantedPort {
 
 export interface Needs {
   etcd: boolean;
-  ollama: boolean;
+  /** The workload's engine, if nodes on this host run it as a child process. */
+  engine: Engine | undefined;
   /** Set where containers are made. */
   docker: { host: string; images: string[] } | undefined;
   /** Set where the cluster is on Kubernetes. */
@@ -40,7 +41,7 @@ export function needsOf(plan: TargetPlan): Needs {
   const here = processes || runOn === "container" || kind === "compose";
   return {
     etcd: processes && purposes.has("consensus-client"),
-    ollama: processes && purposes.has("model-server"),
+    engine: engines.find((engine) => processes && purposes.has(engine.kind)),
     docker:
       kind === "compose"
         ? { host: compose.dockerHost, images: [...new Set(services.map(({ image }) => image.name))] }

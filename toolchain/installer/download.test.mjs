@@ -7,7 +7,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { checksumOf, downloadRelease } from "./download.mjs";
 import { temporaryFolder } from "../testing/temporary.mjs";
-import { etcdRelease, ollamaRelease, pulumiRelease } from "./releases.mjs";
+import { etcdRelease, pulumiRelease } from "./releases.mjs";
+import { ollamaTool } from "./workloads/inference/engine.mjs";
 import {
   composeRelease,
   corednsRelease,
@@ -161,11 +162,11 @@ test("each program of Kubernetes is published by itself; all are for Linux only"
 });
 
 test("Ollama's releases are found by platform, checksums beside them", () => {
-  assert.deepEqual(ollamaRelease("0.9.6", "linux", "arm64"), {
+  assert.deepEqual(ollamaTool.release("0.9.6", "linux", "arm64"), {
     archive: "ollama-linux-arm64.tgz",
     url: "https://github.com/ollama/ollama/releases/download/v0.9.6/ollama-linux-arm64.tgz",
     checksumsUrl: "https://github.com/ollama/ollama/releases/download/v0.9.6/sha256sum.txt",
   });
-  assert.equal(ollamaRelease("0.9.6", "darwin", "x64")?.archive, "ollama-darwin.tgz");
-  assert.equal(ollamaRelease("0.9.6", "win32", "x64"), undefined);
+  assert.equal(ollamaTool.release("0.9.6", "darwin", "x64")?.archive, "ollama-darwin.tgz");
+  assert.equal(ollamaTool.release("0.9.6", "win32", "x64"), undefined);
 });

@@ -31,7 +31,7 @@ export function pinnedPath(env, folders = [], project = root) {
 /**
  * The environment of Pulumi and of everything that calls it. The project's own Node.js comes first on PATH, so that it runs
  * the program; QUORUMKIT_PULUMI names the CLI, and the wrapper in node_modules/.bin runs that one without searching again.
- * QUORUMKIT_ETCD names the etcd that nodes start.
+ * Further variables name the executables that nodes start.
  *
  * @param {import("./provide.mjs").ProvidedTools} tools @param {NodeJS.ProcessEnv} env
  * @param {string} project its directory @returns {NodeJS.ProcessEnv}
@@ -42,7 +42,11 @@ export function toolEnvironment(tools, env = process.env, project = root) {
     PATH: pinnedPath(env, tools.pluginFolders, project),
     PULUMI_SKIP_UPDATE_CHECK: env.PULUMI_SKIP_UPDATE_CHECK ?? "true",
     QUORUMKIT_PULUMI: tools.cli,
-    ...(tools.etcd === undefined ? {} : { QUORUMKIT_ETCD: tools.etcd }),
-    ...(tools.ollama === undefined ? {} : { QUORUMKIT_OLLAMA: tools.ollama }),
+    ...programVariables(tools.programs ?? []),
   };
+}
+
+/** @param {readonly import("./provide.mjs").Program[]} programs @returns {Record<string, string>} */
+export function programVariables(programs) {
+  return Object.fromEntries(programs.map(({ variable, path }) => [variable, path]));
 }

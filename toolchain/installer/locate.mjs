@@ -220,17 +220,16 @@ export function locateDockerCli({ env = process.env, minimumVersion, onRejected 
 }
 
 /**
- * An Ollama that is new enough: the one that QUORUMKIT_OLLAMA names, else one on PATH.
+ * Finds an engine that is new enough: the one that its variable names, else one on PATH.
  *
- * @param {{ env?: NodeJS.ProcessEnv, minimumVersion: string, onRejected?: (message: string) => void }} options
- * @returns {Promise<string | undefined>} the program
+ * @param {import("./tools.mjs").EngineTool} tool
+ * @param {{ env?: NodeJS.ProcessEnv, onRejected?: (message: string) => void }} options
+ * @returns {Promise<string | undefined>} the executable
  */
-export function locateOllama({ env = process.env, minimumVersion, onRejected }) {
-  const candidates = programsOnPath("ollama", env);
-  // Where nothing listens: it says its own version, not that of a server which happens to run.
-  const alone = { ...env, OLLAMA_HOST: "127.0.0.1:9" };
-  const args = ["--version"];
-  return locateByVersion({ variable: "QUORUMKIT_OLLAMA", candidates, args, env: alone, minimumVersion, onRejected });
+export function locateEngine({ name, variable, minimumVersion, versionCommand }, { env = process.env, onRejected }) {
+  const candidates = programsOnPath(name, env);
+  const { args, env: more } = versionCommand;
+  return locateByVersion({ variable, candidates, args, env: { ...env, ...more }, minimumVersion, onRejected });
 }
 
 /**

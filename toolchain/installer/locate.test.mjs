@@ -7,14 +7,15 @@ import {
   hasLanguageHost,
   locateCompose,
   locateDockerCli,
+  locateEngine,
   locateEtcd,
   locateKubernetes,
-  locateOllama,
   locatePlugin,
   locatePulumi,
   namedKubernetesFolder,
   programsOnPath,
 } from "./locate.mjs";
+import { ollamaTool } from "./workloads/inference/engine.mjs";
 import { temporaryFolder, writeFile } from "../testing/temporary.mjs";
 
 const minimumVersion = "3.200.0";
@@ -219,11 +220,11 @@ echo "Warning: client version is ${version}"
   /** @type {string[]} */
   const rejected = [];
   const onRejected = (/** @type {string} */ message) => rejected.push(message);
-  const found = await locateOllama({ env, minimumVersion: "0.9.0", onRejected });
+  const found = await locateEngine(ollamaTool, { env, onRejected });
   assert.equal(found, join(folder, "good", "ollama"));
   assert.equal(rejected.length, 1);
   await assert.rejects(
-    locateOllama({ env: { ...env, QUORUMKIT_OLLAMA: join(folder, "old", "ollama") }, minimumVersion: "0.9.0" }),
+    locateEngine(ollamaTool, { env: { ...env, QUORUMKIT_OLLAMA: join(folder, "old", "ollama") } }),
     /QUORUMKIT_OLLAMA/,
   );
 });

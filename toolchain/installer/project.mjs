@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { Problem } from "./problem.mjs";
+import { engineTools } from "./workloads/index.mjs";
 
 /** @typedef {import("./provide.mjs").Need} Need */
 
@@ -56,13 +57,13 @@ export function needsNamedIn(text) {
   const names = (/** @type {string} */ values, /** @type {string} */ classes) =>
     new RegExp(`:\\s*["']?(${values})["']?\\s*([,}].*|#.*)?$|\\b(${classes})\\b`, "m").test(text);
   return [
-    ...(names("container|compose|docker", "ComposeCluster") ? [/** @type {const} */ ("docker")] : []),
-    ...(names("kubernetes", "KubernetesCluster") ? [/** @type {const} */ ("kubernetes")] : []),
-    ...(names("local-cluster|etcd", "LocalCluster") ? [/** @type {const} */ ("etcd")] : []),
-    // Containers bring their own.
-    ...(names("beside", "modelServers") && names("local-cluster|single-node|process", "LocalCluster|SingleNode")
-      ? [/** @type {const} */ ("ollama")]
-      : []),
+    ...(names("container|compose|docker", "ComposeCluster") ? ["docker"] : []),
+    ...(names("kubernetes", "KubernetesCluster") ? ["kubernetes"] : []),
+    ...(names("local-cluster|etcd", "LocalCluster") ? ["etcd"] : []),
+    // On container targets an engine comes with its image.
+    ...(names("local-cluster|single-node|process", "LocalCluster|SingleNode") ? engineTools : [])
+      .filter(({ requestedBy }) => names(requestedBy.value, requestedBy.identifier))
+      .map(({ name }) => name),
   ];
 }
 

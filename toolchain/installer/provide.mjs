@@ -9,8 +9,8 @@ import { findGo } from "./go-build.mjs";
 import {
   executableName,
   hasLanguageHost,
+  locateEngine,
   locateEtcd,
-  locateOllama,
   locatePlugin,
   locatePulumi,
   programsOnPath,
@@ -19,15 +19,17 @@ import {
 import { Problem } from "./problem.mjs";
 import { capture } from "./process.mjs";
 import { findBuilt, provideBuilt, provideDownloaded, provideTool } from "./provide-tool.mjs";
-import { etcdRelease, ollamaRelease, pulumiRelease } from "./releases.mjs";
+import { etcdRelease, pulumiRelease } from "./releases.mjs";
 import { note, startProgress, withProgress } from "./terminal.mjs";
-import { dockerPlugin, etcdTool, kubernetesPlugin, ollamaTool, pulumiTool } from "./tools.mjs";
+import { dockerPlugin, etcdTool, kubernetesPlugin, pulumiTool } from "./tools.mjs";
+import { engineTools } from "./workloads/index.mjs";
 
 /**
- * @typedef {"docker" | "etcd" | "kubernetes" | "ollama"} Need what a stack needs beside Pulumi
- * @typedef {{ cli: string, version: string, source: string, pluginFolders: string[], etcd?: string, ollama?: string }} ProvidedTools
- *   `source` says where the CLI is from; `pluginFolders` are to be on PATH; `etcd` and `ollama` are the programs, where
- *   they were asked for
+ * @typedef {import("./tools.mjs").EngineTool} EngineTool
+ * @typedef {string} Need what a stack needs in addition to Pulumi: `docker`, `kubernetes`, `etcd` or the name of an engine
+ * @typedef {{ name: string, variable: string, path: string }} Program an executable that nodes start
+ * @typedef {{ cli: string, version: string, source: string, pluginFolders: string[], programs?: Program[] }} ProvidedTools
+ *   `source` says where the CLI is from; `pluginFolders` must be on PATH
  */
 
 /** Plugins of the CLI, by the need for them. */
@@ -46,9 +48,18 @@ export async function provideTools({ needs = [] } = {}) {
   for (const name of /** @type {const} */ (["docker", "kubernetes"])) {
     if (needs.includes(name)) tools.pluginFolders.push(...(await providePlugin(tools.cli, name)));
   }
-  if (needs.includes("etcd")) tools.etcd = await provideEtcd();
-  if (needs.includes("ollama")) tools.ollama = await provideOllama();
-  return tools;
+  return { ...tools, programs: await providePrograms(needs) };
+}
+
+/** Provides those of the needs that nodes start. @param {readonly Need[]} needs @returns {Promise<Program[]>} */
+export async function providePrograms(needs) {
+  const programs = needs.includes("etcd")
+    ? [{ name: "etcd", variable: "QUORUMKIT_ETCD", path: await provideEtcd() }]
+    : [];
+  for (const tool of engineTools.filter(({ name }) => needs.includes(name))) {
+    programs.push({ name: tool.name, variable: tool.variable, path: await provideEngine(tool) });
+  }
+  return programs;
 }
 
 /** @param {string[]} rejected gets what isn't used, and why @returns {Promise<ProvidedTools>} */
@@ -127,27 +138,22 @@ export async function provideEtcd(wanted = {}) {
   return join(await provideTool(etcdTool, release, rejected), executableName("etcd"));
 }
 
-/**
- * Ollama is built, or downloaded where there is no Go: the release is over a gigabyte, most of it for graphics cards.
- *
- * @returns {Promise<string>} the program
- */
-export async function provideOllama() {
+/** Finds, builds or downloads an engine. @param {EngineTool} tool @returns {Promise<string>} the executable */
+export async function provideEngine(tool) {
   /** @type {string[]} */
   const rejected = [];
-  const { minimumVersion, version } = ollamaTool;
-  const found = await locateOllama({ minimumVersion, onRejected: (message) => rejected.push(message) });
+  const found = await locateEngine(tool, { onRejected: (message) => rejected.push(message) });
   if (found) return found;
-  const inFolder = (/** @type {string} */ folder) => join(folder, executableName("ollama"));
-  const built = await findBuilt(ollamaTool);
+  const inFolder = (/** @type {string} */ folder) => join(folder, executableName(tool.name));
+  const built = await findBuilt(tool);
   if (built) return inFolder(built);
-  if (!(await findGo()).version) {
-    const release = ollamaRelease(version, process.platform, process.arch);
-    return inFolder(await provideTool(ollamaTool, release, rejected));
+  if (!tool.preferBuild || !(await findGo()).version) {
+    return inFolder(await provideTool(tool, tool.release(tool.version, process.platform, process.arch), rejected));
   }
-  const compilers = ["gcc", "g++"].filter((name) => programsOnPath(name).length === 0);
-  if (compilers.length > 0) await ensureDebianPackages(compilers);
-  return inFolder(await provideBuilt(ollamaTool, rejected));
+  const compilers = tool.builds.some(({ cgo }) => cgo) ? ["gcc", "g++"] : [];
+  const missing = compilers.filter((name) => programsOnPath(name).length === 0);
+  if (missing.length > 0) await ensureDebianPackages(missing);
+  return inFolder(await provideBuilt(tool, rejected));
 }
 
 /**

@@ -33,16 +33,6 @@ export const etcdRelease = (version, platform, architecture) => {
   return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/SHA256SUMS` };
 };
 
-// Its libraries for graphics cards aren't kept, only the program.
-/** @type {Finder} */
-export const ollamaRelease = (version, platform, architecture) => {
-  const processor = linuxProcessor(platform, architecture);
-  const archive = platform === "darwin" ? "ollama-darwin.tgz" : processor && `ollama-linux-${processor}.tgz`;
-  if (archive === undefined) return undefined;
-  const base = `https://github.com/ollama/ollama/releases/download/v${version}`;
-  return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/sha256sum.txt` };
-};
-
 /** @param {string} platform @param {string} architecture @returns {"amd64" | "arm64" | undefined} as Go names it */
 export function linuxProcessor(platform, architecture) {
   const processors = /** @type {const} */ ({ x64: "amd64", arm64: "arm64" });

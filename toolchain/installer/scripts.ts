@@ -19,13 +19,15 @@ export interface Scripts {
   "stack.mjs": typeof import("./stack.mjs");
   "terminal.mjs": typeof import("./terminal.mjs");
   "tools.mjs": typeof import("./tools.mjs");
+  "workloads/index.mjs": typeof import("./workloads/index.mjs");
 }
 
 /** The folder `toolchain`, in a checkout or in the package. It is searched for because this module may run from a bundle. */
 export const toolchainDirectory = findToolchain(import.meta.dirname);
 
 export const { contentKey } = await load("cache.mjs");
-export const { provideEtcd, provideNode, provideOllama } = await load("provide.mjs");
+export const { provideEngine, provideEtcd, provideNode } = await load("provide.mjs");
+export const { engineTools } = await load("workloads/index.mjs");
 export const { Problem, runMain } = await load("problem.mjs");
 export const { capture } = await load("process.mjs");
 export const { sendProgressTo, withProgress } = await load("terminal.mjs");

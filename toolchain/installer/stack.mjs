@@ -12,7 +12,7 @@ import { programsOnPath } from "./locate.mjs";
 import { Problem } from "./problem.mjs";
 import { capture, runInForeground } from "./process.mjs";
 import { checkStackFile, stackNeeds } from "./project.mjs";
-import { installPlugin, provideTools } from "./provide.mjs";
+import { installPlugin, providePrograms, provideTools } from "./provide.mjs";
 import { formatDuration, note, style } from "./terminal.mjs";
 
 /**
@@ -178,21 +178,19 @@ export function keysAmong({ deployment }) {
 }
 
 /**
- * Gets Pulumi and, where the stack needs them, its plugins, etcd and Ollama, so that any Pulumi brings it up.
+ * Gets Pulumi and, where the stack needs them, its plugins, etcd and its engine, so that any Pulumi brings it up.
  *
  * @param {Chosen} request @returns {Promise<string>} what to print: where each is, and what is left to do
  */
 export async function installTools({ project, stack }) {
   checkStackFile(stack, project);
   const needs = stackNeeds(stack, project);
-  const programs = needs.filter((need) => need === "etcd" || need === "ollama");
-  const { cli, version, pluginFolders, etcd, ollama } = await provideTools({ needs: programs });
+  const { cli, version, pluginFolders } = await provideTools();
   const lines = [[`Pulumi ${version.replace(/^v/, "")}`, cli]];
   for (const need of needs) {
     if (need === "docker" || need === "kubernetes") lines.push([`plugin ${need}`, await installPlugin(cli, need)]);
   }
-  if (etcd) lines.push(["etcd", etcd]);
-  if (ollama) lines.push(["ollama", ollama]);
+  for (const { name, path } of await providePrograms(needs)) lines.push([name, path]);
   const missing = [...(programsOnPath("pulumi").includes(cli) ? [] : [dirname(cli)]), ...pluginFolders];
   const exports = [
     ...(missing.length === 0 ? [] : [`PATH="${missing.join(":")}:$PATH"`]),

@@ -93,26 +93,18 @@ export const etcdTool = {
 };
 
 /**
- * The model server of the system ollamamax. Built here it works on the processor alone; a graphics card needs the
- * official release.
+ * How to get the executable of a workload's engine.
  *
- * @type {Tool & { minimumVersion: string }}
+ * @typedef {object} EngineDetails
+ * @property {string} title its display name
+ * @property {string} variable the environment variable with its path, as the node reads it
+ * @property {string} minimumVersion
+ * @property {{ args: string[], env?: Record<string, string> }} versionCommand
+ * @property {{ value: string, identifier: string }} requestedBy what a stack file or program contains if nodes run it
+ * @property {import("./releases.mjs").Finder} release
+ * @property {boolean} [preferBuild] build it if Go is installed, instead of downloading the release
+ * @typedef {Tool & EngineDetails} EngineTool `name` is that of the executable
  */
-export const ollamaTool = {
-  name: "ollama",
-  version: "0.9.6",
-  minimumVersion: "0.9.0",
-  builds: [
-    {
-      binary: "ollama",
-      folder: "ollama",
-      package: "github.com/ollama/ollama",
-      ldflags: "-X github.com/ollama/ollama/version.Version=0.9.6",
-      cgo: true,
-    },
-  ],
-  install: "https://ollama.com/download, or your package manager",
-};
 
 /** The oldest Go that builds the modules under `go/` (their `go` directive). */
 export const minimumGoVersion = "1.26.0";

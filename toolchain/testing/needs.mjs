@@ -1,15 +1,15 @@
 /** What phases of the tests need beside Debian's packages, and how it gets into the environment of their tests. */
 import { join } from "node:path";
 import process from "node:process";
-import { pinnedPath, toolEnvironment } from "../installer/environment.mjs";
+import { pinnedPath, programVariables, toolEnvironment } from "../installer/environment.mjs";
 import { executableName, locateCompose, locateDockerCli } from "../installer/locate.mjs";
 import { provideBuilt, provideTool } from "../installer/provide-tool.mjs";
-import { provideEtcd, provideOllama, provideTools } from "../installer/provide.mjs";
+import { providePrograms, provideTools } from "../installer/provide.mjs";
 import { composeRelease } from "./releases.mjs";
 import { actionlintTool, checkerTool, composeTool, dockerCliTool, versitygwTool } from "./tools.mjs";
 import { provideKubeconform, provideKubernetes } from "./kubernetes.mjs";
 
-/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "ollama" | "versitygw" | "actionlint"} Need */
+/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "actionlint" | (string & {})} Need a tool, or the name of an engine */
 
 /**
  * Finds, downloads or builds what these needs are.
@@ -18,13 +18,12 @@ import { provideKubeconform, provideKubernetes } from "./kubernetes.mjs";
  */
 export async function provideNeeds(needs) {
   const programs = {
-    ...(needs.includes("etcd") ? { QUORUMKIT_ETCD: await provideEtcd() } : {}),
+    ...programVariables(await providePrograms(needs)),
     ...(needs.includes("checker") ? { QUORUMKIT_LINEARIZABILITY_CHECKER: await provideChecker() } : {}),
     ...(needs.includes("compose")
       ? { QUORUMKIT_DOCKER_COMPOSE: await provideCompose(), QUORUMKIT_DOCKER_CLI: await provideDockerCli() }
       : {}),
     ...(needs.includes("actionlint") ? { QUORUMKIT_ACTIONLINT: await provideActionlint() } : {}),
-    ...(needs.includes("ollama") ? { QUORUMKIT_OLLAMA: await provideOllama() } : {}),
     ...(needs.includes("versitygw") ? { QUORUMKIT_VERSITYGW: await provideVersitygw() } : {}),
   };
   const plain = { ...process.env, ...programs };

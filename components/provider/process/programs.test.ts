@@ -16,7 +16,7 @@ const providers = {
     asked.push(before);
     return Promise.resolve("/cache/etcd");
   },
-  ollama: () => Promise.resolve("/cache/ollama"),
+  engine: (binary: string) => Promise.resolve(`/cache/${binary}`),
 };
 
 beforeEach(() => {
@@ -65,6 +65,7 @@ test("an etcd that the config or the environment names is left to the node", asy
 test("a model server that the node manages is got, too", async () => {
   const node = config("models", { system: "ollamamax", inference: { model_server: { managed: true } } });
   assert.deepEqual(await providePrograms(context, [node], providers, {}), { QUORUMKIT_OLLAMA: "/cache/ollama" });
+  assert.deepEqual(await providePrograms(context, [node], { ...providers, engine: () => undefined }, {}), {});
 });
 
 test("one node after the other; a failure says what to do, and the next one tries again", async () => {

@@ -1,10 +1,11 @@
-/** Gets the programs that a node starts itself, etcd and Ollama, where neither its config nor the machine has them. */
+/** Gets the programs that a node starts itself, etcd and its workload's engine, if neither its config nor the machine has them. */
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join, resolve } from "node:path";
-import type { NodeConfig } from "@quorumkit/schema";
+import { engineVariable, type NodeConfig } from "@quorumkit/schema";
 import { listEndpoints } from "../../plan/endpoints.ts";
+import { findManagedEngine } from "../../plan/sidecar.ts";
 import type { Context } from "../core/handler.ts";
 import { readIfThere } from "../core/files.ts";
 
@@ -14,7 +15,8 @@ type Scripts = typeof import("@quorumkit/toolchain/installer/scripts.ts");
 /** The ways to get them. A test puts others in their place. */
 interface Providers {
   etcd: Scripts["provideEtcd"];
-  ollama: Scripts["provideOllama"];
+  /** Undefined if the toolchain cannot provide it. The node then searches the PATH. */
+  engine: (binary: string) => Promise<string> | undefined;
 }
 
 /** Says which etcd the data was last used with. */
@@ -36,9 +38,15 @@ export function providePrograms(
   const result = turn.then(async () => {
     context.signal.throwIfAborted();
     if (configs.length === 0) return {};
-    const { explain, provideEtcd, provideOllama, sendProgressTo } =
+    const { engineTools, explain, provideEngine, provideEtcd, sendProgressTo } =
       await import("@quorumkit/toolchain/installer/scripts.ts");
-    const ways = providers ?? { etcd: provideEtcd, ollama: provideOllama };
+    const ways: Providers = providers ?? {
+      etcd: provideEtcd,
+      engine: (binary) => {
+        const tool = engineTools.find(({ name }) => name === binary);
+        return tool && provideEngine(tool);
+      },
+    };
     sendProgressTo({ write: (text) => void context.log("info", text.trim()), interval: 60_000 });
     const found: Record<string, string> = {};
     try {
@@ -59,14 +67,15 @@ async function provide(
 ): Promise<Record<string, string>> {
   const needs = new Set(listEndpoints(config).map(({ purpose }) => purpose));
   const { binary } = config.consensus;
-  const { binary: modelServer } = config.inference.modelServer;
   const programs: Record<string, string> = {};
   // What is named is the node's to judge: it says what is wrong with it.
   if (needs.has("consensus-client") && !binary && !env["QUORUMKIT_ETCD"]) {
     programs["QUORUMKIT_ETCD"] = await etcdFor(config.storage.dataDir, providers);
   }
-  if (needs.has("model-server") && !modelServer && !env["QUORUMKIT_OLLAMA"]) {
-    programs["QUORUMKIT_OLLAMA"] = await providers.ollama();
+  const engine = findManagedEngine(config);
+  if (engine !== undefined && !engine.settings(config).binary && !env[engineVariable(engine)]) {
+    const path = await providers.engine(engine.binary);
+    if (path !== undefined) programs[engineVariable(engine)] = path;
   }
   return programs;
 }

@@ -19,7 +19,7 @@ async function buildKit(): Promise<void> {
   await buildLibraries();
   const [{ inputs }] = await Promise.all([bundleRuntime(join(kit, "runtime")), buildPrograms()]);
   // Programs of the package use the scripts that get tools as they are.
-  copyToKit(["toolchain/installer/*.mjs", "toolchain/installer/go/**/*.*"]);
+  copyToKit(["toolchain/installer/*.mjs", "toolchain/installer/{go,workloads}/**/*.*"]);
   writeImageParts(join(kit, "toolchain", "image"), inputs);
   writeFormerNames();
 }
