@@ -50,8 +50,10 @@ before(async () => {
   }
   for (const name of ["node_modules", "schema", "package.json"]) symlinkSync(join(root, name), join(checkout, name));
   writeFiles(addon, {
-    "package.json": '{ "name": "answer", "version": "1.0.0", "main": "lib/index.js" }',
-    "lib/index.js": "module.exports = require(`${__dirname}/../prebuilds/${process.platform}-${process.arch}/a.node`);",
+    "package.json": '{ "name": "answer", "version": "1.0.0", "main": "lib/index.mjs" }',
+    // Like usearch: an ES module that passes its `__dirname` to a CommonJS loader.
+    "lib/index.mjs": 'import load from "./load.cjs"; export default load(`${__dirname}/..`);',
+    "lib/load.cjs": "module.exports = (top) => require(`${top}/prebuilds/${process.platform}-${process.arch}/a.node`);",
     "a.c": addonSource,
     LICENSE: "MIT",
     "build/Release/a.node": "compiled on the build host",
@@ -83,7 +85,7 @@ test("the bundle loads the addon, and contains only its prebuilt binaries and it
 });
 
 test("the addon is among the inputs from which the SBOM is generated", () => {
-  assert.ok(bundle.inputs.includes("node-runtime/node_modules/answer/lib/index.js"));
+  assert.ok(bundle.inputs.includes("node-runtime/node_modules/answer/lib/index.mjs"));
 });
 
 test("on an unsupported platform the error lists the supported ones", async () => {

@@ -44,7 +44,7 @@ export function copyNativeAddons(addons: readonly NativeAddon[], bundleDirectory
   }
 }
 
-/** Prepends the platform check and the new `__dirname` to each module of an addon. Requires `placesPreamble`. */
+/** Adds the platform check to each module of an addon, and replaces its `__dirname`. Requires `placesPreamble`. */
 export function relocateNativeAddons(addons: readonly NativeAddon[]): Plugin {
   return {
     name: "relocate-native-addons",
@@ -53,8 +53,8 @@ export function relocateNativeAddons(addons: readonly NativeAddon[]): Plugin {
         const addon = addons.find(({ directory }) => path.startsWith(directory + sep));
         if (addon === undefined) return undefined;
         const folder = posix.join("addons", addon.name, relative(addon.directory, dirname(path)).replaceAll(sep, "/"));
-        const location = `var __dirname = bundlePathOf(new URL(${JSON.stringify(folder)}, bundleRoot));`;
-        return { contents: `${platformCheck(addon)} ${location} ${readFileSync(path, "utf8")}` };
+        const location = `bundlePathOf(new URL(${JSON.stringify(folder)}, bundleRoot))`;
+        return { contents: platformCheck(addon) + readFileSync(path, "utf8").replaceAll(/\b__dirname\b/g, location) };
       });
     },
   };

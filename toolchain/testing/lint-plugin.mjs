@@ -7,7 +7,7 @@ import { dirname, join, relative } from "node:path";
 const layers = {
   components: ["plan", "resources", "services", "provider", "targets"],
   "node-runtime": [
-    ...["common", "process", "storage", "config", "tls", "metrics", "store", "etcd", "http", "load", "cluster", "p2p"],
+    ...["common", "process", "config", "tls", "metrics", "store", "storage", "etcd", "http", "load", "cluster", "p2p"],
     ...["workloads", "backup", "regions", "fault-tolerance", "recovery", "api", "node", "balancer", "cli"],
   ],
   toolchain: ["installer", "image", "release", "testing", "bin"],
