@@ -102,3 +102,13 @@ test("weights of the roles", () => {
   const spec = specOf({ member_weight: 3, gateway_weight: 7 });
   assert.deepEqual([weightOf(spec, "member"), weightOf(spec, "gateway")], [3, 7]);
 });
+
+test("every route has exactly one location, including the route classes of workloads", () => {
+  for (const system of systemNames) {
+    const text = nginxConfig(specOf({}, { system }), nodes);
+    const routeMap = /\$request_route \{\n([^]*?)\n +\}/.exec(text)?.[1] ?? "";
+    const routes = new Set([...routeMap.matchAll(/(\S+);$/gm)].map(([, name]) => name));
+    assert.ok(routes.has("write"), system);
+    for (const name of routes) assert.equal(text.split(`location @${name} {`).length - 1, 1, `${system}: ${name}`);
+  }
+});

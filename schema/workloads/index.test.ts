@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { clusterSpecSchema } from "../cluster-spec.ts";
+import { schemaAt, unwrap } from "../kit/walk.ts";
+import { workloads } from "./index.ts";
+
+test("names, systems, metric prefixes and jobs are unique", () => {
+  const columns = [
+    workloads.map(({ name }) => name),
+    workloads.map(({ system }) => system.name),
+    workloads.map(({ system }) => system.metricPrefix),
+    workloads.map(({ system }) => system.job),
+  ];
+  for (const values of columns) assert.deepEqual([...new Set(values)], values);
+});
+
+test("the cluster spec has each workload's sections and the options that it refers to", () => {
+  for (const { name, options, clusterOptions, ports, implicitValues, regionOptions = [] } of workloads) {
+    for (const [section, schema] of Object.entries({ [name]: options, ...clusterOptions })) {
+      const found = schemaAt(clusterSpecSchema, [section]);
+      assert.ok(found !== undefined && unwrap(found) === schema, section);
+    }
+    for (const path of [...Object.keys({ ...ports, ...implicitValues }), ...regionOptions]) {
+      assert.ok(schemaAt(clusterSpecSchema, path.split(".")), path);
+    }
+  }
+});
