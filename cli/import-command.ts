@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { defineImportCommand } from "@quorumkit/schema/import-command";
 import { InvalidArgumentError, type Command } from "commander";
-import { examples, type Surroundings, systems } from "./options.ts";
+import { examples, type Surroundings } from "./options.ts";
 import { readTextFile, whyUnreadable } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 
 /** EX_CONFIG of sysexits.h, as quorumkit-node has it for a file that is rejected. */
@@ -14,7 +14,6 @@ export function addImportCommand(program: Command, surroundings: Surroundings): 
     .command("import-config")
     .addHelpText("after", examples(["import-config --config node1_config.json > Pulumi.imported.yaml"]));
   defineImportCommand(command, {
-    formats: Object.keys(systems),
     parseCount: wholeNumber,
     readFile: (file) => {
       try {

@@ -1,15 +1,6 @@
 /** What the definitions of commands have in common. */
 import type { styleText } from "node:util";
-import type { SystemName } from "@quorumkit/schema";
 import { type Command, InvalidArgumentError } from "commander";
-
-/** What each system does. The schema has their names too, and takes a second to load. */
-export const systems: Readonly<Record<SystemName, string>> = {
-  coordinator: "replicated task coordination",
-  ollamamax: "inference, by the Ollama beside each node",
-  grape: "vectors",
-  maif: "artifacts",
-};
 
 /** Reads the name of a stack. */
 export function stackName(text: string): string {

@@ -11,6 +11,7 @@ import { addImportCommand } from "./import-command.ts";
 import type { InitOptions } from "./init/init.ts";
 import { targets, titleOf } from "./init/templates.ts";
 import { addNodeCommand, addRegionsCommand } from "./node-command.ts";
+import { systems } from "./generated/systems.ts";
 import {
   addColourOption,
   directoryName,
@@ -18,7 +19,6 @@ import {
   stackName,
   type Style,
   type Surroundings,
-  systems,
   type Terminal,
   withStack,
 } from "./options.ts";

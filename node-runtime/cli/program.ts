@@ -1,5 +1,4 @@
 /** The commands and their help. */
-import { systemNames } from "@quorumkit/schema";
 import { defineImportCommand } from "@quorumkit/schema/import-command";
 import { Command, Option } from "commander";
 import { maximumFileBytes, readText } from "../config/file.ts";
@@ -142,7 +141,6 @@ export function buildProgram(output: Output): Command {
     .command("import-config")
     .addHelpText("after", examples(["import-config --config node1_config.json > stacks/Pulumi.imported.yaml"]));
   defineImportCommand(importCommand, {
-    formats: systemNames,
     parseCount: wholeNumber,
     readFile: (file) => readText(file, maximumFileBytes),
     note: (colour, word, text) => {

@@ -7,6 +7,7 @@ import { environmentPresets } from "../presets/environments.ts";
 import { sizePresets } from "../presets/sizes.ts";
 import { systemPresets } from "../presets/systems.ts";
 import { clusterRules, nodeRules } from "../rules/all.ts";
+import { workloads } from "../workloads/index.ts";
 import { componentArgs } from "./component-args.ts";
 import { jsonSchemaOf, stackFileSchema } from "./json-schema.ts";
 import { environmentPage, indexPage, presetsPage, rulesPage, sectionPage } from "./reference.ts";
@@ -21,8 +22,16 @@ export function generatedFiles(): Map<string, string> {
   files.set("schema/generated/node-config.schema.json", json(jsonSchemaOf(nodeConfigSchema)));
   files.set("schema/generated/environment.json", json(environmentMap()));
   files.set("components/generated/args.ts", componentArgs(clusterSpecSchema));
+  files.set("cli/generated/systems.ts", systemSummaries());
   for (const [file, text] of referencePages()) files.set(`docs/reference/${file}`, text);
   return files;
+}
+
+/** The CLI lists the systems in its help, and loading the schema for that would take a second. */
+function systemSummaries(): string {
+  const summaries = Object.fromEntries(workloads.map(({ system }) => [system.name, system.summary]));
+  const notice = "// Generated from schema/ by `npm run generate`. Edit the schema, not this file.";
+  return `${notice}\nexport const systems: Readonly<Record<string, string>> = ${JSON.stringify(summaries, null, 2)};\n`;
 }
 
 /** Which option each environment variable sets. */

@@ -4,6 +4,7 @@
  */
 import type { ImportOptions } from "./import-config.ts";
 import type { ImportReport } from "./report.ts";
+import { importFormats } from "./types.ts";
 
 /** The methods of commander's `Command` that are needed here. This package does not depend on commander. */
 interface CommandBuilder<Option> {
@@ -18,7 +19,6 @@ interface CommandBuilder<Option> {
 
 /** What differs between the two programs. */
 interface ImportHost {
-  formats: readonly string[];
   parseCount: (text: string) => number;
   readFile: (file: string) => string | Promise<string>;
   /** Prints one line to standard error. */
@@ -37,7 +37,7 @@ export function defineImportCommand<Option>(command: CommandBuilder<Option>, hos
       "Turn a config file of OllamaMax, Coordinator, Grape or MAIF into a stack file, and say what became of each key.",
     )
     .requiredOption("-c, --config <file>", "the config file (YAML or JSON)")
-    .addOption(format.choices(host.formats))
+    .addOption(format.choices(importFormats))
     .option("--name <name>", "name of the cluster, where the file has none")
     .option("--members <number>", "number of members, where the file does not say", host.parseCount)
     .option("--json", "print one JSON document", false)

@@ -1,9 +1,11 @@
 /** What an import of an existing config file is made of: the tables that the formats are written as, and what comes out. */
 import type { Problem } from "../kit/problems.ts";
-import type { SystemName } from "../presets/systems.ts";
 
 /** The formats that are read: the config files of the four guides, named like the systems. */
-export type ImportFormat = SystemName;
+export const importFormats = ["ollamamax", "coordinator", "grape", "maif"] as const;
+
+/** The name of a format. */
+export type ImportFormat = (typeof importFormats)[number];
 
 /** Something that a reader of the new spec should know about the old file. */
 export interface ImportNote {

@@ -12,6 +12,8 @@ export interface SystemDefinition<Name extends string = string> {
   name: Name;
   /** Display name. */
   title: string;
+  /** What it does, in a few words, for `quorumkit init --help`. */
+  summary: string;
   /** The number of its guide in docs/guide-rulings.md, if it has one. */
   guide?: string;
   /** Lists the system before the others, which follow the order of the registry. */

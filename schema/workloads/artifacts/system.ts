@@ -4,6 +4,7 @@ import type { SystemDefinition } from "../definition.ts";
 export const system: SystemDefinition<"maif"> = {
   name: "maif",
   title: "MAIF",
+  summary: "artifacts",
   guide: "002",
   movesFiles: true,
   metricPrefix: "maif_",

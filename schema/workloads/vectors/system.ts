@@ -4,6 +4,7 @@ import type { SystemDefinition } from "../definition.ts";
 export const system: SystemDefinition<"grape"> = {
   name: "grape",
   title: "Grape Vector Database",
+  summary: "vectors",
   guide: "004",
   movesFiles: false,
   metricPrefix: "grape_",
