@@ -31,9 +31,11 @@ function createProgram(root: string): ts.Program {
 }
 
 /** Options are left out: they have a list of their own, and would be repeated under every component and function. */
-function isListedMember(member: ts.Symbol): boolean {
+function isListedMember(member: ts.Symbol, owner: ts.Type): boolean {
   const declaration = member.declarations?.[0];
-  if (declaration === undefined || /^(#|__)/.test(member.name)) return false;
+  if (/^(#|__)/.test(member.name)) return false;
+  // Members that an interface inherits from a mapped type have no declaration.
+  if (declaration === undefined) return owner.isClassOrInterface();
   if (/\/(node_modules|generated)\//.test(declaration.getSourceFile().fileName)) return false;
   const isOption = ts.isObjectLiteralElement(declaration) && declaration.getSourceFile().fileName.includes("/schema/");
   return !isOption && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Private) === 0;
@@ -85,7 +87,7 @@ export function listExports(root: string): string[] {
       }
       descend("()", signature.getReturnType());
     }
-    for (const member of type.getProperties().filter(isListedMember)) {
+    for (const member of type.getProperties().filter((property) => isListedMember(property, type))) {
       names.push(`${path}.${member.name}`);
       descend(`.${member.name}`, checker.getTypeOfSymbol(member));
     }
