@@ -105,6 +105,7 @@ export {
 } from "./metrics/registry.ts";
 export { taskMetrics } from "./workloads/tasks/metrics.ts";
 export { vectorMetrics } from "./workloads/vectors/metrics.ts";
+export { type Dataset, hasReplicatedData, type ReplicatedKeyspace } from "./workloads/data.ts";
 export type { WorkloadDefinition } from "./workloads/definition.ts";
 export {
   containerDataDirectory,
@@ -118,6 +119,14 @@ export {
   volumePath,
   type VolumeSpec,
 } from "./workloads/engine.ts";
-export { type Engine, type EngineKind, engines, getWorkload, type WorkloadName, workloads } from "./workloads/index.ts";
+export {
+  type Engine,
+  type EngineKind,
+  engines,
+  getWorkload,
+  keyspaces,
+  type WorkloadName,
+  workloads,
+} from "./workloads/index.ts";
 export type { RouteClass, RouteTable } from "./workloads/routes.ts";
 export { getRouteClasses, getRouteTable, getUntimedRoutes, globalRouteTables, uncountedRoutes } from "./routes.ts";

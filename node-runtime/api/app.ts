@@ -6,7 +6,7 @@ import fastify, {
   type FastifyServerOptions,
 } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
-import { parseSize } from "@quorumkit/schema";
+import { getWorkload, hasReplicatedData, parseSize } from "@quorumkit/schema";
 import { followSlowRequests } from "../load/slow-requests.ts";
 import { formationRoutes } from "../cluster/formation/routes.ts";
 import { registerPressure } from "../http/deadlines.ts";
@@ -22,7 +22,6 @@ import { ApiProblem } from "../http/problem.ts";
 import { requestIdOf, requestLog } from "../http/request.ts";
 import { registerSecurityHeaders } from "../http/security-headers.ts";
 import { followProxies, TrustedProxies } from "../http/trusted-proxies.ts";
-import { isCopied } from "../regions/copied.ts";
 import { adminNodeRoutes } from "./admin-node.ts";
 import { registerAliases } from "./aliases.ts";
 import { backupRoutes } from "./backups.ts";
@@ -121,7 +120,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
 function workloadRoutes(app: FastifyInstance, deps: AppDeps): void {
   const { slot } = deps;
   if (slot.available) {
-    if (isCopied(`${slot.workload.name}/`)) onlyAtPrimary(app, deps);
+    if (hasReplicatedData(getWorkload(deps.config.current.system).data)) onlyAtPrimary(app, deps);
     slot.workload.routes(app);
     return;
   }

@@ -1,6 +1,6 @@
 /** Where the backups of a node go, and its checkpoints, out of its config. */
 import { join } from "node:path";
-import type { NodeConfig } from "@quorumkit/schema";
+import { getWorkload, type NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { keep, keptPath, readKept } from "../cluster/hand-over/shared-secret.ts";
 import { readBackupPassword } from "./repository/password.ts";
@@ -12,7 +12,17 @@ export async function backupSettings(config: NodeConfig): Promise<RepositorySett
   const password = await readBackupPassword(storage);
   const formerPasswords = password === undefined ? [] : await rememberPassword(config, password);
   const { dataDir: dataDirectory } = config.storage;
-  return { storage, defaults: storageDefaults(config), dataDirectory, password, formerPasswords, create: true };
+  const names = getWorkload(config.system).data.datasets.flatMap(({ name, backup }) => (backup ? [name] : []));
+  const datasets = { directory: dataDirectory, names };
+  return {
+    storage,
+    defaults: storageDefaults(config),
+    dataDirectory,
+    datasets,
+    password,
+    formerPasswords,
+    create: true,
+  };
 }
 
 const passwords = z.object({ passwords: z.array(z.string()) });

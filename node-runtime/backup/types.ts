@@ -81,10 +81,27 @@ export interface Timeline {
   readonly ancestors: readonly string[];
 }
 
+/** An object with compressed and encrypted content. */
+export interface StoredBlob {
+  readonly name: string;
+  /** The size and SHA-256 of the object as it is stored. */
+  readonly sizeBytes: number;
+  readonly storedDigest: string;
+}
+
+/** The files of the datasets at the time of a backup. */
+export interface DatasetSnapshot {
+  readonly names: readonly string[];
+  /** The total size of the files on a node. */
+  readonly bytes: number;
+  readonly manifest: StoredBlob;
+}
+
 /** What is known of a backup without reading its content. In files as JSON, snake_case, encrypted like the content. */
 export interface BackupRecord extends StateOwner, Timeline {
-  /** 1: written before timelines existed. */
-  readonly format: 1 | 2;
+  /** 1: written before timelines existed. 3: has datasets, which earlier releases must not ignore. */
+  readonly format: 1 | 2 | 3;
+  readonly datasets?: DatasetSnapshot;
   /** Id of the backup that it follows. Null for the first backup of a new cluster, and in format 1. */
   readonly parent: string | null;
   /** `full-20261121T020000Z-4711-9f2c`: kind, time of its state in UTC, last revision in it, and four random digits. */
@@ -196,6 +213,10 @@ export interface BackupRepository {
   find(request: RestoreRequest): Promise<RestorePoint>;
   /** @throws BackupError */
   open(point: RestorePoint): Promise<RestoredState>;
+  /** Writes and verifies the datasets of a restore point in new directories. @throws BackupError, errors of the file system */
+  restoreDatasets(point: RestorePoint, locate: (dataset: string) => string, signal?: AbortSignal): Promise<void>;
+  /** Removes the files of the writer's timeline and its ancestors that no backup needs any more. @throws BackupError */
+  removeUnusedFiles(writer: BackupWriter): Promise<void>;
   /** Complete backups and those that are listed as problems. What isn't there counts as removed. @throws BackupError */
   remove(ids: readonly string[]): Promise<void>;
   /** Where it is, for people, without secrets: `/mnt/backups/orders`, `s3://bucket/orders`. */

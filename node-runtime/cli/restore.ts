@@ -14,6 +14,7 @@ import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
 import { askNode } from "./node-client.ts";
 import { programName } from "./options.ts";
 import { CommandError, count, exitCode, type Output, printResult } from "./output.ts";
+import { claimPrefix } from "../workloads/tasks/layout.ts";
 
 /** @throws CommandError in place of a BackupError */
 export async function tellingCodes<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -61,6 +62,7 @@ const askMilliseconds = 2_000;
 export async function restoreDataCommand(options: RestoreDataCommand, output: Output): Promise<void> {
   const { config: files, backupId, at, revision, timeline, copied, force } = options;
   const { config, joinToken } = await loadConfig({ file: files, environment: process.env });
+  let claimedTasks = 0;
   const report = await tellingCodes(async () => {
     requireState(config);
     await requireSilent(config);
@@ -70,13 +72,16 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
         restoreData({
           ...{ config, repository, joinToken, backupId, at, revision, timeline, copied, force, signal },
           onProgress: output.err,
+          onPage: (page) => {
+            claimedTasks += page.filter(({ key }) => key.startsWith(claimPrefix)).length;
+          },
         }),
       );
     } finally {
       await repository.close();
     }
   });
-  printResult(output, documentOf(report, config), restoredText(report, config, files));
+  printResult(output, documentOf(report, claimedTasks, config), restoredText(report, claimedTasks, config, files));
 }
 
 /** A node that waits for others has no lock on its data yet. @throws BackupError restore-target-in-use */
@@ -90,8 +95,8 @@ async function requireSilent(config: NodeConfig): Promise<void> {
   );
 }
 
-function documentOf(report: RestoreReport, config: NodeConfig): Record<string, unknown> {
-  const { point, built, claimedTasks, engine, dataDirectory, replaced, tookMilliseconds } = report;
+function documentOf(report: RestoreReport, claimedTasks: number, config: NodeConfig): Record<string, unknown> {
+  const { point, built, engine, dataDirectory, replaced, tookMilliseconds } = report;
   return {
     ok: true,
     backup: point.full.id,
@@ -113,8 +118,13 @@ function documentOf(report: RestoreReport, config: NodeConfig): Record<string, u
   };
 }
 
-function restoredText(report: RestoreReport, config: NodeConfig, files: readonly string[]): string {
-  const { point, built, claimedTasks, dataDirectory, replaced, tookMilliseconds } = report;
+function restoredText(
+  report: RestoreReport,
+  claimedTasks: number,
+  config: NodeConfig,
+  files: readonly string[],
+): string {
+  const { point, built, dataDirectory, replaced, tookMilliseconds } = report;
   const others = othersOf(config);
   const start = `${programName} start ${files.map((file) => `--config ${shellQuote(file)}`).join(" ")}`;
   return [

@@ -18,8 +18,7 @@ export async function replaceFile(path: string, text: string, mode: number): Pro
       await file.close();
     }
     await rename(temporary, path);
-    const folder = await open(directory);
-    await folder.sync().finally(() => folder.close());
+    await syncDirectories([directory]);
   } catch (error) {
     await rm(temporary, { force: true }).catch(() => undefined);
     throw error;
@@ -38,4 +37,12 @@ export function howToOwn(path: string): string {
   const owned = existsSync(path) ? path : dirname(path);
   const account = `${process.getuid?.() ?? "?"}:${process.getgid?.() ?? "?"}`;
   return `Give ${owned} to the account of the node (chown -R ${account} ${shellQuote(owned)})`;
+}
+
+/** Makes the creations, renames and removals in these directories durable. */
+export async function syncDirectories(paths: readonly string[]): Promise<void> {
+  for (const path of new Set(paths)) {
+    const directory = await open(path);
+    await directory.sync().finally(() => directory.close());
+  }
 }

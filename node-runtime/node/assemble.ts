@@ -1,6 +1,14 @@
 /** Makes the parts of a node and joins them. Nothing is opened yet and nothing listens. */
 import { setTimeout as delay } from "node:timers/promises";
-import { engineOfNode, nodeMetrics, parseDuration, quotaOf, systems } from "@quorumkit/schema";
+import {
+  engineOfNode,
+  getWorkload,
+  hasReplicatedData,
+  nodeMetrics,
+  parseDuration,
+  quotaOf,
+  systems,
+} from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { type AppDeps, clusterOf } from "../api/deps.ts";
 import { NodeState } from "../api/node-state.ts";
@@ -34,8 +42,8 @@ import { RequestMeter } from "../metrics/request-meter.ts";
 import type { MetricsServer } from "../metrics/server.ts";
 import { makePeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
 import { RecoveryWatch } from "../recovery/watch.ts";
-import { isCopied } from "../regions/copied.ts";
 import { LateStore } from "../store/late-store.ts";
+import { restrictWrites } from "../store/restricted-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";
 import type { RunningApi } from "./api.ts";
 import type { Engine } from "./engine/engine.ts";
@@ -145,11 +153,16 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     config.multiRegion?.mode === "standby"
       ? await (await import("../regions/index.ts")).makeRegions({ config: live, store, metrics, log, leads, now })
       : undefined;
-  const copied = isCopied(`${systems[config.system].workload}/`) ? regions : undefined;
+  const { data } = getWorkload(config.system);
+  const fenced = hasReplicatedData(data) ? regions : undefined;
+  const workloadStore = restrictWrites(
+    fenced?.store ?? store,
+    data.keyspaces.map(({ prefix }) => prefix),
+  );
   const slot = makeWorkload(() => ({
-    ...{ nodeId, config: () => live.current, store: copied?.store ?? store, metrics, log, quotas, term },
+    ...{ nodeId, config: () => live.current, store: workloadStore, metrics, log, quotas, term },
     now: () => now() - clockLead(),
-    outOfStep: () => clockLead() !== 0 || (copied !== undefined && copied.region.standing.held() === undefined),
+    outOfStep: () => clockLead() !== 0 || (fenced !== undefined && fenced.region.standing.held() === undefined),
     onConfig: (listener: () => void) => live.subscribe(listener),
     peers: signer && {
       authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,

@@ -1,10 +1,22 @@
-/** What regions copy: keys and tasks of clients. Events, quotas, logins and model servers are each region's own. */
+/** The keys that are replicated to standby regions. Events, quotas and logins are regional. */
+import { keyspaces, type ReplicatedKeyspace } from "@quorumkit/schema";
 import { StateDigest } from "../backup/repository/state-digest.ts";
-import { prefixEnd } from "../store/keys.ts";
+import { compareKeys, prefixEnd } from "../store/keys.ts";
 import type { Entry, Store } from "../store/store.ts";
 
-/** In the order of their keys. */
-export const copiedPrefixes = ["kv/", "tasks/"] as const;
+/** Those of the key-value API, which every system has, and those that workloads declare. */
+const replicated: readonly Pick<ReplicatedKeyspace, "prefix" | "isClientWrite">[] = [
+  { prefix: "kv/", isClientWrite: () => true },
+  ...keyspaces.filter((keyspace) => keyspace.replication === "standby"),
+];
+
+/** In key order, which the digest of a replica depends on. */
+export const copiedPrefixes: readonly string[] = replicated.map(({ prefix }) => prefix).sort(compareKeys);
+
+/** @param value null if the key was deleted */
+export function isClientWrite(key: string, value: string | null): boolean {
+  return replicated.some((keyspace) => key.startsWith(keyspace.prefix) && keyspace.isClientWrite(key, value));
+}
 
 export function isCopied(key: string): boolean {
   return copiedPrefixes.some((prefix) => key.startsWith(prefix));

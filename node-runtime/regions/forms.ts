@@ -131,7 +131,7 @@ export const setAsideForm = z.object({
   writes: z.array(
     z.object({
       epoch: z.int().describe("Of the primary that answered it"),
-      key: z.string().describe("kv/KEY, or tasks/task/ID"),
+      key: z.string().describe("kv/KEY, or a key of the workload"),
       // Nodes of earlier versions don't send it, and their lists may contain guesses.
       uncertain: z
         .boolean()

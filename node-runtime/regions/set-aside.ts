@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import type { z } from "zod";
 import { prefixEnd } from "../store/keys.ts";
 import type { Store } from "../store/store.ts";
-import { pagesOf } from "./copied.ts";
+import { isClientWrite, pagesOf } from "./copied.ts";
 import type { Copy } from "./copy.ts";
 import type { Change, setAsideForm } from "./forms.ts";
 
@@ -24,17 +24,14 @@ export interface UnreplicatedWrite {
   readonly certain: boolean;
 }
 
-/** Indexes, counts and the task log are derived data. Only retention deletes a task; a cancellation updates it. */
-function isClientWrite({ key, value }: UnreplicatedWrite): boolean {
-  return key.startsWith("kv/") || (key.startsWith("tasks/task/") && value !== null);
-}
-
 /** Idempotent. */
 export async function setAside(copy: Copy, epoch: number, writes: readonly UnreplicatedWrite[]): Promise<void> {
-  const listed = writes.filter(isClientWrite).map((write) => {
-    const digest = createHash("sha256").update(write.key).digest("base64url");
-    return { ...write, name: `${String(epoch).padStart(10, "0")}/${digest}` };
-  });
+  const listed = writes
+    .filter(({ key, value }) => isClientWrite(key, value))
+    .map((write) => {
+      const digest = createHash("sha256").update(write.key).digest("base64url");
+      return { ...write, name: `${String(epoch).padStart(10, "0")}/${digest}` };
+    });
   // Values come first: after a crash, a key without its value would be listed as a deletion.
   await copy.write(listed.map(({ name, value }) => [valuesPrefix + name, value]));
   await copy.write(

@@ -20,6 +20,9 @@ import { restoreRules } from "./restore.ts";
 import type { Rule } from "./rule.ts";
 import { securityRules } from "./security.ts";
 import { storageRules } from "./storage.ts";
+import { createDatasetRules } from "./datasets.ts";
+
+const datasetRules = workloads.map(({ system, data }) => createDatasetRules(system.name, data));
 
 const shared = [
   ...consensusRules,
@@ -39,6 +42,7 @@ export const nodeRules: readonly Rule<NodeConfig>[] = [
   ...nodeReachRules,
   ...membershipRules,
   ...multiRegionRules,
+  ...datasetRules.flatMap(({ node }) => node),
 ];
 
 /** The rules of a cluster spec: those of a node, and those that need to know the whole cluster. */
@@ -49,6 +53,7 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
   ...regionsRules,
   ...regionModeRules,
   ...regionDataRules,
+  ...datasetRules.flatMap(({ cluster }) => cluster),
   ...loadBalancerRules,
   ...observabilityRules,
   ...kubernetesRules,

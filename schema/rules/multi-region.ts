@@ -13,6 +13,9 @@ const standby = {
   witness_token: secret,
 };
 
+/** Valid options of a node in mode standby, as in a file. */
+export const standbyNodeExample = { security, multi_region: standby };
+
 export const multiRegionRules: readonly Rule<NodeConfig>[] = [
   {
     id: "own-region-is-listed",

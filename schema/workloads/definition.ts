@@ -6,6 +6,7 @@ import type { EngineSpec, VolumeSpec } from "./engine.ts";
 import type { Rule } from "../rules/rule.ts";
 import type { SharedConfig } from "../sections.ts";
 import type { WorkloadRoutes } from "./routes.ts";
+import type { WorkloadData } from "./data.ts";
 
 /** The system that runs a workload: what users select with `system`. */
 export interface SystemDefinition<Name extends string = string> {
@@ -55,6 +56,8 @@ interface WorkloadShape {
 
 /** Everything that a workload declares. */
 export interface WorkloadDefinition extends WorkloadShape {
+  /** What backups, restores and standby regions do with its keys and files. */
+  data: WorkloadData;
   /** The server that runs as a sidecar of each member. */
   engine?: EngineSpec;
   /** The volumes of each member, in addition to its data volume and those of its engine. */

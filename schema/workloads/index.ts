@@ -5,6 +5,7 @@ import type { EngineSpec } from "./engine.ts";
 import { inferenceWorkload } from "./inference/index.ts";
 import { tasksWorkload } from "./tasks/index.ts";
 import { vectorsWorkload } from "./vectors/index.ts";
+import type { Keyspace } from "./data.ts";
 
 /** Append new workloads: the order is that of the sections in config files and reference pages. */
 const registry = [tasksWorkload, inferenceWorkload, vectorsWorkload, artifactsWorkload] as const;
@@ -32,6 +33,9 @@ export const workloads: readonly Workload[] = registry;
 
 /** The engines of all workloads. */
 export const engines: readonly Engine[] = workloads.flatMap(({ engine }) => engine ?? []);
+
+/** The keyspaces of all workloads. They do not overlap, so a key belongs to at most one. */
+export const keyspaces: readonly Keyspace[] = workloads.flatMap(({ data }) => data.keyspaces);
 
 /** Returns the workload that a system runs. */
 export function getWorkload(system: SystemName): Workload {

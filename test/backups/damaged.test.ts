@@ -240,9 +240,9 @@ function damagesOf(of: Stored): Damage[] {
       reason: /^the record of backup .* is damaged: it is that of full-/,
     }),
     damage("format from the future", {
-      damage: (copy) => inFormat(copy, copy.newer, 3),
+      damage: (copy) => inFormat(copy, copy.newer, 4),
       code: "backup-from-future",
-      reason: /has format 3, which is newer than this release knows \(2\): use the release that made it/,
+      reason: /has format 4, which is newer than this release knows \(3\): use the release that made it/,
     }),
     damage("a bit of the changes flipped", {
       damage: (copy) => {

@@ -1,4 +1,5 @@
 /** Every change of the state that backups hold, out of a watch of the store. */
+import { keyspaces } from "@quorumkit/schema";
 import { identityKey } from "../../cluster/claim.ts";
 import { admittedPrefix, leadershipIntentKey, nodesPrefix, rejoinsPrefix, rosterKey } from "../../cluster/keys.ts";
 import type { WatchBatch, WatchEvent } from "../../store/store.ts";
@@ -6,7 +7,7 @@ import { keyOf, revisionOf } from "../../store/watcher.ts";
 import { ChangeLines } from "../repository/lines.ts";
 import type { SeenChanges } from "../types.ts";
 
-/** Keys that belong to the machines of one cluster, and mean nothing (or harm) in another. */
+/** Keys that are valid only on the hosts of one cluster, and keyspaces that their workloads exclude from backups. */
 const prefixes = [
   "node/",
   nodesPrefix,
@@ -16,6 +17,7 @@ const prefixes = [
   "backups/",
   "fault-tolerance/",
   "regions/",
+  ...keyspaces.filter(({ backup }) => !backup).map(({ prefix }) => prefix),
 ];
 const keys = [rosterKey, identityKey];
 

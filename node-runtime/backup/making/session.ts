@@ -301,6 +301,7 @@ export class BackupSession {
         await repository.remove(gone);
         log.info({ removed: gone }, "old backups were removed");
       }
+      await repository.removeUnusedFiles(this.#writer);
       failures.succeeded("retention");
       const kept = own.filter(({ id }) => !gone.includes(id));
       this.#stored = countKinds(kept);

@@ -1,7 +1,7 @@
 /** Writes and reads the content of one backup, with its digests. */
 import { createHash, type Hash } from "node:crypto";
 import { BackupError } from "../errors.ts";
-import type { BackupRecord } from "../types.ts";
+import type { BackupRecord, StoredBlob } from "../types.ts";
 import { gunzip, gzip } from "./cipher.ts";
 import { toLines } from "./lines.ts";
 import type { Source } from "./location.ts";
@@ -65,27 +65,50 @@ async function* watched(blocks: AsyncGenerator<Uint8Array>, failure: { error?: u
  * @throws BackupError while iterating: backup-damaged, those of the place
  */
 export async function* readContent(
-  { place, cipher }: Source,
+  source: Source,
   record: BackupRecord,
   digest?: Hash,
 ): AsyncGenerator<readonly string[]> {
-  const stored = await place.get(objectNames(record.id).content);
-  if (stored === undefined) throw damaged(record.id, "its content is missing");
+  const blob = { ...record, name: objectNames(record.id).content };
+  try {
+    yield* toLines(readBlob(source, record.id, "its content", blob), digest);
+  } catch (error) {
+    throw asCorruption(record.id, "its content", error);
+  }
+}
+
+/**
+ * The decrypted content of an object of backup `id`. It is verified only when it has been read to its end.
+ * @param subject what messages call the object
+ * @throws BackupError while iterating
+ */
+export async function* readBlob(
+  { place, cipher }: Source,
+  id: string,
+  subject: string,
+  blob: StoredBlob,
+): AsyncGenerator<Uint8Array> {
+  const stored = await place.get(blob.name);
+  if (stored === undefined) throw damaged(id, `${subject} is missing`);
   const meter = new Meter();
   const blocks = meter.pass(stored);
   try {
-    yield* toLines(gunzip(cipher.decrypt(blocks)), digest);
+    yield* gunzip(cipher.decrypt(blocks));
   } catch (error) {
-    if (error instanceof BackupError) throw error;
-    throw damaged(record.id, `its content was changed or cut off (${briefly(error)})`, error);
+    throw asCorruption(id, subject, error);
   } finally {
     // age leaves its source open when it rejects the content. Not awaited, because a read may still be pending.
     blocks.return(undefined).catch(() => undefined);
   }
-  if (!meter.ended || meter.bytes !== record.sizeBytes) {
-    throw damaged(record.id, `its content has not the ${record.sizeBytes} bytes that were stored`);
+  if (!meter.ended || meter.bytes !== blob.sizeBytes) {
+    throw damaged(id, `${subject} has not the ${blob.sizeBytes} bytes that were stored`);
   }
-  if (meter.digest() !== record.storedDigest) throw damaged(record.id, "its content isn't the one that was stored");
+  if (meter.digest() !== blob.storedDigest) throw damaged(id, `${subject} isn't the one that was stored`);
+}
+
+function asCorruption(id: string, subject: string, error: unknown): BackupError {
+  if (error instanceof BackupError) return error;
+  return damaged(id, `${subject} was changed or cut off (${briefly(error)})`, error);
 }
 
 /** @param why without the end of a sentence */

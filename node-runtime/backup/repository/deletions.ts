@@ -9,7 +9,8 @@ const incidentMilliseconds = 3_600_000;
 export async function deletionAdvice(place: ObjectStore): Promise<string | undefined> {
   const listings: (readonly ObjectVersion[])[] = [];
   try {
-    for (const start of ["key", "full/", "delta/"]) listings.push((await place.listVersions?.(start)) ?? []);
+    for (const start of ["key", "full/", "delta/", "datasets/"])
+      listings.push((await place.listVersions?.(start)) ?? []);
   } catch (error) {
     if (error instanceof BackupError) return undefined;
     throw error;
@@ -24,7 +25,7 @@ export async function deletionAdvice(place: ObjectStore): Promise<string | undef
  * full backup or a later backup: the first deletion of one of those identifies the incident.
  */
 export function timeBeforeDeletions(versions: readonly ObjectVersion[]): Date | undefined {
-  const relevant = versions.filter(({ name }) => name === "key" || /^(full|delta)\//.test(name));
+  const relevant = versions.filter(({ name }) => name === "key" || /^(full|delta|datasets)\//.test(name));
   const objects = [...Map.groupBy(relevant, ({ name }) => name)].map(([name, history]) => {
     const writtenAt = latest(history.filter(({ isDeleteMarker }) => !isDeleteMarker).map(({ time }) => time));
     const markers = history.filter(({ isDeleteMarker, time }) => isDeleteMarker && time >= writtenAt);

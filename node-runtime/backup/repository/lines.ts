@@ -105,7 +105,7 @@ export function decodeChange(line: string): StateChange {
 }
 
 /** Lines, one or several at a time, as blocks of bytes. */
-export async function* toBlocks(lines: AsyncIterable<string>): AsyncGenerator<Uint8Array> {
+export async function* toBlocks(lines: AsyncIterable<string> | Iterable<string>): AsyncGenerator<Uint8Array> {
   let block = "";
   for await (const more of lines) {
     block += more;

@@ -30,7 +30,15 @@ export interface Identity {
   readonly keys: readonly string[];
 }
 
+/** The datasets that are backed up: the directories `<directory>/<name>`. */
+export interface DatasetDirectories {
+  readonly directory: string;
+  readonly names: readonly string[];
+}
+
 export interface RepositorySettings {
+  /** Every backup that is written includes these. Default: none. */
+  readonly datasets?: DatasetDirectories;
   readonly storage: BackupStorage;
   /** What storage.path and storage.prefix are where the config has none. An empty prefix: right in the folder or bucket. */
   readonly defaults: { readonly path: string; readonly prefix: string };

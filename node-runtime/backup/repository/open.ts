@@ -33,7 +33,8 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
     const existed = await place.prepare(create);
     if (!create) await requireBackups(place, existed, settings);
     const cipher = storage.encryption ? cipherOf(await openKey(place, { ...settings, create })) : noCipher;
-    return new PlacedRepository({ place, cipher, spool: create ? await spoolOf(place, settings) : undefined });
+    const spool = create ? await spoolOf(place, settings) : undefined;
+    return new PlacedRepository({ place, cipher, spool }, Date.now, settings.datasets);
   } catch (error) {
     await place.close();
     throw error;

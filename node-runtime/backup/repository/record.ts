@@ -3,10 +3,10 @@ import { randomBytes } from "node:crypto";
 import { checksumOf } from "@quorumkit/schema";
 import { z } from "zod";
 import { BackupError } from "../errors.ts";
-import type { BackupKind, BackupRecord } from "../types.ts";
+import type { BackupKind, BackupRecord, DatasetSnapshot } from "../types.ts";
 
-/** Grows when older releases can't read what is stored any more. */
-const recordFormat = 2;
+/** The newest format that this release reads. A record is written in the oldest format that can express it. */
+const recordFormat = 3;
 
 /** The timeline of records in format 1, which name none. */
 export const legacyTimeline = "legacy";
@@ -47,6 +47,15 @@ const formatTwo = formatOne.extend({
   uncounted_milliseconds: z.int(),
 });
 
+const formatThree = formatTwo.extend({
+  format: z.literal(3),
+  datasets: z.object({
+    names: z.array(z.string()),
+    bytes: z.int().nonnegative(),
+    manifest: z.object({ name: z.string(), size_bytes: z.int().nonnegative(), stored_digest: hexDigest }),
+  }),
+});
+
 /** A record in files and answers, without the time that it took, whose name differs there. */
 export function recordFields(record: BackupRecord) {
   return {
@@ -70,16 +79,33 @@ export function recordFields(record: BackupRecord) {
 }
 
 export function encodeRecord(record: BackupRecord): Buffer {
+  const { datasets } = record;
   const fields = {
-    format: recordFormat,
+    format: datasets === undefined ? 2 : 3,
     ...recordFields(record),
     generation: record.generation,
     ancestors: record.ancestors,
     recorded_at: record.recordedAt.toISOString(),
     uncounted_milliseconds: record.uncountedMilliseconds,
     took_milliseconds: record.tookMilliseconds,
+    ...(datasets && { datasets: encodeDatasets(datasets) }),
   };
   return Buffer.from(JSON.stringify({ ...fields, checksum: checksumOf(fields) }));
+}
+
+type StoredDatasets = z.infer<typeof formatThree>["datasets"];
+
+function encodeDatasets({
+  names,
+  bytes,
+  manifest: { name, sizeBytes, storedDigest },
+}: DatasetSnapshot): StoredDatasets {
+  return { names: [...names], bytes, manifest: { name, size_bytes: sizeBytes, stored_digest: storedDigest } };
+}
+
+function decodeDatasets({ names, bytes, manifest }: StoredDatasets): DatasetSnapshot {
+  const { name, size_bytes: sizeBytes, stored_digest: storedDigest } = manifest;
+  return { names, bytes, manifest: { name, sizeBytes, storedDigest } };
 }
 
 /** @throws BackupError backup-damaged, backup-from-future */
@@ -99,7 +125,7 @@ export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
       `backup ${id} has format ${format}, which is newer than this release knows (${recordFormat}): use the release that made it, or a later one`,
     );
   }
-  const parsed = (format === 1 ? formatOne : formatTwo).safeParse(value);
+  const parsed = (format === 1 ? formatOne : format === 3 ? formatThree : formatTwo).safeParse(value);
   if (!parsed.success) {
     const issue = parsed.error.issues[0];
     throw damaged(`${issue?.path.join(".") ?? ""}: ${issue?.message ?? "unknown"}`, parsed.error);
@@ -108,10 +134,11 @@ export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
   if (checksumOf({ ...(value as object), checksum: undefined }) !== fields.checksum)
     throw damaged("its checksum doesn't fit");
   if (fields.id !== id) throw damaged(`it is that of ${fields.id}`);
-  const added = fields.format === 2 ? fields : undefined;
+  const added = fields.format === 1 ? undefined : fields;
   return {
     id,
     format: fields.format,
+    ...(fields.format === 3 ? { datasets: decodeDatasets(fields.datasets) } : {}),
     timeline: added?.timeline ?? legacyTimeline,
     generation: added?.generation ?? 0,
     ancestors: added?.ancestors ?? [],

@@ -16,9 +16,10 @@ import type {
   StoredCoverage,
 } from "../types.ts";
 import { checkStored, gather, only, writeContent } from "./content.ts";
+import { datasetFolder, DatasetWriter, removeUnusedFiles, restoreDatasets } from "./datasets.ts";
 import { encodeEntry, toBlocks } from "./lines.ts";
 import { readCoverage, readOwner, writeCoverage, writeOwner } from "./notes.ts";
-import type { Source } from "./location.ts";
+import type { DatasetDirectories, Source } from "./location.ts";
 import { readChanges, readPoint } from "./point.ts";
 import { RecordReader } from "./record-reader.ts";
 import { encodeRecord, mostRecordBytes, newRecordId, objectNames } from "./record.ts";
@@ -36,12 +37,16 @@ export class PlacedRepository implements BackupRepository {
   readonly #source: Source;
   readonly #records: RecordReader;
   readonly #now: () => number;
+  readonly #datasets: DatasetWriter | undefined;
 
-  constructor(source: Source, now: () => number = Date.now) {
+  constructor(source: Source, now: () => number = Date.now, datasets?: DatasetDirectories) {
     this.place = source.place.description;
     this.#source = source;
     this.#records = new RecordReader(source);
     this.#now = now;
+    if (datasets !== undefined && datasets.names.length > 0) {
+      this.#datasets = new DatasetWriter(source, datasets, () => this.list());
+    }
   }
 
   async writeFull(image: StateImage, writer: BackupWriter, links = unlinked): Promise<BackupRecord> {
@@ -78,7 +83,8 @@ export class PlacedRepository implements BackupRepository {
   }
 
   async endUnfinished(): Promise<void> {
-    for (const folder of ["full", "delta"]) await this.#source.place.abortUploads(folder, `${folder}-`);
+    const folders = ["full", "delta", ...(this.#datasets === undefined ? [] : [datasetFolder])];
+    for (const folder of folders) await this.#source.place.abortUploads(folder, `${folder}-`);
   }
 
   async has(id: string): Promise<boolean> {
@@ -104,6 +110,17 @@ export class PlacedRepository implements BackupRepository {
     return readPoint(this.#source, point);
   }
 
+  restoreDatasets(point: RestorePoint, locate: (dataset: string) => string, signal?: AbortSignal): Promise<void> {
+    return restoreDatasets(this.#source, point, locate, signal);
+  }
+
+  async removeUnusedFiles({ timeline, ancestors, now }: BackupWriter): Promise<void> {
+    const datasets = this.#datasets;
+    if (datasets === undefined) return;
+    const options = { timelines: [timeline, ...ancestors], inUse: () => datasets.objectsInUse, now: now() };
+    await removeUnusedFiles(this.#source, await this.list(), options);
+  }
+
   async remove(ids: readonly string[]): Promise<void> {
     const { place } = this.#source;
     for (const id of ids) {
@@ -115,6 +132,7 @@ export class PlacedRepository implements BackupRepository {
   }
 
   close(): Promise<void> {
+    this.#datasets?.close();
     return this.#source.place.close();
   }
 
@@ -131,13 +149,16 @@ export class PlacedRepository implements BackupRepository {
     const { place, cipher, spool } = this.#source;
     // Changes are in memory already.
     const source = { place, cipher, spool: kind === "full" ? spool : undefined };
+    // Files are listed now and uploaded later, because the revision of a full backup may be compacted meanwhile.
+    const files = (await this.#datasets?.scan()) ?? [];
     const stored = await writeContent(source, names.content, blocks);
     try {
       await checkStored(this.#source, names.content, stored);
+      const datasets = await this.#datasets?.store(files, { timeline, verify: kind === "full", now });
       const tookMilliseconds = Math.max(0, now() - began);
       const owner = { cluster, system, timeline, generation, ancestors, nodeId, version };
       const record: BackupRecord = {
-        format: 2,
+        ...(datasets === undefined ? { format: 2 } : { format: 3, datasets }),
         id,
         kind,
         ...owner,

@@ -160,7 +160,7 @@ async function* counted(
   }
 }
 
-function toBackupError(error: unknown): BackupError {
+export function toBackupError(error: unknown): BackupError {
   if (error instanceof BackupError) return error;
   const reason = error instanceof Error ? error.message : String(error);
   const code = (error as NodeJS.ErrnoException).code;

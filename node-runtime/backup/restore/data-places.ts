@@ -7,7 +7,7 @@ import { BackupError } from "../errors.ts";
 import { recoveryDirectory } from "../settings.ts";
 import type { RestorePoint } from "../types.ts";
 
-/** What a restore replaces. The rest of a data directory (the node's peer id, models, checkpoints) stays. */
+/** What a restore replaces. The node's peer id, checkpoints and primary datasets that are not backed up stay. */
 export interface DataPlaces {
   readonly dataDirectory: string;
   /** Of etcd's log, where that has a place of its own. */

@@ -3,16 +3,18 @@ import { randomBytes } from "node:crypto";
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { freemem } from "node:os";
 import { dirname, join } from "node:path";
-import { engineOfNode, type NodeConfig, writeYaml } from "@quorumkit/schema";
+import { type Dataset, engineOfNode, getWorkload, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { limitFiles, limitIn } from "../../metrics/memory.ts";
 import { BackupError } from "../errors.ts";
 import type { DrillResult } from "../latest.ts";
+import { lastOf } from "../repository/chain.ts";
 import { sumOf } from "../repository/state-digest.ts";
 import { isInFuture } from "../repository/timelines.ts";
 import { recoveryDirectory } from "../settings.ts";
 import type { BackupRepository, RestorePoint } from "../types.ts";
 import { buildState, type BuiltState } from "./build.ts";
 import { type Engine, inMebibytes, requireRoom, roomFor } from "./data-places.ts";
+import { planDatasets } from "./datasets.ts";
 import { freePorts } from "./private-etcd.ts";
 import { compareSamples, embeddedStateAt, etcdStateAt, Samples } from "./read-back.ts";
 import { findOwnPoint, namesOf, revisionBeyond } from "./restore-data.ts";
@@ -22,6 +24,8 @@ interface DrillOptions {
   readonly config: NodeConfig;
   /** Opened as a part of the drill: its time counts. */
   readonly openRepository: () => Promise<BackupRepository>;
+  /** Default: those of the config's workload. */
+  readonly datasets?: readonly Dataset[];
   /** Id of a full backup, or latest. */
   readonly backupId: string;
   readonly timeline?: string | undefined;
@@ -115,10 +119,16 @@ class Drill {
     const point = await findOwnPoint(config, repository, { backupId, timeline, copied }, false);
     for (const warning of point.warnings) onProgress(warning);
     this.#point = point;
+    const { incomplete } = planDatasets(this.#options.datasets ?? getWorkload(config.system).data.datasets, point);
+    if (incomplete !== undefined) throw new BackupError("restore-mismatch", incomplete);
     const [api = 0, client = 0, peer = 0] = await freePorts(3);
     const throwaway = throwawayConfig(config, point, directory, { api, client, peer });
     const engine = engineOfNode(throwaway.config);
-    await requireRoom(directory, roomFor(engine, point), "name another folder by --dir");
+    await requireRoom(
+      directory,
+      roomFor(engine, point) + (lastOf(point).datasets?.bytes ?? 0),
+      "name another folder by --dir",
+    );
     await requireMemory(engine);
 
     onProgress(`restoring ${namesOf(point)} into ${directory}`);
@@ -134,6 +144,7 @@ class Drill {
       ...{ now, signal },
     });
     this.#built = built;
+    await repository.restoreDatasets(point, (name) => join(dataDir, name), signal);
 
     onProgress(`${built.keys} keys restored; starting a node on them`);
     const file = join(directory, "node.yaml");

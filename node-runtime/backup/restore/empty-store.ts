@@ -11,7 +11,8 @@ import type { Store } from "../../store/store.ts";
 import { readLatestBackup } from "../latest.ts";
 import { isExcluded } from "../making/changes.ts";
 import { dataPlacesOf, exists } from "./data-places.ts";
-import { planSwitch, switchData, syncDirectories, workPlaces } from "./switch.ts";
+import { planSwitch, switchData, workPlaces } from "./switch.ts";
+import { syncDirectories } from "../../common/files.ts";
 
 /** Far more than the bookkeeping of an empty cluster. */
 const mostKeys = 5_000;

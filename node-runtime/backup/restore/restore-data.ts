@@ -1,7 +1,7 @@
 /** `restore-data`: puts a backup in the place of a node's data, or changes nothing. */
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { engineOfNode, nearest, type NodeConfig } from "@quorumkit/schema";
+import { type Dataset, engineOfNode, getWorkload, nearest, type NodeConfig } from "@quorumkit/schema";
 import { ForeignDataError } from "../../cluster/claim.ts";
 import { BackupError } from "../errors.ts";
 import type {
@@ -12,9 +12,9 @@ import type {
   StateEntry,
   StateOwner,
 } from "../types.ts";
-import { claimPrefix } from "../../workloads/tasks/layout.ts";
-import { buildState, type BuiltState } from "./build.ts";
+import { buildState, type BuiltState, toBackupError } from "./build.ts";
 import { type DataPlaces, dataPlacesOf, findLeftovers, requireRoom, roomFor } from "./data-places.ts";
+import { addDatasetMoves, discardStaged, planDatasets, stagingDirectory } from "./datasets.ts";
 import {
   lockData,
   requireNoData,
@@ -85,6 +85,10 @@ interface RestoreDataOptions extends RestoreRequest {
   readonly force: boolean;
   /** Restored in place of the request, if the caller has already found and checked it. */
   readonly point?: RestorePoint;
+  /** Default: those of the config's workload. */
+  readonly datasets?: readonly Dataset[];
+  /** Called with each page of restored keys. */
+  readonly onPage?: (page: readonly StateEntry[]) => void;
   /** Called when the new data is verified and not yet in place. */
   readonly beforeSwitch?: () => Promise<void>;
   /** Told what is done now, a sentence for each step. */
@@ -96,8 +100,6 @@ interface RestoreDataOptions extends RestoreRequest {
 export interface RestoreReport {
   readonly point: RestorePoint;
   readonly built: BuiltState;
-  /** Tasks that workers had claimed then: each is claimed once more. */
-  readonly claimedTasks: number;
   readonly engine: "embedded" | "etcd";
   readonly dataDirectory: string;
   /** Where the old data is now; null where there was none. */
@@ -119,7 +121,11 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
   }
   onProgress(`looking for the backup in ${repository.place}`);
   const listing = await repository.list();
-  const point = options.point ?? (await findOwnPoint(config, repository, options, force));
+  const found = options.point ?? (await findOwnPoint(config, repository, options, force));
+  const datasets = planDatasets(options.datasets ?? getWorkload(config.system).data.datasets, found);
+  const warnings =
+    datasets.incomplete === undefined ? [] : [`${datasets.incomplete}; this node keeps those that it has`];
+  const point = { ...found, warnings: [...found.warnings, ...warnings] };
   const engine = engineOfNode(config);
   await requireRoom(places.dataDirectory, roomFor(engine, point), "set storage.data_dir to a larger disk");
   for (const warning of point.warnings) onProgress(warning);
@@ -129,13 +135,13 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
   let replaced: string | null = null;
   try {
     await clean(places, onProgress);
+    await discardStaged(places.dataDirectory, datasets.replaced);
     const work = workPlaces(places, engine);
     await mkdir(work.directory, { mode: 0o700 });
     const state = await openState(repository, point, work);
-    const claims = { count: 0 };
     const built = await buildState({
       ...{ config, now, signal, ...work },
-      state: { point, entries: () => countingClaims(state.entries(), claims) },
+      state: { point, entries: () => observePages(state.entries(), options.onPage) },
       revisionBeyond: revisionBeyond(listing, point),
       onKeys: everyNowAndThen((keys) => {
         onProgress(`${keys} keys so far`);
@@ -147,18 +153,25 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     onProgress(`${built.keys} keys are the same (${built.digest.slice(0, 12)})`);
     signal?.throwIfAborted();
     try {
+      const locate = (name: string): string => stagingDirectory(places.dataDirectory, name);
+      await repository.restoreDatasets(point, locate, signal).catch((error: unknown) => {
+        signal?.throwIfAborted();
+        throw toBackupError(error);
+      });
       await options.beforeSwitch?.();
       await lock.requireAlone();
     } catch (error) {
       await discard(work);
+      await discardStaged(places.dataDirectory, datasets.replaced);
       throw error;
     }
     const plan = await planSwitch(places, work, now());
+    await addDatasetMoves(plan.note, places.dataDirectory, datasets.replaced, onProgress);
     await switchData(places.dataDirectory, plan.note);
     replaced = plan.replaced;
     const tookMilliseconds = Math.round(performance.now() - begin);
     return {
-      ...{ point, built, claimedTasks: claims.count, engine, dataDirectory: places.dataDirectory },
+      ...{ point, built, engine, dataDirectory: places.dataDirectory },
       ...{ replaced, tookMilliseconds },
     };
   } finally {
@@ -168,12 +181,12 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
   }
 }
 
-async function* countingClaims(
+async function* observePages(
   pages: AsyncIterable<readonly StateEntry[]>,
-  claims: { count: number },
+  onPage: RestoreDataOptions["onPage"],
 ): AsyncGenerator<readonly StateEntry[], void> {
   for await (const page of pages) {
-    for (const { key } of page) if (key.startsWith(claimPrefix)) claims.count += 1;
+    onPage?.(page);
     yield page;
   }
 }

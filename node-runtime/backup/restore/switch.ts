@@ -20,6 +20,7 @@ import {
   walName,
   workPrefix,
 } from "./data-places.ts";
+import { syncDirectories } from "../../common/files.ts";
 
 const noteFile = z.object({
   at: z.iso.datetime(),
@@ -28,7 +29,7 @@ const noteFile = z.object({
   remove: z.array(z.string()),
 });
 
-type SwitchNote = z.infer<typeof noteFile>;
+export type SwitchNote = z.infer<typeof noteFile>;
 
 function notePath(dataDirectory: string): string {
   return join(dataDirectory, "restore.json");
@@ -110,13 +111,6 @@ async function readNote(dataDirectory: string): Promise<SwitchNote | undefined> 
 async function onSameDisk(left: string, right: string): Promise<boolean> {
   const [first, second] = await Promise.all([stat(left), stat(right)]);
   return first.dev === second.dev;
-}
-
-export async function syncDirectories(paths: readonly string[]): Promise<void> {
-  for (const path of new Set(paths)) {
-    const directory = await open(path);
-    await directory.sync().finally(() => directory.close());
-  }
 }
 
 /** Where the new data is made: on the disk that it will stay on. */

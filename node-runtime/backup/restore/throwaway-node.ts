@@ -5,7 +5,7 @@ import { constants, setPriority } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { engineOfNode, type NodeConfig, readNodeConfig } from "@quorumkit/schema";
+import { engineOfNode, type NodeConfig, readNodeConfig, workloads } from "@quorumkit/schema";
 import { failureReason } from "../../common/failure-reason.ts";
 import { launcherFor } from "../../common/programs.ts";
 import { BackupError } from "../errors.ts";
@@ -119,6 +119,7 @@ export function throwawayConfig(
   const { consensus } = config;
   // The state of an external etcd isn't this node's to run; any engine shows that the backup is whole.
   const engine = consensus.mode === "external" ? "embedded" : engineOfNode(config);
+  const workload = workloads.find(({ system }) => system.name === owner.system);
   const wire = {
     system: owner.system,
     node: { id: throwawayId },
@@ -131,7 +132,7 @@ export function throwawayConfig(
     fault_tolerance: { enabled: false },
     backup: { enabled: false },
     recovery: { enabled: false },
-    ...(owner.system === "ollamamax" ? { inference: { backends: [] } } : {}),
+    ...(workload === undefined ? {} : { [workload.name]: workload.data.drillOptions }),
   };
   const { value, errors } = readNodeConfig(wire);
   if (value === undefined) {

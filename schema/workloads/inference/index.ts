@@ -7,6 +7,7 @@ import { inference } from "./options.ts";
 import { routes } from "./routes.ts";
 import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
+import { data } from "./data.ts";
 
 const shape = {
   name: "inference",
@@ -20,6 +21,7 @@ const shape = {
 /** The workload `inference`: LLM inference on Ollama model servers. */
 export const inferenceWorkload: TypedWorkload<typeof shape> = {
   ...shape,
+  data,
   routes,
   rules,
   clusterRules,

@@ -3,12 +3,14 @@ import { taskMetrics } from "./metrics.ts";
 import { tasks } from "./options.ts";
 import { rules } from "./rules.ts";
 import { system } from "./system.ts";
+import { data } from "./data.ts";
 
 const shape = { name: "tasks", system, options: tasks, metrics: taskMetrics } as const;
 
 /** The workload `tasks`: a task queue and a key-value store. */
 export const tasksWorkload: TypedWorkload<typeof shape> = {
   ...shape,
+  data,
   routes: { untimed: ["/api/(v1/)?tasks/claim"], openApiFile: "openapi.json" },
   rules,
 };

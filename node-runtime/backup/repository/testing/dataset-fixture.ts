@@ -1,0 +1,70 @@
+/** An encrypted repository that backs up the dataset `blobs` of a made-up workload. */
+import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+import { dirname, join, relative } from "node:path";
+import type { TestContext } from "node:test";
+import { folderFor } from "../../../../test/support/temporary.ts";
+import { FilesystemObjectStore } from "../../../storage/filesystem-store.ts";
+import type { BackupRecord, BackupRepository, BackupWriter } from "../../types.ts";
+import { cipherOf, newKey } from "../cipher.ts";
+import { backupStoreOwner } from "../location.ts";
+import { PlacedRepository } from "../repository.ts";
+import { deltaOf, imageOf, testMaker } from "./fixtures.ts";
+
+export async function writeFiles(directory: string, files: Record<string, string>): Promise<void> {
+  for (const [path, content] of Object.entries(files)) {
+    await mkdir(dirname(join(directory, path)), { recursive: true });
+    await writeFile(join(directory, path), content);
+  }
+}
+
+/** All files under a directory, by their relative paths. */
+export async function readFiles(directory: string): Promise<Record<string, string>> {
+  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
+  const paths = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name));
+  const read = async (path: string): Promise<[string, string]> => [
+    relative(directory, path),
+    await readFile(path, "latin1"),
+  ];
+  return Object.fromEntries(await Promise.all(paths.map(read)));
+}
+
+export class DatasetFixture {
+  /** The data directory that is backed up. */
+  readonly data: string;
+  readonly location: string;
+  repository: BackupRepository;
+  writer: BackupWriter = testMaker;
+  readonly #cipher = cipherOf(newKey());
+  #revision = 10;
+
+  constructor(t: TestContext) {
+    this.data = folderFor(t);
+    this.location = folderFor(t);
+    this.repository = this.open();
+  }
+
+  /** Opens the same location, as a restarted node does. */
+  open(names: readonly string[] = ["blobs"]): BackupRepository {
+    const place = new FilesystemObjectStore(backupStoreOwner, this.location);
+    return new PlacedRepository({ place, cipher: this.#cipher }, Date.now, { directory: this.data, names });
+  }
+
+  backUpFully(): Promise<BackupRecord> {
+    this.#revision += 1;
+    return this.repository.writeFull(imageOf(new Map([["kv/a", "1"]]), this.#revision, new Date()), this.writer);
+  }
+
+  /** Covers two revisions. */
+  backUpIncrementally(): Promise<BackupRecord> {
+    const delta = deltaOf(this.#revision + 1, new Date(Date.now() - 2_000), [[["kv/a", "2"]], [["kv/a", "3"]]]);
+    this.#revision += 2;
+    return this.repository.writeDelta(delta, this.writer);
+  }
+
+  /** The paths of the stored objects of files, without the manifests of these backups. */
+  async objects(...backups: readonly BackupRecord[]): Promise<string[]> {
+    const names = (await readdir(join(this.location, "datasets"))).map((name) => `datasets/${name}`);
+    const manifests = backups.map(({ datasets }) => datasets?.manifest.name);
+    return names.filter((name) => !manifests.includes(name)).map((name) => join(this.location, name));
+  }
+}

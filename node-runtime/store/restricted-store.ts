@@ -1,0 +1,42 @@
+/** A view of the store that can write only keys with certain prefixes. Reads are not restricted. */
+import { compareKeys, prefixEnd, selectionInterval } from "./keys.ts";
+import type { Operation, Store } from "./store.ts";
+
+/** A transaction is rejected if either of its branches has a write outside the prefixes. */
+export function restrictWrites(store: Store, prefixes: readonly string[]): Store {
+  return {
+    get limits() {
+      return store.limits;
+    },
+    txn: (request) => {
+      const isForbidden = (operation: Operation): boolean => !isAllowed(operation, prefixes);
+      const forbidden = request.then?.find(isForbidden) ?? request.else?.find(isForbidden);
+      if (forbidden === undefined) return store.txn(request);
+      const target = JSON.stringify("key" in forbidden ? forbidden.key : selectionInterval(forbidden));
+      const declared = prefixes.join(", ") || "none";
+      return Promise.reject(
+        new Error(`${forbidden.operation} of ${target} is outside the declared keyspaces (${declared})`),
+      );
+    },
+    get: (key, options) => store.get(key, options),
+    range: (options) => store.range(options),
+    watch: (options) => store.watch(options),
+    compact: (revision) => store.compact(revision),
+    grantLease: (milliseconds) => store.grantLease(milliseconds),
+    keepAliveLease: (id) => store.keepAliveLease(id),
+    revokeLease: (id) => store.revokeLease(id),
+    checksum: () => store.checksum(),
+    status: () => store.status(),
+    close: () => store.close(),
+  };
+}
+
+function isAllowed(operation: Operation, prefixes: readonly string[]): boolean {
+  if (operation.operation === "get" || operation.operation === "range") return true;
+  if (operation.operation !== "deleteRange") return prefixes.some((prefix) => operation.key.startsWith(prefix));
+  const { start, end } = selectionInterval(operation);
+  return (
+    end !== null &&
+    prefixes.some((prefix) => start.startsWith(prefix) && compareKeys(end, prefixEnd(prefix) ?? "") <= 0)
+  );
+}

@@ -1,0 +1,44 @@
+/** Rejects standby regions for a workload whose datasets would have to be replicated: a failover would lose them. */
+import type { ClusterSpec } from "../cluster-spec.ts";
+import type { NodeConfig } from "../node-config.ts";
+import type { WorkloadData } from "../workloads/data.ts";
+import { standbyNodeExample } from "./multi-region.ts";
+import { threeRegions } from "./region-examples.ts";
+import type { Rule, Violation } from "./rule.ts";
+
+/** The rules for one workload; none if it declares no replicated dataset. */
+export function createDatasetRules(
+  system: string,
+  { datasets }: WorkloadData,
+): { cluster: Rule<ClusterSpec>[]; node: Rule<NodeConfig>[] } {
+  const names = datasets.filter(({ replication }) => replication === "standby").map(({ name }) => name);
+  if (names.length === 0) return { cluster: [], node: [] };
+  const common = {
+    id: `${system}-has-no-standby-regions`,
+    severity: "error",
+    description: `System ${system} does not support mode standby, because datasets are not replicated between regions.`,
+  } as const;
+  const check = (actualSystem: string, path: string, mode: string | undefined): Violation[] => {
+    if (actualSystem !== system || mode !== "standby") return [];
+    const message = `system ${system} does not support mode standby: its files (${names.join(", ")}) are not replicated between regions, so a failover would lose them`;
+    return [{ path, message, want: "a single region, with backups in a different region" }];
+  };
+  return {
+    cluster: [
+      {
+        ...common,
+        reads: ["system", "regions.mode"],
+        check: (spec) => check(spec.system, "regions.mode", spec.regions.mode),
+        counterexample: threeRegions("standby", [], { system }),
+      },
+    ],
+    node: [
+      {
+        ...common,
+        reads: ["system", "multiRegion.mode"],
+        check: (config) => check(config.system, "multiRegion.mode", config.multiRegion?.mode),
+        counterexample: { ...standbyNodeExample, system },
+      },
+    ],
+  };
+}

@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readClusterSpec, readNodeConfig } from "../index.ts";
+import { layer } from "../kit/maps.ts";
+import { createDatasetRules } from "../rules/datasets.ts";
+import { hasReplicatedData, noData, type WorkloadData } from "./data.ts";
+import { keyspaces, workloads } from "./index.ts";
+
+/** The node's own key prefixes and directories. */
+const reservedPrefixes = /^(kv|node|cluster|backups|fault-tolerance|regions)\//;
+const reservedDirectories = /^(store|etcd|recovery|restoring-.*)$/;
+
+test("keyspaces are named after their workload and do not overlap", () => {
+  for (const { name, data } of workloads) {
+    for (const keyspace of data.keyspaces) {
+      assert.ok(keyspace.prefix.startsWith(`${name}/`), keyspace.prefix);
+      assert.doesNotMatch(keyspace.prefix, reservedPrefixes);
+      assert.deepEqual(
+        keyspaces.filter(({ prefix }) => prefix.startsWith(keyspace.prefix)),
+        [keyspace],
+      );
+    }
+  }
+});
+
+test("each dataset is a directory of its own", () => {
+  for (const { data } of workloads) {
+    const names = data.datasets.map(({ name }) => name);
+    assert.equal(new Set(names).size, names.length);
+    for (const name of names) {
+      assert.match(name, /^[a-z][a-z0-9-]*$/);
+      assert.doesNotMatch(name, reservedDirectories);
+    }
+  }
+});
+
+test("every volume is declared as a dataset, so that its backup is a decision", () => {
+  for (const { data, volumes = [], engine } of workloads) {
+    for (const volume of [...volumes, ...(engine?.volumes ?? [])]) {
+      assert.ok(
+        data.datasets.some(({ name }) => name === volume.name),
+        volume.name,
+      );
+    }
+  }
+});
+
+test("a replicated dataset rules out standby regions for its own system", () => {
+  const data: WorkloadData = {
+    ...noData,
+    datasets: [{ name: "blobs", kind: "primary", backup: true, replication: "standby" }],
+  };
+  assert.ok(hasReplicatedData(data));
+  const {
+    cluster: [clusterRule],
+    node: [nodeRule],
+  } = createDatasetRules("maif", data);
+  assert.ok(clusterRule !== undefined && nodeRule !== undefined);
+  const spec = readClusterSpec(layer({ name: "orders" }, clusterRule.counterexample, { system: "coordinator" })).value;
+  const config = readNodeConfig({ node: { id: "n1" }, ...nodeRule.counterexample, system: "coordinator" }).value;
+  assert.ok(spec !== undefined && config !== undefined);
+  assert.deepEqual([...clusterRule.check(spec), ...nodeRule.check(config)], []);
+  assert.deepEqual(clusterRule.check({ ...spec, system: "maif", regions: { ...spec.regions, mode: undefined } }), []);
+  const violations = [
+    ...clusterRule.check({ ...spec, system: "maif" }),
+    ...nodeRule.check({ ...config, system: "maif" }),
+  ];
+  assert.deepEqual(
+    violations.map(({ path }) => path),
+    ["regions.mode", "multiRegion.mode"],
+  );
+  assert.match(violations[0]?.message ?? "", /its files \(blobs\) are not replicated between regions/);
+  assert.deepEqual(createDatasetRules("maif", noData), { cluster: [], node: [] });
+});

@@ -1,0 +1,55 @@
+/** How a workload declares its data. Nothing has a default, so that no data is left out of backups by accident. */
+
+interface KeyspaceBase {
+  /** Starts with the workload's name and a slash, and does not overlap the prefix of another keyspace. */
+  prefix: `${string}/`;
+  backup: boolean;
+}
+
+/** Each region has its own keys. */
+interface RegionalKeyspace extends KeyspaceBase {
+  replication: "regional";
+}
+
+/** The keys are replicated to standby regions. */
+export interface ReplicatedKeyspace extends KeyspaceBase {
+  replication: "standby";
+  /**
+   * Whether a change is a client's write rather than an index or a cleanup. A region lists those that a failover left behind.
+   * @param value null if the key was deleted
+   */
+  isClientWrite: (key: string, value: string | null) => boolean;
+}
+
+/** The keys with one prefix in the cluster's store. */
+export type Keyspace = RegionalKeyspace | ReplicatedKeyspace;
+
+/**
+ * Bulk data: the files in `<data directory>/<name>` of a member. A restore is consistent with the keys only if the workload
+ * follows the rules in docs/backups.md, "Datasets".
+ */
+export type Dataset = {
+  name: string;
+  /** Datasets cannot be replicated yet, so `standby` rules out standby regions. */
+  replication: Keyspace["replication"];
+} & (
+  | { kind: "primary"; backup: boolean }
+  /** The workload rebuilds it from its other data if the directory is empty or missing. A restore empties it. */
+  | { kind: "derived"; backup: false }
+);
+
+export interface WorkloadData {
+  /** The workload can write no other keys. */
+  keyspaces: readonly Keyspace[];
+  datasets: readonly Dataset[];
+  /** Its section, as in a file, for the temporary node of a restore drill, which must not use the real node's engine. */
+  drillOptions: Readonly<Record<string, unknown>>;
+}
+
+/** For a workload that is not implemented yet. */
+export const noData: WorkloadData = { keyspaces: [], datasets: [], drillOptions: {} };
+
+/** Whether the workload runs only in the primary region. A standby then rejects all of its writes. */
+export function hasReplicatedData({ keyspaces, datasets }: WorkloadData): boolean {
+  return [...keyspaces, ...datasets].some(({ replication }) => replication === "standby");
+}

@@ -1,0 +1,15 @@
+import type { WorkloadData } from "../data.ts";
+
+export const data: WorkloadData = {
+  keyspaces: [
+    {
+      prefix: "tasks/",
+      backup: true,
+      replication: "standby",
+      // Indexes, counts and the log are derived. Only retention deletes a task; a cancellation updates it.
+      isClientWrite: (key, value) => key.startsWith("tasks/task/") && value !== null,
+    },
+  ],
+  datasets: [],
+  drillOptions: {},
+};
