@@ -5,8 +5,8 @@ import { z } from "zod";
 import { readLatestBackup } from "../backup/latest.ts";
 import { clusterEvent, eventTypes } from "../cluster/events/event.ts";
 import { problemAnswers } from "../http/problem.ts";
-import { conditionNames } from "../recovery/conditions.ts";
-import { recoveryEvent } from "../recovery/journal.ts";
+import { conditionNames } from "../fault-tolerance/reconciler/diagnosis/conditions.ts";
+import { recoveryEvent } from "../fault-tolerance/reconciler/journal.ts";
 import { type AppDeps, clusterOf } from "./deps.ts";
 import { timestamp, wholeNumber } from "./shared.ts";
 

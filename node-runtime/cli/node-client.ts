@@ -2,7 +2,7 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { checkConfig } from "../config/load.ts";
-import { detailOf, NodeAsker, type Question } from "../recovery/gather/ask.ts";
+import { detailOf, NodeAsker, type Question } from "../cluster/ask.ts";
 import { CommandError, exitCode, type Output, problemLines } from "./output.ts";
 
 /** An answer of the node. */

@@ -4,7 +4,7 @@ import { engineOfNode, leastStopSeconds, type NodeConfig, parseDuration, stopPha
 import { z } from "zod";
 import { majorityOf } from "../cluster/membership/quorum.ts";
 import { checkConfig } from "../config/load.ts";
-import { detailOf, NodeAsker, type Question } from "../recovery/gather/ask.ts";
+import { detailOf, NodeAsker, type Question } from "../cluster/ask.ts";
 import { askSelf, type NodeAnswer } from "./node-client.ts";
 import { byNumber, CommandError, exitCode, type Output } from "./output.ts";
 

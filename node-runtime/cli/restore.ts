@@ -9,7 +9,7 @@ import { restoreData, type RestoreReport } from "../backup/restore/restore-data.
 import { openSource } from "../backup/restore/source.ts";
 import type { BackupRepository, RestoreRequest } from "../backup/types.ts";
 import { loadConfig } from "../config/load.ts";
-import { detailOf } from "../recovery/gather/ask.ts";
+import { detailOf } from "../cluster/ask.ts";
 import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
 import { askNode } from "./node-client.ts";
 import { programName } from "./options.ts";

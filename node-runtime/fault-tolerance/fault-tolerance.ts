@@ -6,8 +6,8 @@ import { adaptableOptions, Adapter, type StabilityFacts } from "./adaptation.ts"
 import { Detection, detectionSettings } from "./detection/detection.ts";
 import { signsOf } from "./detection/suspicions.ts";
 import { UsageMeter } from "./detection/usage.ts";
-import { makeHealing, type HealingParts } from "./healing/healing.ts";
-import type { HealingResult } from "./healing/types.ts";
+import { makeHealing, type HealingParts } from "./reconciler/self-healing.ts";
+import type { HealingResult } from "./reconciler/types.ts";
 import { CheckpointFile } from "./learning.ts";
 import { pointInterval } from "./performance.ts";
 import { DetectionReports, eventWriter, faultToleranceMetrics, type TellEvent } from "./reports.ts";

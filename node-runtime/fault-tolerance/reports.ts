@@ -6,7 +6,7 @@ import { retryOutcomes } from "../common/retrier.ts";
 import { type CounterOf, type GaugeOf, type HistogramOf, type Metrics, onceAScrape } from "../metrics/metrics.ts";
 import { type AdaptableName, adaptableNames } from "./adaptation.ts";
 import type { Outcome, Round } from "./detection/predictor.ts";
-import { actionKinds, type RefusalReason } from "./healing/types.ts";
+import { actionKinds, type RefusalReason } from "./reconciler/types.ts";
 import { type Feature, features } from "./settings.ts";
 import { type DetectionView, type DetectorName, type NoteEvent, signalNames } from "./types.ts";
 import type { Component } from "./watches.ts";

@@ -1,7 +1,7 @@
 /** What is only looked at, from time to time: copies of the state, wanted gateways, performance. */
 import type { Logger } from "pino";
 import type { RollCall } from "../cluster/membership/roll-call.ts";
-import type { HealingResult } from "./healing/types.ts";
+import type { HealingResult } from "./reconciler/types.ts";
 import { PerformanceTracker } from "./performance.ts";
 import type { FaultToleranceSettings } from "./settings.ts";
 import type { FaultToleranceSources } from "./types.ts";

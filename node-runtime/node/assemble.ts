@@ -41,7 +41,7 @@ import { Metrics } from "../metrics/metrics.ts";
 import { RequestMeter } from "../metrics/request-meter.ts";
 import type { MetricsServer } from "../metrics/server.ts";
 import { makePeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
-import { RecoveryWatch } from "../recovery/watch.ts";
+import { RecoveryWatch } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
 import { LateStore } from "../store/late-store.ts";
 import { restrictWrites } from "../store/restricted-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";

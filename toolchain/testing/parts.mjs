@@ -72,7 +72,11 @@ export const parts = {
   },
   "fault-tolerance": { folders: ["test/prediction", "node-runtime/fault-tolerance"], needs: ["etcd"] },
   backups: { folders: ["node-runtime/backup", "node-runtime/storage"], needs: ["etcd", "versitygw"] },
-  recovery: { folders: ["node-runtime/recovery"], needs: ["etcd"], debian: ["iproute2", "iptables", "strace"] },
+  recovery: {
+    folders: ["node-runtime/fault-tolerance/reconciler"],
+    needs: ["etcd"],
+    debian: ["iproute2", "iptables", "strace"],
+  },
   regions: { folders: ["node-runtime/regions"], needs: ["etcd"], debian: ["iproute2", "iptables"] },
   inference: {
     folders: ["test/support/mock-ollama", "test/support/ollama", "node-runtime/workloads/inference"],

@@ -1,11 +1,11 @@
 /** What the monitor shows, asked of the nodes: the facts of recovery, and load, checksums and events beside them. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
-import type { Finding } from "../../recovery/diagnosis.ts";
-import { answering, type ClusterFacts } from "../../recovery/facts.ts";
-import type { NodeAsker } from "../../recovery/gather/ask.ts";
-import { askFor, lookAtCluster } from "../../recovery/gather/gather.ts";
-import type { Symptom } from "../../recovery/conditions.ts";
+import type { Finding } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
+import { answering, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import type { NodeAsker } from "../../cluster/ask.ts";
+import { askFor, lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
+import type { Symptom } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 
 /** Of one node; null where it doesn't say. */
 interface NodeLoad {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
-import { clusterFacts, memberSeen, silent } from "../../recovery/testing/facts.ts";
+import { clusterFacts, memberSeen, silent } from "../../fault-tolerance/reconciler/testing/facts.ts";
 import type { Observation } from "./observe.ts";
 import { documentOf } from "./monitor.ts";
 import { age } from "./screen.ts";

@@ -1,7 +1,12 @@
 /** What the monitor draws, as lines of a given width. Pure. */
 import { formatSize } from "../../common/format-size.ts";
-import { nameFinding } from "../../recovery/conditions.ts";
-import { answering, ledNode, membersSeen, type NodeFacts } from "../../recovery/facts.ts";
+import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
+import {
+  answering,
+  ledNode,
+  membersSeen,
+  type NodeFacts,
+} from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { byNumber, formatTable, plain } from "../output.ts";
 import type { Observation } from "./observe.ts";
 import { age, fit, painterFor, width, wrap, type Colour, type Paint } from "./screen.ts";

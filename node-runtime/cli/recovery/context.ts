@@ -4,10 +4,10 @@ import { createInterface } from "node:readline/promises";
 import type { NodeConfig } from "@quorumkit/schema";
 import { ConstantBackoff, handleWhenResult, retry } from "cockatiel";
 import { checkConfig } from "../../config/load.ts";
-import type { LocalNode } from "../../recovery/deeds/local-node.ts";
-import type { ClusterFacts } from "../../recovery/facts.ts";
-import { NodeAsker } from "../../recovery/gather/ask.ts";
-import { lookAtCluster } from "../../recovery/gather/gather.ts";
+import type { LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
+import type { ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import { NodeAsker } from "../../cluster/ask.ts";
+import { lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { CommandError, exitCode, type Output } from "../output.ts";
 
 /** What every command of recovery is told. */

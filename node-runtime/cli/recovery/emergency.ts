@@ -1,10 +1,21 @@
 /** The emergency procedures `recover restart`, `split-brain` and `force-single`, for the part that is this host's. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { majorityOf } from "../../cluster/membership/quorum.ts";
-import { forceSingle } from "../../recovery/deeds/force-single.ts";
-import { type LocalNode, setAside, startLocal, stopLocal } from "../../recovery/deeds/local-node.ts";
-import { answering, type ClusterFacts, ledNode, type Sides, sidesOf } from "../../recovery/facts.ts";
-import { lookAtCluster } from "../../recovery/gather/gather.ts";
+import { forceSingle } from "../../fault-tolerance/reconciler/actions/force-single.ts";
+import {
+  type LocalNode,
+  setAside,
+  startLocal,
+  stopLocal,
+} from "../../fault-tolerance/reconciler/actions/local-node.ts";
+import {
+  answering,
+  type ClusterFacts,
+  ledNode,
+  type Sides,
+  sidesOf,
+} from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import { lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { byNumber, CommandError, exitCode, type Output, printResult } from "../output.ts";
 import { type CommonOptions, confirm, lookUntil, requireCluster, withLocalNode } from "./context.ts";
 

@@ -1,5 +1,5 @@
 /** `free-space`: room in etcd's databases, by the cluster's own addresses and certificates. */
-import { freeEngineSpace } from "../../recovery/deeds/cluster-calls.ts";
+import { freeEngineSpace } from "../../fault-tolerance/reconciler/actions/cluster-calls.ts";
 import { type Output, printResult } from "../output.ts";
 import { type CommonOptions, withLocalNode } from "./context.ts";
 

@@ -1,8 +1,8 @@
 /** `recover`: finds out what is wrong, says what it would do, and does it where it is told to. */
 import { setTimeout as delay } from "node:timers/promises";
-import { nameFinding } from "../../recovery/conditions.ts";
-import { answering, ledNode } from "../../recovery/facts.ts";
-import { RecoverySession, type Outcome, type Result } from "../../recovery/session.ts";
+import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
+import { answering, ledNode } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import { RecoverySession, type Outcome, type Result } from "../../fault-tolerance/reconciler/recovery-session.ts";
 import { CommandError, count, exitCode, type Output, painter, printResult } from "../output.ts";
 import { withLocalNode, type CommonOptions } from "./context.ts";
 

@@ -1,5 +1,9 @@
 /** `recover inspect` and `recover reset`. `quorumkit recover` runs them in one-off containers. */
-import { inspectMemberData, type MemberData, scheduleReset } from "../../recovery/member-data.ts";
+import {
+  inspectMemberData,
+  type MemberData,
+  scheduleReset,
+} from "../../fault-tolerance/reconciler/actions/member-data.ts";
 import { type Output, printResult } from "../output.ts";
 import { type CommonOptions, confirm, requireCluster, withLocalNode } from "./context.ts";
 

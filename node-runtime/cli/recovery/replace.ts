@@ -1,9 +1,14 @@
 /** `recover corrupted` and `recover replace`: a member comes back empty. */
 import { majorityOf } from "../../cluster/membership/quorum.ts";
-import { removeNode } from "../../recovery/deeds/cluster-calls.ts";
-import { replaceLocalData, type LocalNode } from "../../recovery/deeds/local-node.ts";
-import { diagnose, noMemory } from "../../recovery/diagnosis.ts";
-import { answering, healthyVoters, votersOf, type ClusterFacts } from "../../recovery/facts.ts";
+import { removeNode } from "../../fault-tolerance/reconciler/actions/cluster-calls.ts";
+import { replaceLocalData, type LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
+import { diagnose, noMemory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
+import {
+  answering,
+  healthyVoters,
+  votersOf,
+  type ClusterFacts,
+} from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { CommandError, exitCode, type Output, printResult } from "../output.ts";
 import { type CommonOptions, confirm, lookUntil, requireCluster, requireNode, withLocalNode } from "./context.ts";
 

@@ -1,0 +1,232 @@
+/** Asks the API of nodes, whoever they are, and says of each question what came of it. */
+import { readFile } from "node:fs/promises";
+import { connect } from "node:net";
+import { tlsPortOf, type NodeConfig } from "@quorumkit/schema";
+import { Agent, request } from "undici";
+import { readCredentials, readJoinToken } from "../config/credentials.ts";
+import { apiUrlOf, readPeerTls } from "./peer-auth/peer-tls.ts";
+import { digestOf, PeerSigner } from "./peer-auth/signer.ts";
+import { urlOf } from "../etcd/plan.ts";
+import { appendPath, connectionReason, parseJson, readLimited } from "../common/calls.ts";
+import { planListeners } from "../http/listeners.ts";
+
+/** A node to ask. */
+export interface Target {
+  /** Undefined where only an address was given. */
+  readonly nodeId: string | undefined;
+  readonly url: string;
+  readonly gateway: boolean;
+  readonly self: boolean;
+}
+
+export type Outcome =
+  | {
+      readonly kind: "answer";
+      readonly status: number;
+      readonly body: Record<string, unknown>;
+      readonly milliseconds: number;
+    }
+  | { readonly kind: "silent"; readonly way: "nothing-listens" | "no-way" | "hangs"; readonly detail: string };
+
+export interface Question {
+  readonly method?: "GET" | "POST";
+  readonly path: string;
+  readonly body?: unknown;
+  /** Nodes may ask it of each other: it is signed with the join token where there is no admin token. */
+  readonly peers?: boolean;
+  /** Default 3000. */
+  readonly timeoutMilliseconds?: number;
+}
+
+/** Answers to such questions are small. */
+const maximumAnswerBytes = 8 * 1024 * 1024;
+const usualTimeout = 3_000;
+const connectMilliseconds = 1_500;
+
+export class NodeAsker {
+  readonly targets: readonly Target[];
+  readonly #agents: { peers: Agent; self: Agent };
+  readonly #signer: PeerSigner | undefined;
+  readonly #adminToken: string | undefined;
+
+  private constructor(
+    targets: readonly Target[],
+    agents: { peers: Agent; self: Agent },
+    signer?: PeerSigner,
+    adminToken?: string,
+  ) {
+    this.targets = targets;
+    this.#agents = agents;
+    this.#signer = signer;
+    this.#adminToken = adminToken;
+  }
+
+  /** The node of a config, alone. @throws ConfigError, Error where a credential or certificate can't be read */
+  static async ofNode(config: NodeConfig): Promise<NodeAsker> {
+    const { node, cluster, security } = config;
+    const { adminToken } = await readCredentials(security);
+    const token = adminToken === undefined ? await readJoinToken(cluster) : undefined;
+    const signer = token === undefined ? undefined : new PeerSigner({ nodeId: node.id, cluster: cluster.name, token });
+    const target = { nodeId: node.id, url: ownUrl(config), gateway: node.role === "gateway", self: true };
+    const agent = new Agent({ connect: await readOwnTls(config) });
+    return new NodeAsker([target], { peers: agent, self: agent }, signer, adminToken);
+  }
+
+  /** The node of a config and its peers. @throws as {@link ofNode} */
+  static async ofConfig(config: NodeConfig): Promise<NodeAsker> {
+    const own = await NodeAsker.ofNode(config);
+    const { ca, cert, key, minVersion } = await readPeerTls(config);
+    const tls = {
+      minVersion,
+      ...(ca === undefined ? {} : { ca: [...ca] }),
+      ...(cert === undefined ? {} : { cert, key }),
+    };
+    const peers = config.cluster.peers.map((peer) => ({
+      nodeId: peer.id,
+      url: apiUrlOf(config, peer),
+      gateway: peer.role === "gateway",
+      self: false,
+    }));
+    const agents = { peers: agentOf(tls), self: own.#agents.self };
+    return new NodeAsker([...own.targets, ...peers], agents, own.#signer, own.#adminToken);
+  }
+
+  /** Nodes that are only named, without a config: `host:port` or a URL. */
+  static ofAddresses(addresses: readonly string[], adminToken?: string): NodeAsker {
+    const targets = addresses.map((address) => {
+      const { origin, pathname } = new URL(address.includes("://") ? address : `http://${address}`);
+      const url = origin + pathname.replace(/\/+$/, "");
+      return { nodeId: undefined, url, gateway: false, self: false };
+    });
+    const agent = agentOf({});
+    return new NodeAsker(targets, { peers: agent, self: agent }, undefined, adminToken);
+  }
+
+  /** This host's own node. @throws Error where nodes were only named */
+  get self(): Target {
+    const self = this.targets.find((target) => target.self);
+    if (self === undefined) throw new Error("no config says which node this host has");
+    return self;
+  }
+
+  /** Never fails. */
+  async ask(target: Pick<Target, "url" | "self">, question: Question): Promise<Outcome> {
+    const { method = "GET", path, timeoutMilliseconds = usualTimeout } = question;
+    const text = question.body === undefined ? "" : JSON.stringify(question.body);
+    const begin = performance.now();
+    const timeout = AbortSignal.timeout(timeoutMilliseconds);
+    try {
+      const token = await this.#tokenFor(question, text);
+      const { statusCode, body } = await request(appendPath(target.url, path), {
+        method,
+        dispatcher: target.self ? this.#agents.self : this.#agents.peers,
+        headers: {
+          ...(text === "" ? {} : { "content-type": "application/json" }),
+          ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+        },
+        ...(text === "" ? {} : { body: text }),
+        signal: timeout,
+        // A backup is answered when it is made.
+        headersTimeout: 0,
+        bodyTimeout: 0,
+      });
+      const answer = parseJson(await readLimited(body, maximumAnswerBytes, () => new Error("its answer is too large")));
+      if (typeof answer !== "object" || answer === null) {
+        return { kind: "silent", way: "hangs", detail: `what answers there (${statusCode}) is not a quorumkit node` };
+      }
+      const milliseconds = performance.now() - begin;
+      return { kind: "answer", status: statusCode, body: answer as Record<string, unknown>, milliseconds };
+    } catch (error) {
+      return timeout.aborted ? this.#afterTimeout(target.url, timeoutMilliseconds) : silenceOf(error);
+    }
+  }
+
+  /** Tells a host that is away from a process that takes connections and says nothing. */
+  async #afterTimeout(url: string, milliseconds: number): Promise<Outcome> {
+    const { hostname, port, protocol } = new URL(url);
+    const reached = await connects(
+      hostname.replace(/^\[|\]$/g, ""),
+      Number(port) || (protocol === "https:" ? 443 : 80),
+    );
+    return reached
+      ? {
+          kind: "silent",
+          way: "hangs",
+          detail: `it takes the connection and does not answer within ${milliseconds / 1000} s`,
+        }
+      : { kind: "silent", way: "no-way", detail: "no connection comes about" };
+  }
+
+  async #tokenFor({ method = "GET", path, peers = false }: Question, text: string): Promise<string | undefined> {
+    // It is told to everybody, and who answers may be somebody else than a node.
+    if (path === "/api/v1/ready") return undefined;
+    if (this.#adminToken !== undefined) return this.#adminToken;
+    if (!peers || this.#signer === undefined) return undefined;
+    return (await this.#signer.signRequest({ method, path, bodyDigest: digestOf(text) })).signature;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#agents.peers.destroy(), this.#agents.self.destroy()]);
+  }
+}
+
+/** What a node says of a question that it refuses. */
+export function detailOf({ status, body }: { status: number; body: Readonly<Record<string, unknown>> }): string {
+  return typeof body["detail"] === "string" ? body["detail"] : `it answers ${status}`;
+}
+
+/** Other hosts may be away: whether they are is to be known soon. */
+function agentOf(connect: object): Agent {
+  return new Agent({ connect: { timeout: connectMilliseconds, ...connect }, keepAliveTimeout: 10_000 });
+}
+
+function silenceOf(error: unknown): Outcome {
+  const cause = error instanceof AggregateError ? (error.errors[0] as unknown) : error;
+  const { code, message } = cause as NodeJS.ErrnoException;
+  const detail = connectionReason(cause) ?? (message || (code ?? "it can't be reached"));
+  if (code === "ECONNREFUSED") return { kind: "silent", way: "nothing-listens", detail };
+  // A process that is killed while it answers cuts the connection: its host is there.
+  if (code === "ECONNRESET" || code === "UND_ERR_SOCKET") return { kind: "silent", way: "nothing-listens", detail };
+  return { kind: "silent", way: "no-way", detail };
+}
+
+function connects(host: string, port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, timeout: connectMilliseconds });
+    const end = (reached: boolean): void => {
+      socket.destroy();
+      resolve(reached);
+    };
+    socket.once("connect", () => {
+      end(true);
+    });
+    socket.once("timeout", () => {
+      end(false);
+    });
+    socket.once("error", () => {
+      end(false);
+    });
+  });
+}
+
+/** Where this host reaches its own node. */
+function ownUrl(config: NodeConfig): string {
+  const plan = planListeners(config, {}).find(({ kind }) => kind !== "redirect");
+  const { host } = config.api;
+  const callable = host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;
+  return urlOf(plan?.kind === "https" ? "https" : "http", callable, plan?.port ?? config.api.port);
+}
+
+/** The node's own certificate is trusted as well as its authority: a self-signed one has no other. */
+async function readOwnTls({ api }: NodeConfig): Promise<object> {
+  if (tlsPortOf(api) === undefined) return {};
+  const { certFile, keyFile, caFile, verifyPeer } = api.tls;
+  const read = (names: readonly (string | undefined)[]) =>
+    Promise.all(names.filter((name) => name !== undefined).map((name) => readFile(name)));
+  const [cert, key] = verifyPeer ? await read([certFile, keyFile]) : [];
+  return {
+    ca: await read([caFile, certFile]),
+    ...(cert === undefined ? {} : { cert, key }),
+    checkServerIdentity: () => undefined,
+  };
+}

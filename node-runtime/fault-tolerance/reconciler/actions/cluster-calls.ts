@@ -1,0 +1,127 @@
+/** Changes of the cluster, asked of whichever node can make them. */
+import { setTimeout as delay } from "node:timers/promises";
+import { engineOfNode, type NodeConfig, parseDuration } from "@quorumkit/schema";
+import { freeSpace } from "../../../cluster/free-space.ts";
+import { openWith } from "../../../cluster/membership/member-clients.ts";
+import { readPeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
+import { otherMembers, planEtcd } from "../../../etcd/plan.ts";
+import { detailOf, type NodeAsker, type Question, type Target } from "../../../cluster/ask.ts";
+
+/** A deed that didn't come about: one sentence with what to do. */
+export class DeedError extends Error {
+  override readonly name = "DeedError";
+}
+
+const changeMilliseconds = 30_000;
+
+/** Asks one node after the other until one does it. @throws DeedError with what the last one said */
+export async function askAny(
+  asker: NodeAsker,
+  targets: readonly Target[],
+  question: Question,
+): Promise<Record<string, unknown>> {
+  let last = "no other node could be asked";
+  for (const target of targets) {
+    const outcome = await asker.ask(target, { ...question, peers: true, timeoutMilliseconds: changeMilliseconds });
+    if (outcome.kind === "answer" && outcome.status < 300) return outcome.body;
+    const said = outcome.kind === "silent" ? outcome.detail : detailOf(outcome);
+    last = `${target.nodeId ?? target.url}: ${said}`;
+    // Who is no member stays none, whomever one asks.
+    if (outcome.kind === "answer" && outcome.body["code"] === "not-a-member") throw new NotAMemberError(last);
+  }
+  throw new DeedError(last);
+}
+
+/** There is no such member (any more). */
+class NotAMemberError extends DeedError {}
+
+/**
+ * Takes a node out of its cluster, through another one. The others judge it: never one that costs the quorum.
+ * @returns whether it was a member
+ * @throws DeedError
+ */
+export async function removeNode(asker: NodeAsker, nodeId: string): Promise<boolean> {
+  const others = asker.targets.filter((target) => target.nodeId !== nodeId && !target.gateway);
+  try {
+    const question = { method: "POST", path: "/api/v1/cluster/remove-node", body: { node_id: nodeId } } as const;
+    await askAny(asker, others, question);
+    return true;
+  } catch (error) {
+    if (error instanceof NotAMemberError) return false;
+    throw error;
+  }
+}
+
+/** @throws DeedError */
+export async function moveLeadership(asker: NodeAsker, to: string): Promise<void> {
+  const targets = [...asker.targets].filter(({ gateway }) => !gateway);
+  const question = { method: "POST", path: "/api/v1/cluster/transfer-leadership", body: { target_node: to } } as const;
+  await askAny(asker, targets, question);
+}
+
+/**
+ * Waits until this host's node is ready.
+ * @param ended why its process is gone again
+ * @throws DeedError with what it said last
+ */
+export async function untilReady(
+  asker: NodeAsker,
+  limitMilliseconds: number,
+  { enough, ended }: { enough: "ready" | "waiting"; ended?: Promise<string> },
+): Promise<"ready" | "waiting"> {
+  const deadline = performance.now() + limitMilliseconds;
+  let last = "it did not answer";
+  let over: string | undefined;
+  void ended?.then((how) => {
+    over = how;
+  });
+  while (performance.now() < deadline) {
+    const outcome = await asker.ask(asker.self, { path: "/api/v1/ready" });
+    if (outcome.kind === "answer") {
+      if (outcome.body["ready"] === true) return "ready";
+      if (enough === "waiting" && outcome.body["waiting_for_members"] === true) return "waiting";
+      last = ((outcome.body["reasons"] as unknown[] | undefined) ?? []).map(String).join("; ");
+    } else last = outcome.detail;
+    if (over !== undefined) throw new DeedError(`the node ended again (${over}); its log says why`);
+    await delay(200);
+  }
+  throw new DeedError(`the node was not ready within ${limitMilliseconds / 1000} s: ${last}`);
+}
+
+/**
+ * Makes room in the databases of all members, as the cluster lists them, and takes the alarm back.
+ * @throws DeedError
+ */
+export async function freeEngineSpace(config: NodeConfig, tell: (text: string) => void): Promise<void> {
+  if (engineOfNode(config) !== "etcd" || config.consensus.mode === "external") {
+    throw new DeedError("the cluster has no etcd of its own: there is nothing to free here");
+  }
+  const open = await clientsOf(config);
+  const { localUrl } = planEtcd(config, { initialCluster: [], state: "existing" });
+  const own = config.node.role === "member" ? [localUrl] : [];
+  const all = open([...own, ...otherMembers(config).map(({ url }) => url)]);
+  const opened = [all];
+  try {
+    const { members } = await all.memberList(false);
+    const found = members.map(({ name, clientURLs }) => {
+      const client = open(name === config.node.id ? [localUrl] : clientURLs);
+      opened.push(client);
+      return { name, client };
+    });
+    await freeSpace(found, { tell });
+  } catch (error) {
+    throw new DeedError(error instanceof Error ? error.message : String(error), { cause: error });
+  } finally {
+    for (const client of opened) client.close();
+  }
+}
+
+/** What opens clients with the node's own certificates. */
+async function clientsOf(config: NodeConfig): Promise<ReturnType<typeof openWith>> {
+  const { ca: [ca] = [], cert, key } = await readPeerTls(config);
+  const tls =
+    config.p2p.tls.enabled && cert !== undefined && key !== undefined
+      ? { cert, key, ...(ca === undefined ? {} : { ca }) }
+      : undefined;
+  return openWith(() => tls, parseDuration(config.consensus.requestTimeout));
+}

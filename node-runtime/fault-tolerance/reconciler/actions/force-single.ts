@@ -1,0 +1,214 @@
+/** Makes the member of this host the whole cluster, while it is stopped. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { cp, mkdir, readdir, rm, stat, statfs, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { parseDuration, type NodeConfig, writeYaml } from "@quorumkit/schema";
+import { parse } from "yaml";
+import { foundOn } from "../../../backup/restore/build-etcd.ts";
+import { dataPlacesOf, findLeftovers } from "../../../backup/restore/data-places.ts";
+import { noteRestore } from "../../../backup/restore/build.ts";
+import { freePorts, writeSnapshot } from "../../../backup/restore/private-etcd.ts";
+import { lockData } from "../../../backup/restore/guard.ts";
+import {
+  discard,
+  finishSwitch,
+  planSwitch,
+  switchData,
+  workPlaces,
+  type WorkPlaces,
+} from "../../../backup/restore/switch.ts";
+import { revisionGap } from "../../../backup/restore/restore-data.ts";
+import type { ClusterEvent } from "../../../cluster/events/event.ts";
+import { readOwnData } from "../../../cluster/formation/records.ts";
+import { locateEtcd } from "../../../etcd/binary.ts";
+import { commitWholeLog } from "../../../etcd/log/commit.ts";
+import { etcdConfigYaml, type EtcdPlan, logDirectory, planEtcd } from "../../../etcd/plan.ts";
+import { EtcdClient } from "../../../store/etcd/client.ts";
+import { everything } from "../../../store/etcd/convert.ts";
+import type { Store } from "../../../store/store.ts";
+import { DeedError } from "./cluster-calls.ts";
+
+/** What the member had. */
+interface Survived {
+  readonly revision: number;
+  readonly keys: number;
+}
+
+interface SingleResult extends Survived {
+  /** Where the old data is now, as it was. */
+  readonly movedTo: string;
+}
+
+const endMilliseconds = 30_000;
+
+/**
+ * Copies the data, has etcd give up all other members on the copy, and founds a new cluster of one on what it has: with
+ * revisions far above those of the old one, so that none is given out twice. Then that takes the place of the old data,
+ * which is moved aside as it was. The node must not run.
+ * @throws BackupError while it runs or where it can't be made; DeedError with the reason. Nothing was changed then
+ */
+export async function forceSingle(
+  config: NodeConfig,
+  { tell, now }: { tell: (text: string) => void; now: () => number },
+): Promise<SingleResult> {
+  const own = await readOwnData(config.storage);
+  if (own.kind !== "member" && own.kind !== "started") {
+    throw new DeedError(
+      `${config.storage.dataDir} has no data of a member: restore a backup (quorumkit-node restore-data) instead`,
+    );
+  }
+  const plan = planEtcd(config, { initialCluster: [], state: "existing" });
+  const places = dataPlacesOf(config);
+  const lock = await lockData(places);
+  const work = workPlaces(places, "etcd");
+  try {
+    // An interrupted run leaves its working copy behind, and this run may need the space.
+    await finishSwitch(places.dataDirectory);
+    for (const path of await findLeftovers(places)) await rm(path, { recursive: true, force: true });
+    const survived = await buildAlone(config, plan, work, { tell, now });
+    const { note, replaced } = await planSwitch(places, work, now());
+    await switchData(places.dataDirectory, note);
+    tell(`${plan.name} is the only member now`);
+    return { movedTo: replaced ?? places.dataDirectory, ...survived };
+  } catch (error) {
+    await discard(work);
+    throw error;
+  } finally {
+    lock.release();
+  }
+}
+
+/** Makes the data of the new cluster, beside the old. */
+async function buildAlone(
+  config: NodeConfig,
+  plan: EtcdPlan,
+  work: WorkPlaces,
+  { tell, now }: { tell: (text: string) => void; now: () => number },
+): Promise<Survived> {
+  const { path: program } = await locateEtcd(config.consensus.binary);
+  const copy = join(work.directory, "copy");
+  await mkdir(copy, { recursive: true, mode: 0o700 });
+  await copyData(plan, copy);
+  await commitWholeLog(copyOf(plan, copy).logDirectory);
+  tell(`copied the data of ${plan.name}`);
+  const snapshot = join(copy, "alone.db");
+  const limit = parseDuration(config.faultTolerance.recoveryTimeout);
+  const survived = await runAlone(copyOf(plan, copy), { program, folder: copy, snapshot, limit });
+  tell(`${plan.name} alone has ${survived.keys} keys at revision ${survived.revision}`);
+  const fill = (store: Store): Promise<void> => noteRestore(store, eventOf(config, survived, now()));
+  await foundOn({ config, ...work, snapshot, raiseRevision: revisionGap, fill, signal: undefined });
+  await rm(copy, { recursive: true });
+  return survived;
+}
+
+function eventOf({ node }: NodeConfig, { revision, keys }: Survived, now: number): ClusterEvent {
+  return {
+    type: "recovery",
+    id: `force-single/${node.id}/${now}`,
+    at: new Date(now).toISOString(),
+    written_by: node.id,
+    condition: "quorum-lost",
+    node: node.id,
+    action: "force-single",
+    outcome: "succeeded",
+    detail: `${node.id} became a cluster of one with ${keys} keys as of revision ${revision}; what only lost members had is gone`,
+  };
+}
+
+async function copyData(plan: EtcdPlan, to: string): Promise<void> {
+  const from = [plan.etcdDirectory, ...(plan.walDirectory === undefined ? [] : [plan.walDirectory])];
+  const bytes = (await Promise.all(from.map(sizeOf))).reduce((sum, size) => sum + size, 0);
+  const { bavail, bsize } = await statfs(to);
+  // The copy, its snapshot, and what is made of it.
+  if (bavail * bsize < bytes * 4) {
+    throw new DeedError(
+      `${plan.dataDirectory} has room for ${bavail * bsize} bytes, and this takes ${bytes * 4}: make space there`,
+    );
+  }
+  for (const [index, path] of from.entries()) {
+    await cp(path, join(to, index === 0 ? "etcd" : "wal"), { recursive: true, preserveTimestamps: true });
+  }
+}
+
+function copyOf(plan: EtcdPlan, copy: string): EtcdPlan {
+  const walDirectory = plan.walDirectory === undefined ? undefined : join(copy, "wal");
+  const log = walDirectory ?? logDirectory({ dataDir: copy, walDir: undefined });
+  return { ...plan, dataDirectory: copy, etcdDirectory: join(copy, "etcd"), walDirectory, logDirectory: log };
+}
+
+async function sizeOf(path: string): Promise<number> {
+  const found = await stat(path).catch(() => undefined);
+  if (found === undefined) return 0;
+  if (!found.isDirectory()) return found.size;
+  const names = await readdir(path);
+  const sizes = await Promise.all(names.map((name) => sizeOf(join(path, name))));
+  return sizes.reduce((sum, size) => sum + size, 0);
+}
+
+/** A run of etcd on ports that nobody knows, which gives up the other members, and writes down what it has. */
+async function runAlone(
+  plan: EtcdPlan,
+  { program, folder, snapshot, limit }: { program: string; folder: string; snapshot: string; limit: number },
+): Promise<Survived> {
+  const [clientPort = 0, peerPort = 0] = await freePorts(2);
+  const alone: EtcdPlan = { ...plan, tls: undefined, listenHost: "127.0.0.1", clientPort, peerPort };
+  const url = `http://127.0.0.1:${clientPort}`;
+  const config = {
+    ...(parse(etcdConfigYaml({ ...alone, clientUrl: url })) as Record<string, unknown>),
+    "force-new-cluster": true,
+    // There is nobody to compare with.
+    "feature-gates": "",
+  };
+  const file = join(folder, "etcd.yaml");
+  await writeFile(file, writeYaml(config), { mode: 0o600 });
+  const child = spawn(program, ["--config-file", file], { cwd: folder, stdio: ["ignore", "ignore", "pipe"] });
+  let said = "";
+  child.stderr.on("data", (chunk: Buffer) => {
+    said = `${said}${chunk.toString()}`.slice(-4_000);
+  });
+  const ended = once(child, "close").then(([code, signal]: unknown[]) =>
+    typeof signal === "string" ? signal : `exit code ${String(code)}`,
+  );
+  let over: string | undefined;
+  void ended.then((how) => {
+    over = how;
+  });
+  const client = new EtcdClient({ endpoints: [url], timeoutMilliseconds: 2_000 });
+  try {
+    const deadline = performance.now() + limit;
+    for (let last = "it does not answer"; ;) {
+      if (over !== undefined)
+        throw new DeedError(`etcd ended (${over}) before it was a cluster of its own: ${lastLine(said)}`);
+      if (performance.now() > deadline)
+        throw new DeedError(`etcd did not become a cluster of its own in time: ${last}`);
+      try {
+        const { members } = await client.memberList(true);
+        const names = members.map(({ name }) => name).join(", ");
+        if (members.length !== 1) throw new DeedError(`etcd still names ${names} as members`);
+        const { header, count } = await client.range({ ...everything, count_only: true });
+        await writeSnapshot(client, snapshot);
+        return { revision: Number(header.revision), keys: Number(count) };
+      } catch (error) {
+        if (error instanceof DeedError) throw error;
+        last = error instanceof Error ? error.message : String(error);
+      }
+      await delay(100);
+    }
+  } finally {
+    client.close();
+    child.kill("SIGTERM");
+    const timer = setTimeout(() => {
+      child.kill("SIGKILL");
+    }, endMilliseconds);
+    await ended;
+    clearTimeout(timer);
+  }
+}
+
+function lastLine(text: string): string {
+  const fatal = text.split("\n").filter((line) => /"level":"(?:fatal|panic|error)"|panic:/.test(line));
+  const line = fatal.at(-1) ?? text.trim().split("\n").at(-1) ?? "";
+  return line.slice(0, 400);
+}

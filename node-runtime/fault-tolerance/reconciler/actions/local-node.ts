@@ -1,0 +1,247 @@
+/** Deeds on the node of this host. */
+import { spawn } from "node:child_process";
+import { appendFile, mkdir, open, readdir, realpath, rename } from "node:fs/promises";
+import { dirname, join, resolve } from "node:path";
+import { engineOfNode, type NodeConfig, parseDuration } from "@quorumkit/schema";
+import { holderOf } from "../../../backup/restore/guard.ts";
+import { recoveryDirectory } from "../../../backup/settings.ts";
+import { formationPath, memberPath } from "../../../cluster/formation/records.ts";
+import { exists } from "../../../common/files.ts";
+import { identify, type ProcessIdentity, waitUntilGone } from "../../../process/process-identity.ts";
+import { lockDirectory } from "../../../store/embedded/lock.ts";
+import type { NodeAsker } from "../../../cluster/ask.ts";
+import { removeNode, untilReady } from "./cluster-calls.ts";
+
+export interface LocalNode {
+  config: NodeConfig;
+  files: readonly string[];
+  asker: NodeAsker;
+  /** What is run to start a node: the program and its words before `start`. */
+  program: readonly string[];
+  /** Told of each step, for people. */
+  tell: (text: string) => void;
+  now: () => number;
+}
+
+/** A node that drains is given this much longer than its drain_timeout. */
+const stopGraceMilliseconds = 15_000;
+
+/** @returns undefined where it didn't run */
+export async function stopLocal(
+  { config, files, tell }: LocalNode,
+  hangs = false,
+): Promise<"stopped" | "killed" | undefined> {
+  const found = await findNodeProcess(config, files);
+  if (found === undefined) return undefined;
+  tell(`stops ${config.node.id} (process ${found.pid})`);
+  // One that hangs doesn't drain either.
+  const limit = hangs ? 5_000 : parseDuration(config.api.drainTimeout) + stopGraceMilliseconds;
+  const how = await endProcess(found, limit);
+  if (how === "killed") tell(`${config.node.id} did not end in time and was killed`);
+  return how;
+}
+
+/** Starts it, unless it runs, and waits for it. @throws DeedError */
+export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = "ready"): Promise<"ready" | "waiting"> {
+  const { config, files, asker, tell } = node;
+  const limit = parseDuration(config.faultTolerance.recoveryTimeout);
+  let ended: Promise<string> | undefined;
+  if ((await findNodeProcess(config, files)) === undefined) {
+    const logFile = await chooseLogFile(config, files);
+    const started = await startProcess(files, { program: node.program, logFile, env: inheritedEnvironment(config) });
+    ended = started.ended;
+    tell(`started ${config.node.id} (process ${started.pid}); its log goes on in ${logFile}`);
+  }
+  return untilReady(asker, limit, { enough, ...(ended === undefined ? {} : { ended }) });
+}
+
+/** A node with token files must not inherit the operator's copies: they would override the files after a rotation. */
+export function inheritedEnvironment({ security, cluster }: NodeConfig, env = process.env): NodeJS.ProcessEnv {
+  return {
+    ...env,
+    ...(security.adminTokenFile === undefined ? {} : { QUORUMKIT_ADMIN_TOKEN: undefined }),
+    ...(cluster.joinTokenFile === undefined ? {} : { QUORUMKIT_JOIN_TOKEN: undefined }),
+  };
+}
+
+/** The log goes next to the config. If that directory is not writable, it goes to the recovery directory. */
+export async function chooseLogFile(
+  config: Pick<NodeConfig, "recovery" | "storage">,
+  files: readonly string[],
+): Promise<string> {
+  const preferred = join(dirname(resolve(files[0] ?? "")), "node.log");
+  try {
+    await appendFile(preferred, "", { mode: 0o600 });
+    return preferred;
+  } catch {
+    return join(recoveryDirectory(config), "node.log");
+  }
+}
+
+/**
+ * The node takes the state of the others: it leaves, its data is moved aside, and it joins empty.
+ * @returns where its old data is
+ * @throws DeedError: the others refuse, it can't be moved, it doesn't come back
+ */
+export async function replaceLocalData(
+  node: LocalNode,
+  { start = true }: { start?: boolean } = {},
+): Promise<{ movedTo: string | undefined; state: "ready" | "waiting" | "stopped" }> {
+  const { config, asker, tell, now } = node;
+  const { id } = config.node;
+  const was = await removeNode(asker, id);
+  tell(
+    was ? `${id} was taken out of the cluster by the others` : `${id} is no member of the cluster: nothing to remove`,
+  );
+  await stopLocal(node);
+  const movedTo = await setAside(config, now());
+  tell(movedTo === undefined ? `${id} has no data to move aside` : `moved the data of ${id} to ${movedTo}`);
+  if (!start) return { movedTo, state: "stopped" };
+  const state = await startLocal(node);
+  tell(`${id} is back with the state of the others`);
+  return { movedTo, state };
+}
+
+/** The process that was started with these config files; undefined while there is none. */
+export async function findNodeProcess(
+  config: NodeConfig,
+  files: readonly string[],
+): Promise<ProcessIdentity | undefined> {
+  const wanted = await Promise.all(files.map((file) => realpath(file).catch(() => resolve(file))));
+  const candidates = new Set<number>();
+  const { dataDir } = config.storage;
+  const holder = await holderOf(engineOfNode(config) === "etcd" ? dataDir : join(dataDir, "store"));
+  if (holder !== undefined) candidates.add(holder);
+  // A node that waits for its cluster doesn't hold the data directory yet.
+  if (process.platform === "linux") {
+    for (const name of await readdir("/proc").catch(() => [])) if (/^\d+$/.test(name)) candidates.add(Number(name));
+  }
+  candidates.delete(process.pid);
+  for (const pid of candidates) {
+    const found = await identify(pid);
+    if (found !== undefined && (await isNode(found, wanted))) return found;
+  }
+  return undefined;
+}
+
+/** `… start --config <one of the files>`; a wrapper that started it, as `ip netns exec`, has ended or is not node. */
+async function isNode({ pid, command }: ProcessIdentity, wanted: readonly string[]): Promise<boolean> {
+  const start = command.indexOf("start");
+  if (start < 1 || !/(?:^|\/)(?:node|nodejs|quorumkit-node)$/.test(command[0] ?? "")) return false;
+  const given = command.slice(start + 1).flatMap((word, index, words) => {
+    if (/^(?:--config|-c)$/.test(words[index - 1] ?? "")) return [word];
+    return word.startsWith("--config=") ? [word.slice("--config=".length)] : [];
+  });
+  if (given.length === 0) return false;
+  const folder = await realpath(`/proc/${pid}/cwd`).catch(() => "/");
+  const paths = await Promise.all(
+    given.map((file) => realpath(resolve(folder, file)).catch(() => resolve(folder, file))),
+  );
+  return paths.some((path) => wanted.includes(path));
+}
+
+/** Asks it to stop, and kills it only when the time is over. */
+async function endProcess(found: ProcessIdentity, limitMilliseconds: number): Promise<"stopped" | "killed"> {
+  signal(found, "SIGTERM");
+  if (await waitUntilGone(found, limitMilliseconds)) return "stopped";
+  signal(found, "SIGKILL");
+  if (!(await waitUntilGone(found, 10_000))) {
+    throw new Error(`process ${found.pid} does not end after SIGKILL; is its disk stuck?`);
+  }
+  return "killed";
+}
+
+function signal({ pid }: ProcessIdentity, name: NodeJS.Signals): void {
+  try {
+    process.kill(pid, name);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
+}
+
+/** Whether this is a container of the node: it ends with the node, and whoever runs it starts it again. */
+export async function isSupervised(): Promise<boolean> {
+  const first = await identify(1);
+  return first?.command.some((word) => /quorumkit-node/.test(word)) === true && first.command.includes("start");
+}
+
+/** Starts the node apart from this process, as the target `process` does. Its log goes on in `logFile`. */
+async function startProcess(
+  files: readonly string[],
+  { program, logFile, env }: { program: readonly string[]; logFile: string; env: NodeJS.ProcessEnv },
+): Promise<{ pid: number; ended: Promise<string> }> {
+  await mkdir(dirname(logFile), { recursive: true, mode: 0o700 });
+  const log = await open(logFile, "a", 0o600);
+  try {
+    const [command = process.execPath, ...words] = program;
+    const child = spawn(command, [...words, "start", ...files.flatMap((file) => ["--config", resolve(file)])], {
+      env,
+      detached: true,
+      stdio: ["ignore", log.fd, log.fd],
+    });
+    const ended = new Promise<string>((settle) => {
+      child.once("error", (error) => {
+        settle(error.message);
+      });
+      child.once("exit", (code, killedBy) => {
+        settle(killedBy ?? `exit code ${String(code)}`);
+      });
+    });
+    if (child.pid === undefined) throw new Error(`the node could not be started: ${await ended}`);
+    child.unref();
+    return { pid: child.pid, ended };
+  } finally {
+    await log.close();
+  }
+}
+
+/**
+ * Moves state, log and what says whose they are to `<recovery dir>/replaced-<time>`: nothing is ever deleted. The node
+ * must not run: its lock is taken meanwhile.
+ * @returns where the data is now; undefined where there was none
+ * @throws StoreLockedError while the node runs; Error where it can't be moved
+ */
+export async function setAside(config: NodeConfig, now: number): Promise<string | undefined> {
+  const { dataDir, walDir } = config.storage;
+  const etcd = engineOfNode(config) === "etcd";
+  const lock = lockDirectory(etcd ? dataDir : join(dataDir, "store"));
+  try {
+    const name = `replaced-${new Date(now).toISOString().replaceAll(/[-:]|\.\d+/g, "")}`;
+    const paths = etcd
+      ? [join(dataDir, "etcd"), memberPath(dataDir), formationPath(dataDir), join(dataDir, "etcd.pid")]
+      : ["store.sqlite", "store.sqlite-wal", "store.sqlite-shm"].map((file) => join(dataDir, "store", file));
+    const there = [];
+    for (const path of paths) if (await exists(path)) there.push(path);
+    if (there.length === 0) return undefined;
+    const to = await freeDirectory(join(recoveryDirectory(config), name));
+    // The records go first: a crash in between leaves data that no node takes for its own.
+    for (const path of [...there].reverse()) await move(path, join(to, path.slice(path.lastIndexOf("/") + 1)));
+    const log = walDir === undefined ? undefined : join(walDir, "etcd");
+    if (etcd && log !== undefined && (await exists(log))) await rename(log, `${log}-${name}`);
+    return to;
+  } finally {
+    lock.release();
+  }
+}
+
+async function move(from: string, to: string): Promise<void> {
+  try {
+    await rename(from, to);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    const fix =
+      code === "EXDEV"
+        ? "recovery.dir lies on another disk than storage.data_dir: set it to a directory of the same one"
+        : "make room, or give the user that runs this the right to write there";
+    throw new Error(`${from} could not be moved to ${to}: ${message}; ${fix}`, { cause: error });
+  }
+}
+
+async function freeDirectory(base: string): Promise<string> {
+  for (let number = 1; ; number += 1) {
+    const path = number === 1 ? base : `${base}-${number}`;
+    if (await exists(path)) continue;
+    await mkdir(path, { recursive: true, mode: 0o700 });
+    return path;
+  }
+}

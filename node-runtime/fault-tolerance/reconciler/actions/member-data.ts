@@ -1,0 +1,86 @@
+/** Inspects and resets a member's data directory. Both work from another container that mounts the same volume. */
+import { basename, join } from "node:path";
+import type { NodeConfig } from "@quorumkit/schema";
+import { BackupError } from "../../../backup/errors.ts";
+import { type DataPlaces, dataPlacesOf, findLeftovers } from "../../../backup/restore/data-places.ts";
+import { requireStopped } from "../../../backup/restore/guard.ts";
+import { finishSwitch, planSwitch, scheduleSwitch, workPlaces } from "../../../backup/restore/switch.ts";
+import { ForeignDataError } from "../../../cluster/claim.ts";
+import { type OwnData, readOwnData, restoredPrefix } from "../../../cluster/formation/records.ts";
+import { checkLog } from "../../../etcd/log/check.ts";
+import { type LogPosition, readLogPosition } from "../../../etcd/log/position.ts";
+import { logDirectory } from "../../../etcd/plan.ts";
+import { checkEtcd } from "../state/local.ts";
+import { exists } from "../../../common/files.ts";
+
+export type MemberData =
+  /** No etcd data: the volume is new, or the member was removed from its cluster. */
+  | { state: "empty" }
+  | { state: "corrupted"; detail: string }
+  /** A single-member cluster that `force-single` or `restore-data` created, and that has not started yet. */
+  | { state: "recovered" }
+  /** `clusterId` is null if the member stopped before it recorded the ID. */
+  | ({ state: "intact"; clusterId: string | null } & LogPosition);
+
+export async function inspectMemberData(config: NodeConfig): Promise<MemberData> {
+  const stopped = await finishSwitchIfStopped(dataPlacesOf(config));
+  let own: OwnData;
+  try {
+    own = await readOwnData(config.storage);
+  } catch (error) {
+    if (error instanceof ForeignDataError) return { state: "corrupted", detail: error.message };
+    throw error;
+  }
+  if (own.kind === "lost") return { state: "corrupted", detail: "etcd's write-ahead log is missing" };
+  if (own.kind !== "member" && own.kind !== "started") return { state: "empty" };
+  // The files of a running etcd change while they are read, and etcd verified them at its start.
+  const detail = stopped ? await findCorruption(config) : null;
+  if (detail !== null) return { state: "corrupted", detail };
+  if (own.kind === "started" && own.formation.formationId?.startsWith(restoredPrefix) === true) {
+    return { state: "recovered" };
+  }
+  const position = (await readLogPosition(logDirectory(config.storage))) ?? { term: 0, index: 0 };
+  // The file has the ID in decimal, but the API reports it in hexadecimal.
+  const clusterId = own.kind === "member" ? BigInt(own.member.clusterId).toString(16) : null;
+  return { state: "intact", clusterId, ...position };
+}
+
+/**
+ * Makes the member move its data aside at its next start. The move is deferred because Kubernetes cannot stop a single
+ * pod of a StatefulSet.
+ * @returns the directory that will contain the data; null if there is no data
+ */
+export async function scheduleReset(config: NodeConfig, now: number): Promise<string | null> {
+  const places = dataPlacesOf(config);
+  await finishSwitchIfStopped(places);
+  const { note, replaced } = await planSwitch(places, workPlaces(places, "etcd"), now);
+  if (replaced === null) return null;
+  // An empty node refuses to start next to the working copy of an interrupted restore.
+  const leftovers = (await findLeftovers({ ...places, walDirectory: undefined })).map((from) => ({
+    from,
+    to: join(replaced, basename(from)),
+  }));
+  await scheduleSwitch(places.dataDirectory, { ...note, moves: [...note.moves, ...leftovers] });
+  return replaced;
+}
+
+/**
+ * Completes moves that an earlier command recorded, as the next start of the node would.
+ * @returns false if the data directory is in use
+ */
+async function finishSwitchIfStopped(places: DataPlaces): Promise<boolean> {
+  try {
+    await requireStopped(places);
+  } catch (error) {
+    if (error instanceof BackupError && error.code === "restore-target-in-use") return false;
+    throw error;
+  }
+  await finishSwitch(places.dataDirectory);
+  return true;
+}
+
+async function findCorruption({ storage, consensus }: NodeConfig): Promise<string | null> {
+  const database = join(storage.dataDir, "etcd", "member", "snap", "db");
+  if (!(await exists(database))) return `${database} is missing`;
+  return (await checkEtcd(database, consensus.binary)) ?? checkLog(logDirectory(storage));
+}

@@ -1,0 +1,105 @@
+/** What each way of healing does. Each resolves with what came of it, and rejects with why it did not help. */
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import type { Cluster } from "../../../cluster/cluster.ts";
+import type { EngineCare } from "../../../cluster/engine-care.ts";
+import type { Store } from "../../../store/store.ts";
+import type { SupervisedEngine } from "../../../workloads/workload.ts";
+import { type BuiltInAction, type Candidate, isBuiltIn, restartAction } from "../types.ts";
+
+let collect: (() => void) | undefined;
+
+/**
+ * A full collection, which V8 otherwise puts off as long as it can.
+ * @returns what it freed of the resident memory, in bytes; can be negative
+ */
+function collectGarbage(): number {
+  if (collect === undefined) {
+    setFlagsFromString("--expose-gc");
+    collect = runInNewContext("gc") as () => void;
+    setFlagsFromString("--no-expose-gc");
+  }
+  const before = process.memoryUsage.rss();
+  collect();
+  return before - process.memoryUsage.rss();
+}
+
+interface DeedSources {
+  store: () => Store | undefined;
+  cluster: () => Cluster | undefined;
+  care: () => EngineCare | undefined;
+  p2p: { restart: (signal: AbortSignal) => Promise<void> };
+  engines: readonly SupervisedEngine[];
+}
+
+export type Deed = (candidate: Candidate, signal: AbortSignal) => Promise<string>;
+
+/** Revisions that a compaction before any trouble leaves for watches to go on from. */
+const keptRevisions = 1_000;
+
+export class Deeds {
+  readonly #sources: DeedSources;
+
+  constructor(sources: DeedSources) {
+    this.#sources = sources;
+  }
+
+  readonly run: Deed = async (candidate, signal) => {
+    const { action, reason } = candidate;
+    if (isBuiltIn(action)) return this.#builtIn[action](candidate, signal);
+    const engine = this.#sources.engines.find(({ name }) => restartAction(name) === action);
+    if (engine?.supervisor === undefined) throw new Error("this node does not run the engine");
+    await engine.supervisor.restart(reason, signal);
+    return `the ${engine.name.replaceAll("_", " ")} answers again`;
+  };
+
+  readonly #builtIn: Readonly<Record<BuiltInAction, Deed>> = {
+    "restart-etcd": async ({ reason }, signal) => {
+      await this.#care().restart(reason, signal);
+      return "etcd answers again";
+    },
+    "restart-p2p": async (_candidate, signal) => {
+      await this.#sources.p2p.restart(signal);
+      return "the worker of peer-to-peer runs again";
+    },
+    "reclaim-space": (_candidate, signal) =>
+      this.#care().reclaimSpace(signal, () => {
+        if (this.#sources.cluster()?.standing().role !== "leader") throw new Error("this node does not lead any more");
+      }),
+    compact: () => this.#compact(keptRevisions),
+    defragment: async (_candidate, signal) => {
+      const care = this.#care();
+      const before = await care.databaseSize();
+      await care.defragment(signal);
+      const after = await care.databaseSize();
+      return `the database shrank from ${before.size} to ${after.size} bytes`;
+    },
+    "collect-garbage": () => Promise.resolve(`resident memory shrank by ${collectGarbage()} bytes`),
+    "move-leadership": () => this.#moveLeadership(),
+    "fail-over": () => this.#moveLeadership(),
+  };
+
+  async #compact(kept: number): Promise<string> {
+    const store = this.#sources.store();
+    if (store === undefined) throw new Error("the store is not open");
+    const { revision, compactRevision } = await store.status();
+    const target = revision - kept;
+    if (target <= compactRevision) return "there is no history to give up";
+    await (this.#sources.care() ?? store).compact(target);
+    return `history up to revision ${target} was given up`;
+  }
+
+  async #moveLeadership(): Promise<string> {
+    const cluster = this.#sources.cluster();
+    if (cluster === undefined) throw new Error("the node has not joined its cluster yet");
+    const { moved, leader } = await cluster.membership.transferLeadership();
+    if (!moved) throw new Error("nobody else could take the leadership");
+    return `${leader.nodeId ?? leader.id} leads now`;
+  }
+
+  #care(): EngineCare {
+    const care = this.#sources.care();
+    if (care === undefined) throw new Error("this node has no etcd of its own");
+    return care;
+  }
+}

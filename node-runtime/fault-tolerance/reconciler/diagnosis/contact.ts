@@ -1,0 +1,223 @@
+/** Who answers whom, and who leads: crashes, cut networks, nodes that hang, lost quorums, split brains. Pure. */
+import { majorityOf } from "../../../cluster/membership/quorum.ts";
+import { answering, type ClusterFacts, type NodeFacts, votersOf } from "../state/cluster-facts.ts";
+import { patience, type Symptom } from "./conditions.ts";
+
+/** A node that started less than this ago is still finding its feet. */
+const startSeconds = 60;
+
+export function contactSymptoms(facts: ClusterFacts): Symptom[] {
+  return [
+    ...facts.nodes.flatMap((node) => silenceOf(node, facts)),
+    ...facts.nodes.flatMap((node) => engineOf(node)),
+    ...cutLinks(facts),
+  ];
+}
+
+/** A node that starts says itself what it waits for. */
+function isStarting({ phase, uptimeSeconds }: NodeFacts): boolean {
+  return phase === "starting" && (uptimeSeconds ?? 0) < startSeconds;
+}
+
+/** Nodes that say that the etcd of this one answers them, and those that say that it doesn't. */
+function witnesses(id: string, facts: ClusterFacts): { see: string[]; miss: string[] } {
+  const seen = answering(facts)
+    .filter(({ nodeId }) => nodeId !== id)
+    .flatMap(({ nodeId, members }) => {
+      const member = members.find((each) => each.nodeId === id);
+      return member === undefined ? [] : [{ nodeId, reachable: member.reachable }];
+    });
+  return {
+    see: seen.filter(({ reachable }) => reachable).map(({ nodeId }) => nodeId),
+    miss: seen.filter(({ reachable }) => !reachable).map(({ nodeId }) => nodeId),
+  };
+}
+
+function silenceOf(node: NodeFacts, facts: ClusterFacts): Symptom[] {
+  const { contact, nodeId } = node;
+  if (contact.kind !== "silent") return [];
+  const told = answering(facts).some(({ members }) =>
+    members.some((member) => member.nodeId === nodeId && member.stopping),
+  );
+  if (told) return [];
+  const { local } = facts;
+  const own = local?.nodeId === nodeId ? local : undefined;
+  const { see, miss } = witnesses(nodeId, facts);
+  const said = `${nodeId} (${node.url}): ${contact.detail}`;
+  const others =
+    see.length > 0
+      ? `${see.join(", ")} still reach its etcd`
+      : miss.length > 0
+        ? `${miss.join(", ")} don't reach its etcd either`
+        : "nobody else could be asked about it";
+  if (own?.process != null || contact.way === "hangs") {
+    const how = own?.process == null ? "it takes connections" : `its process ${own.process.pid} runs`;
+    const evidence = [said, `${how}, and no answer comes: it hangs, or the machine is far too slow; ${others}`];
+    return [{ condition: "deadlock", node: nodeId, confidence: 0.9, evidence, patience: patience.contact }];
+  }
+  // What this host knows of its own node says more than that nobody listens.
+  if (own !== undefined) return [];
+  if (contact.way === "nothing-listens") {
+    const evidence = [
+      said,
+      `its host answers that nothing listens there, so that the network is not cut; ${others}`,
+      "a node that was stopped in order looks the same from here: `quorumkit-node recover` on its own host can tell",
+    ];
+    return [{ condition: "process-crash", node: nodeId, confidence: 0.7, evidence, patience: patience.remoteCrash }];
+  }
+  const evidence =
+    see.length > 0
+      ? [said, `${others}: the way from here to ${nodeId} is cut`]
+      : [
+          said,
+          `nothing comes back from its host; ${others}`,
+          "a machine that is down looks the same from here: one that refuses connections runs, one that says nothing is down or cut off",
+        ];
+  const confidence = see.length > 0 ? 0.9 : 0.5;
+  return [{ condition: "network-partition", node: nodeId, confidence, evidence, patience: patience.contact }];
+}
+
+const damagedLog = /\bwal\b|log.*(?:damaged|corrupt)|crc mismatch/i;
+const damaged =
+  /etcd-data-damaged|store_corrupt|is damaged|corrupt|panic: (?:assertion|page|freepages)|invalid database/i;
+const ended = /etcd ended|etcd-failed|ended with exit code|was ended by SIG/i;
+
+/** A node whose engine is not well says so among its reasons. */
+function engineOf(node: NodeFacts): Symptom[] {
+  if (node.contact.kind !== "answers" || node.ready !== false) return [];
+  const { nodeId } = node;
+  const words = node.reasons.filter((reason) => !/waits for /.test(reason));
+  const broken = words.find((reason) => damaged.test(reason) || damagedLog.test(reason));
+  if (broken !== undefined) {
+    const condition = damagedLog.test(broken) ? "log-corruption" : "database-corruption";
+    const evidence = [`${nodeId} says: ${broken}`];
+    return [{ condition, node: nodeId, confidence: 0.9, evidence, patience: patience.resources }];
+  }
+  const gone = words.find((reason) => ended.test(reason));
+  if (gone !== undefined) {
+    const evidence = [`${nodeId} says: ${gone}`, "the node starts its etcd again by itself"];
+    return [{ condition: "process-crash", node: nodeId, confidence: 0.9, evidence, patience: patience.contact }];
+  }
+  const own = node.members.find((member) => member.nodeId === nodeId);
+  if (own?.reachable === false && !isStarting(node)) {
+    const evidence = [`${nodeId} answers, and its own etcd does not answer it: the etcd hangs`];
+    return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: patience.contact }];
+  }
+  return [];
+}
+
+/** Nodes that run, and can't reach each other's etcd. */
+function cutLinks(facts: ClusterFacts): Symptom[] {
+  const up = answering(facts).filter(
+    (node) => !node.gateway && !isStarting(node) && node.members.some((m) => m.nodeId === node.nodeId && m.reachable),
+  );
+  const ids = new Set(up.map(({ nodeId }) => nodeId));
+  const missed = new Map<string, string[]>();
+  for (const { nodeId, members } of up) {
+    for (const member of members) {
+      if (member.reachable || member.nodeId === nodeId || !ids.has(member.nodeId)) continue;
+      for (const [end, other] of [
+        [member.nodeId, nodeId],
+        [nodeId, member.nodeId],
+      ] as const) {
+        missed.set(end, [...new Set([...(missed.get(end) ?? []), other])]);
+      }
+    }
+  }
+  if (missed.size === 0) return [];
+  // The one that most others miss is the one that is cut off; where two miss each other, each of them is named.
+  const most = Math.max(...[...missed.values()].map((ends) => ends.length));
+  return [...missed]
+    .filter(([, ends]) => ends.length === most)
+    .map(([node, ends]): Symptom => {
+      const evidence = [
+        `${node} runs and can be asked, and its etcd and that of ${ends.join(", ")} don't reach each other`,
+      ];
+      return { condition: "network-partition", node, confidence: 0.9, evidence, patience: patience.contact };
+    });
+}
+
+/** Terms that may pass between two looks without something being wrong. */
+const usualTerms = 2;
+
+export function consensusSymptoms(facts: ClusterFacts, before?: ClusterFacts): Symptom[] {
+  if (facts.engine !== "etcd") return [];
+  return [...lostQuorum(facts), ...splitBrain(facts), ...termDivergence(facts, before)];
+}
+
+function lostQuorum(facts: ClusterFacts): Symptom[] {
+  const voters = votersOf(facts);
+  const needed = majorityOf(voters.length);
+  const known = facts.nodes.filter(({ nodeId }) => voters.includes(nodeId));
+  const up = known.filter(({ contact }) => contact.kind === "answers");
+  if (up.some(({ leader, quorum }) => leader !== null || quorum?.ok === true)) return [];
+  // Nodes that have just been started may be about to form their cluster.
+  if (up.some(isStarting)) return [];
+  // Where no node has data yet there is no cluster that could have lost anything.
+  if (facts.local?.hasData === false && up.every(({ waitingForMembers }) => waitingForMembers)) return [];
+  const gone = known.filter(({ contact }) => contact.kind === "silent" && contact.way === "nothing-listens");
+  const without = up.filter(({ leader }) => leader === null);
+  if (without.length === 0 && gone.length <= voters.length - needed) return [];
+  const stopped = facts.local !== null && !facts.local.crashed && facts.local.process === null && up.length === 0;
+  const silent = known.filter(({ contact }) => contact.kind !== "answers").map(({ nodeId }) => nodeId);
+  const evidence = [
+    `no voter that answers knows of a leader: ${up.length} of ${voters.length} answer (${up.map(({ nodeId }) => nodeId).join(", ") || "none"}), and ${needed} have to agree`,
+    ...(silent.length === 0 ? [] : [`not there: ${silent.join(", ")}`]),
+    ...(stopped ? ["the node of this host was stopped in order; perhaps the whole cluster was"] : []),
+  ];
+  const confidence = stopped ? 0.5 : up.length > 0 ? 0.95 : 0.8;
+  return [{ condition: "quorum-lost", node: null, confidence, evidence, patience: patience.consensus }];
+}
+
+function splitBrain(facts: ClusterFacts): Symptom[] {
+  const up = answering(facts).filter(({ gateway }) => !gateway);
+  const clusters = Map.groupBy(
+    up.filter(({ clusterId, members }) => clusterId !== null && members.length > 0),
+    ({ clusterId }) => clusterId,
+  );
+  if (clusters.size > 1) {
+    const sides = [...clusters].map(([id, nodes]) => `${nodes.map(({ nodeId }) => nodeId).join(", ")} in ${id ?? ""}`);
+    const evidence = [`the nodes belong to ${clusters.size} clusters of one name: ${sides.join("; ")}`];
+    return [{ condition: "split-brain", node: null, confidence: 1, evidence, patience: 0 }];
+  }
+  const leaders = up.filter(({ role }) => role === "leader");
+  if (leaders.length < 2) return [];
+  const list = leaders.map(({ nodeId, term }) => `${nodeId} in term ${term ?? "?"}`).join(", ");
+  const terms = new Set(leaders.map(({ term }) => term));
+  if (terms.size < leaders.length) {
+    const evidence = [`several nodes lead in one term: ${list}`];
+    return [{ condition: "split-brain", node: null, confidence: 0.95, evidence, patience: patience.consensus }];
+  }
+  const evidence = [
+    `several nodes say that they lead: ${list}`,
+    "a leader that is cut off steps down after an election timeout; one of an older term that stays is none",
+  ];
+  return [{ condition: "split-brain", node: null, confidence: 0.7, evidence, patience: patience.consensus }];
+}
+
+function termDivergence(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom[] {
+  const terms = termsOf(facts);
+  const highest = Math.max(0, ...terms.values());
+  const found: Symptom[] = [];
+  for (const [node, term] of terms) {
+    if (term === highest) continue;
+    const evidence = [`${node} is in term ${term}, and others are in term ${highest}: it doesn't hear the leader`];
+    found.push({ condition: "term-divergence", node, confidence: 0.8, evidence, patience: patience.consensus });
+  }
+  if (before === undefined || highest === 0) return found;
+  const earlier = Math.max(0, ...termsOf(before).values());
+  if (earlier > 0 && highest - earlier > usualTerms) {
+    const seconds = Math.round((facts.at - before.at) / 1000);
+    const evidence = [`${highest - earlier} elections within ${seconds} s: no leader stays`];
+    found.push({ condition: "term-divergence", node: null, confidence: 0.8, evidence, patience: patience.consensus });
+  }
+  return found;
+}
+
+function termsOf(facts: ClusterFacts): Map<string, number> {
+  return new Map(
+    answering(facts)
+      .filter((node) => !node.gateway && !isStarting(node))
+      .flatMap(({ nodeId, term }) => (term === null || term === 0 ? [] : [[nodeId, term] as const])),
+  );
+}

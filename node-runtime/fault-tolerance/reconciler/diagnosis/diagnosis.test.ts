@@ -1,0 +1,298 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { corruptAlarm } from "../../../store/etcd/failures.ts";
+import { conditionNames } from "./conditions.ts";
+import { diagnose, type Diagnosis, noMemory } from "./diagnosis.ts";
+import type { ClusterFacts, LocalFacts } from "../state/cluster-facts.ts";
+import { clusterFacts, memberSeen, silent } from "../testing/facts.ts";
+
+const ids = ["node-1", "node-2", "node-3"];
+
+/** Looks again and again at what stays as it is, or changes as `looks` say. */
+function lookAt(...looks: readonly ClusterFacts[]): Diagnosis {
+  let memory = noMemory;
+  let last: Diagnosis | undefined;
+  for (let round = 0; round < Math.max(2, looks.length); round += 1) {
+    const facts = looks[Math.min(round, looks.length - 1)];
+    assert.ok(facts !== undefined);
+    last = diagnose({ ...facts, at: 1_000_000 + round * 30_000 }, memory);
+    memory = last.memory;
+  }
+  assert.ok(last !== undefined);
+  return last;
+}
+
+function found(...looks: readonly ClusterFacts[]): string[] {
+  return lookAt(...looks).findings.map(({ condition, node }) => `${condition} ${node ?? "cluster"}`);
+}
+
+function local(changes: Partial<LocalFacts>): LocalFacts {
+  return {
+    nodeId: "node-1",
+    process: null,
+    hasData: true,
+    removed: false,
+    crashed: false,
+    damage: { database: null, log: null },
+    disk: null,
+    ...changes,
+  };
+}
+
+function seeing(...changed: Parameters<typeof memberSeen>[]) {
+  const named = new Map(changed.map((each) => [each[0], each]));
+  return ids.map((id) => memberSeen(...(named.get(id) ?? [id])));
+}
+
+const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
+  [
+    "nothing listens on another host",
+    ["process-crash node-3"],
+    [clusterFacts(3, { "node-3": silent("nothing-listens") })],
+  ],
+  [
+    "this host's node left without a stop in order",
+    ["process-crash node-1"],
+    [clusterFacts(3, { "node-1": silent("nothing-listens") }, { local: local({ crashed: true }) })],
+  ],
+  [
+    "this host's node was stopped in order",
+    [],
+    [clusterFacts(3, { "node-1": silent("nothing-listens") }, { local: local({}) })],
+  ],
+  ["a node takes connections and says nothing", ["deadlock node-2"], [clusterFacts(3, { "node-2": silent("hangs") })]],
+  ["nothing comes back from a host", ["network-partition node-2"], [clusterFacts(3, { "node-2": silent("no-way") })]],
+  [
+    "a node that runs is missed by the others",
+    ["network-partition node-3"],
+    [
+      clusterFacts(3, {
+        "node-1": { members: seeing(["node-3", { reachable: false }]) },
+        "node-2": { members: seeing(["node-3", { reachable: false }]) },
+      }),
+    ],
+  ],
+  [
+    "the log of this host's node is damaged",
+    ["log-corruption node-1"],
+    [
+      clusterFacts(
+        3,
+        { "node-1": silent("nothing-listens") },
+        { local: local({ damage: { database: null, log: "x is damaged" } }) },
+      ),
+    ],
+  ],
+  [
+    "a node says that its data is damaged",
+    ["database-corruption node-2"],
+    [
+      clusterFacts(3, {
+        "node-2": {
+          ready: false,
+          reasons: ["the store does not answer: etcd-data-damaged: the data in /d is damaged"],
+        },
+      }),
+    ],
+  ],
+  [
+    "nodes of one name in two clusters",
+    ["split-brain cluster"],
+    [clusterFacts(3, { "node-3": { clusterId: "c2", role: "leader", leader: "node-3" } })],
+  ],
+  ["one node is in an older term", ["term-divergence node-2"], [clusterFacts(3, { "node-2": { term: 2 } })]],
+  [
+    "states differ",
+    ["state-divergence node-2"],
+    [clusterFacts(3, {}, { integrity: { status: "divergent", differing: ["node-2"], revision: 9, reason: null } })],
+  ],
+  [
+    "two of three differ from each other and from the third",
+    ["state-divergence cluster"],
+    [
+      clusterFacts(
+        3,
+        {},
+        { integrity: { status: "divergent", differing: ["node-1", "node-2", "node-3"], revision: 9, reason: null } },
+      ),
+    ],
+  ],
+  [
+    "two voters differ",
+    ["state-divergence cluster"],
+    [
+      clusterFacts(
+        2,
+        {},
+        { integrity: { status: "divergent", differing: ["node-1", "node-2"], revision: 9, reason: null } },
+      ),
+    ],
+  ],
+  [
+    "etcd says CORRUPT of a member that the comparison finds to be right",
+    ["state-divergence node-1"],
+    [
+      clusterFacts(
+        3,
+        { "node-1": { members: seeing(["node-2", { complaints: ["memberID:2 alarm:CORRUPT "] }]) } },
+        { integrity: { status: "divergent", differing: ["node-1"], revision: 9, reason: null } },
+      ),
+    ],
+  ],
+  [
+    "etcd says CORRUPT and not of whom",
+    ["state-divergence cluster"],
+    [clusterFacts(3, { "node-1": { reasons: [`the store takes no writes: ${corruptAlarm().message}`] } })],
+  ],
+  [
+    "etcd says NOSPACE",
+    ["resource-exhaustion cluster"],
+    [clusterFacts(3, { "node-1": { members: seeing(["node-1", { complaints: ["alarm:NOSPACE"] }]) } })],
+  ],
+  [
+    "a follower stays far behind",
+    ["slow-follower node-3"],
+    [clusterFacts(3, { "node-1": { members: seeing(["node-3", { raftIndex: 1_000, appliedIndex: 1_000 }]) } })],
+  ],
+  [
+    "a follower that catches up",
+    [],
+    [
+      clusterFacts(3, { "node-1": { members: seeing(["node-3", { raftIndex: 1_000, appliedIndex: 1_000 }]) } }),
+      clusterFacts(3, { "node-1": { members: seeing(["node-3", { raftIndex: 3_000, appliedIndex: 3_000 }]) } }),
+    ],
+  ],
+  [
+    "two of three are gone",
+    ["quorum-lost cluster", "process-crash node-2", "process-crash node-3"],
+    [
+      clusterFacts(3, {
+        "node-1": {
+          leader: null,
+          role: "candidate",
+          ready: false,
+          quorum: { ok: false, voters: 3, healthy: 0, needed: 2, spare: 0 },
+        },
+        "node-2": silent("nothing-listens"),
+        "node-3": silent("nothing-listens"),
+      }),
+    ],
+  ],
+  [
+    "a node that is being stopped",
+    [],
+    [
+      clusterFacts(3, {
+        "node-1": { members: seeing(["node-3", { stopping: true, reachable: false }]) },
+        "node-3": silent("nothing-listens"),
+      }),
+    ],
+  ],
+];
+
+for (const [what, wanted, looks] of cases) {
+  test(`${what}: ${wanted.join(", ") || "nothing"}`, () => {
+    assert.deepEqual(found(...looks), wanted);
+  });
+}
+
+test("each condition can be found", () => {
+  const all = new Set(cases.flatMap(([, wanted]) => wanted.map((name) => name.split(" ")[0])));
+  assert.deepEqual([...all].sort(), [...conditionNames].sort());
+});
+
+test("a cluster that is well, starts, or is updated one by one raises nothing, whatever its figures", () => {
+  const cluster = fc.record({
+    count: fc.integer({ min: 1, max: 9 }),
+    term: fc.integer({ min: 1, max: 1e6 }),
+    lags: fc.array(fc.integer({ min: 0, max: 900 }), { minLength: 9, maxLength: 9 }),
+    starting: fc.option(fc.integer({ min: 0, max: 8 })),
+    away: fc.option(fc.integer({ min: 0, max: 8 })),
+  });
+  fc.assert(
+    fc.property(
+      fc.array(cluster, { minLength: 2, maxLength: 2 }),
+      fc.integer({ min: 1, max: 1e9 }),
+      fc.integer({ min: 1, max: 19_000 }),
+      (looks, start, gap) => {
+        const count = looks[0]?.count ?? 1;
+        const term = Math.max(...looks.map((look) => look.term));
+        let memory = noMemory;
+        for (const [round, { lags, starting, away }] of looks.entries()) {
+          // More is written between the looks than anybody lags: each member moves.
+          const index = start + 1_000 * (round + 1);
+          const members = Array.from({ length: count }, (_, at) =>
+            memberSeen(`node-${at + 1}`, {
+              term,
+              raftIndex: index - (lags[at] ?? 0),
+              appliedIndex: index - (lags[at] ?? 0),
+            }),
+          );
+          const changes = Object.fromEntries(
+            members.map(({ nodeId }, at) => [
+              nodeId,
+              at === away && at > 0
+                ? silent("nothing-listens")
+                : at === starting && at > 0
+                  ? {
+                      phase: "starting",
+                      ready: false,
+                      uptimeSeconds: 3,
+                      leader: null,
+                      term: 0,
+                      role: null,
+                      members: [],
+                      waitingForMembers: true,
+                    }
+                  : { term, members },
+            ]),
+          );
+          const { findings, memory: after } = diagnose(
+            clusterFacts(count, changes, { at: 1_000_000 + round * gap }),
+            memory,
+          );
+          memory = after;
+          assert.deepEqual(findings, []);
+        }
+      },
+    ),
+    { numRuns: 300 },
+  );
+});
+
+test("the order of the nodes says nothing, every finding has evidence, and one look never takes what may pass for what lasts", () => {
+  const trouble = fc.constantFrom(
+    {},
+    {},
+    silent("hangs"),
+    silent("no-way"),
+    silent("nothing-listens"),
+    { term: 1 },
+    { clusterId: "c2" },
+    { role: "leader" as const },
+    { leader: null },
+    { loopDelayMilliseconds: 5_000 },
+  );
+  fc.assert(
+    fc.property(fc.array(trouble, { minLength: 3, maxLength: 7 }), (troubles) => {
+      const changes = Object.fromEntries(troubles.map((each, index) => [`node-${index + 1}`, each]));
+      const facts = clusterFacts(troubles.length, changes);
+      const names = ({ findings }: Diagnosis) =>
+        findings.map(({ condition, node }) => `${condition} ${node ?? ""}`).sort();
+      const turned = { ...facts, nodes: [...facts.nodes].reverse() };
+      const result = lookAt(facts);
+      assert.deepEqual(names(result), names(lookAt(turned)));
+      for (const { evidence, confidence } of result.findings) {
+        assert.ok(evidence.length > 0 && evidence.every((sentence) => sentence !== ""));
+        assert.ok(confidence > 0 && confidence <= 1);
+      }
+      const once = names(diagnose(facts, noMemory));
+      assert.ok(
+        once.every((name) => name.startsWith("split-brain")),
+        once.join(),
+      );
+    }),
+    { numRuns: 300 },
+  );
+});

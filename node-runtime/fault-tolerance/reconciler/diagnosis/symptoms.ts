@@ -1,0 +1,182 @@
+/** Whose data is damaged, who runs out of something, and whose state differs or lags. Pure. */
+import { majorityOf } from "../../../cluster/membership/quorum.ts";
+import { patience, type Symptom } from "./conditions.ts";
+import {
+  answering,
+  type ClusterFacts,
+  type MemberSeen,
+  membersSeen,
+  type NodeFacts,
+  votersOf,
+} from "../state/cluster-facts.ts";
+
+/** What the disk and the processes of this host show of its own node. */
+export function localSymptoms(facts: ClusterFacts): Symptom[] {
+  const { local } = facts;
+  if (local === null || local.removed || !local.hasData) return [];
+  const { nodeId: node, damage } = local;
+  const answers = answering(facts).some(({ nodeId }) => nodeId === node);
+  if (local.process !== null || answers) return [];
+  const damaged = (
+    [
+      ["database-corruption", damage.database],
+      ["log-corruption", damage.log],
+    ] as const
+  ).flatMap(([condition, found]): Symptom[] =>
+    found === null
+      ? []
+      : [{ condition, node, confidence: 1, evidence: [`${node} is down, and ${found}`], patience: 0 }],
+  );
+  if (damaged.length > 0) return damaged;
+  if (!local.crashed) return [];
+  const evidence = [`no process of ${node} runs on this host, and it left its data directory without an orderly stop`];
+  return [{ condition: "process-crash", node, confidence: 1, evidence, patience: patience.localCrash }];
+}
+
+const quotaShare = 0.95;
+const diskFreeShare = 0.03;
+const memoryFreeShare = 0.02;
+const stuckMilliseconds = 1_000;
+
+/** What runs out: the quota, the disk, memory, the time of the event loop. */
+export function resourceSymptoms(facts: ClusterFacts): Symptom[] {
+  return [
+    ...quotaAlarms(facts),
+    ...facts.nodes.flatMap((node) => shortageOf(node, facts)),
+    ...answering(facts).flatMap(stuckLoop),
+  ];
+}
+
+/** One member without room stops the writes of all, and etcd raises the alarm for each of them. */
+function quotaAlarms(facts: ClusterFacts): Symptom[] {
+  const nodes = alarmed(facts);
+  if (nodes.length === 0) return [];
+  const sizes = facts.nodes.flatMap(({ nodeId, databaseBytes }) =>
+    databaseBytes === null ? [] : [`${nodeId} has ${databaseBytes} bytes`],
+  );
+  const evidence = [
+    `etcd raised the alarm NOSPACE (${nodes.join(", ")}): the cluster takes no writes`,
+    ...(facts.quotaBytes === null ? [] : [`consensus.quota is ${facts.quotaBytes} bytes; ${sizes.join(", ")}`]),
+  ];
+  return [{ condition: "resource-exhaustion", node: null, confidence: 1, evidence, patience: 0 }];
+}
+
+function alarmed(facts: ClusterFacts): string[] {
+  const seen = answering(facts).flatMap(({ members }) => members);
+  const named = seen.filter(({ complaints }) => complaints.some((complaint) => complaint.includes("NOSPACE")));
+  return [...new Set(named.map(({ nodeId }) => nodeId))].sort();
+}
+
+function shortageOf(node: NodeFacts, facts: ClusterFacts): Symptom[] {
+  const { nodeId, databaseBytes, memoryFreeShare: memory } = node;
+  const { quotaBytes, local } = facts;
+  const disk = node.disk ?? (local?.nodeId === nodeId ? local.disk : null);
+  const evidence: string[] = [];
+  const nearQuota = quotaBytes !== null && databaseBytes !== null && databaseBytes > quotaBytes * quotaShare;
+  if (nearQuota && alarmed(facts).length === 0) {
+    evidence.push(`the database of ${nodeId} has ${databaseBytes} of ${quotaBytes} bytes of consensus.quota`);
+  }
+  if (disk !== null && disk.freeBytes < disk.totalBytes * diskFreeShare) {
+    evidence.push(`the disk of ${nodeId} has ${disk.freeBytes} of ${disk.totalBytes} bytes left`);
+  }
+  if (memory !== null && memory < memoryFreeShare) {
+    evidence.push(`the machine of ${nodeId} has ${(memory * 100).toFixed(1)} % of its memory left`);
+  }
+  const full = node.reasons.find((reason) => /no space left|disk .* is full|etcd-disk-full/i.test(reason));
+  if (full !== undefined) evidence.push(`${nodeId} says: ${full}`);
+  if (evidence.length === 0) return [];
+  return [{ condition: "resource-exhaustion", node: nodeId, confidence: 0.9, evidence, patience: patience.resources }];
+}
+
+function stuckLoop({ nodeId, loopDelayMilliseconds: delay }: NodeFacts): Symptom[] {
+  if (delay === null || delay < stuckMilliseconds) return [];
+  const evidence = [`the event loop of ${nodeId} is ${Math.round(delay)} ms late: it hardly answers`];
+  return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: patience.contact }];
+}
+
+/** Entries on their way to a follower, while the cluster works. */
+const usualLag = 1_000;
+/** Entries are batches of up to 128 writes: a follower that stands still for seconds is behind with fewer. */
+const lagOfStandstill = 100;
+/** A follower that makes up less than this share of its lag between two looks does not catch up. */
+const catchesUp = 0.1;
+
+/** States that differ, followers that fall behind, members that apply nothing. */
+export function stateSymptoms(facts: ClusterFacts, before?: ClusterFacts): Symptom[] {
+  return [...divergence(facts), ...alarms(facts), ...lagging(facts, before)];
+}
+
+function divergence(facts: ClusterFacts): Symptom[] {
+  const { integrity } = facts;
+  if (integrity?.status !== "divergent") return [];
+  const at = integrity.revision === null ? "" : ` at revision ${integrity.revision}`;
+  const why = integrity.reason ?? "the members hold different states";
+  const voters = votersOf(facts).length;
+  // Only where more than half agree is it known who is wrong.
+  const known = integrity.differing.length > 0 && voters - integrity.differing.length >= majorityOf(voters);
+  const nodes: readonly (string | null)[] = known ? integrity.differing : [null];
+  return nodes.map((node) => ({
+    condition: "state-divergence",
+    node,
+    confidence: node === null ? 0.9 : 1,
+    evidence: [`the states were compared${at}: ${why}`],
+    patience: 0,
+  }));
+}
+
+/** How a node says that it takes no writes for the alarm CORRUPT. */
+const corruptAlarm = /data of a member differs/;
+
+function alarms(facts: ClusterFacts): Symptom[] {
+  // The comparison takes the alarm into account, and may know better.
+  if (facts.integrity?.status === "divergent") return [];
+  const named = answering(facts)
+    .flatMap(({ members }) => members)
+    .filter(({ complaints }) => complaints.some((complaint) => complaint.includes("CORRUPT")));
+  if (named.length === 0) {
+    if (!answering(facts).some(({ reasons }) => reasons.some((reason) => corruptAlarm.test(reason)))) return [];
+    const evidence = ["etcd raised the alarm CORRUPT and names no member: it doesn't know whose state is wrong"];
+    return [{ condition: "state-divergence", node: null, confidence: 0.9, evidence, patience: patience.consensus }];
+  }
+  return [...new Set(named.map(({ nodeId }) => nodeId))].map((node) => ({
+    condition: "state-divergence",
+    node,
+    confidence: 0.9,
+    evidence: [`etcd raised the alarm CORRUPT for ${node}: its state differs from that of the others`],
+    patience: 0,
+  }));
+}
+
+/** The first look only suspects: whether a lag shrinks shows in the second. */
+function lagging(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom[] {
+  const now = membersSeen(facts);
+  const then = before === undefined ? undefined : membersSeen(before);
+  const head = headOf(now);
+  const headBefore = headOf(then ?? []);
+  return now.flatMap((member): Symptom[] => {
+    const { nodeId: node, raftIndex, appliedIndex } = member;
+    const earlier = then?.find((each) => each.nodeId === node);
+    if (raftIndex === null || (then !== undefined && earlier?.raftIndex == null)) return [];
+    const lag = head - raftIndex;
+    const lagBefore = headBefore - (earlier?.raftIndex ?? 0);
+    const shrinks = earlier !== undefined && lag <= lagBefore * (1 - catchesUp);
+    const moves = earlier !== undefined && earlier.raftIndex !== raftIndex;
+    const suspicious = moves ? usualLag : lagOfStandstill;
+    if (lag > suspicious && !shrinks) {
+      const compared = earlier === undefined ? "" : `, ${lagBefore} at the look before: it doesn't catch up`;
+      const evidence = [`${node} lacks ${lag} entries of the log${compared}`];
+      return [{ condition: "slow-follower", node, confidence: 0.9, evidence, patience: patience.contact }];
+    }
+    const unapplied = raftIndex - (appliedIndex ?? raftIndex);
+    const stands = earlier === undefined || appliedIndex === earlier.appliedIndex;
+    if (unapplied > usualLag && appliedIndex !== null && stands) {
+      const evidence = [`${node} has ${unapplied} entries that it doesn't apply; it stands at ${appliedIndex}`];
+      return [{ condition: "deadlock", node, confidence: 0.8, evidence, patience: patience.contact }];
+    }
+    return [];
+  });
+}
+
+function headOf(members: readonly MemberSeen[]): number {
+  return Math.max(0, ...members.map(({ raftIndex }) => raftIndex ?? 0));
+}

@@ -1,0 +1,112 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Metrics } from "../../../metrics/metrics.ts";
+import type { Cluster } from "../../../cluster/cluster.ts";
+import type { MemberReport, RollCall } from "../../../cluster/membership/roll-call.ts";
+import { quorumOf } from "../../../cluster/membership/quorum.ts";
+import { RecoveryWatch } from "./watch.ts";
+
+type Seen = Pick<Cluster, "engine" | "standing" | "nodes" | "integrity" | "rollCall">;
+
+function report(name: string, changes: Partial<MemberReport> = {}): MemberReport {
+  const member = { id: name, nodeId: name, started: true, learner: false, peerUrls: [], clientUrls: ["x"] };
+  return {
+    member,
+    reachable: true,
+    healthy: true,
+    leaderId: "node-1",
+    term: 3,
+    raftIndex: 9_000,
+    appliedIndex: 9_000,
+    revision: 10,
+    sizeBytes: 1_000,
+    version: "3.6.5",
+    complaints: [],
+    roundTripMilliseconds: 1,
+    error: null,
+    ...changes,
+  };
+}
+
+function clusterOf(reports: readonly MemberReport[], leader: string | null = "node-1"): Seen {
+  const call: RollCall = {
+    at: new Date(),
+    clusterId: "1",
+    reports,
+    leaderId: leader,
+    term: 3,
+    quorum: quorumOf(reports.map(({ member, healthy }) => ({ id: member.id, healthy }))),
+  };
+  return {
+    engine: "etcd",
+    standing: () => ({ clusterId: "1", role: "leader", leader, term: 3, raftIndex: 9_000, appliedIndex: 9_000 }),
+    nodes: () =>
+      reports.map(({ member, reachable }) => ({
+        nodeId: member.id,
+        status: reachable ? "ready" : "unreachable",
+        consensusRole: "follower",
+        member,
+        presence: null,
+        admission: null,
+      })),
+    integrity: { last: null, check: () => Promise.reject(new Error("not asked")) },
+    rollCall: () => Promise.resolve(call),
+  };
+}
+
+function watchOf(cluster: () => Seen) {
+  const metrics = new Metrics("coordinator_");
+  let now = 1_000_000;
+  const watch = new RecoveryWatch({
+    nodeId: "node-1",
+    cluster: () => cluster() as Cluster,
+    quotaBytes: () => 1_000_000,
+    metrics,
+    log: { warn: () => undefined, info: () => undefined },
+    now: () => now,
+  });
+  const look = async () => {
+    await watch.round();
+    now += 10_000;
+    return watch.findings.map(({ condition, node }) => `${condition} ${node ?? "cluster"}`);
+  };
+  return { metrics, look };
+}
+
+test("the leader finds what lasts, shows it as a metric, and forgets it when it is over", async () => {
+  let reports = [report("node-1"), report("node-2"), report("node-3")];
+  const { metrics, look } = watchOf(() => clusterOf(reports));
+  assert.deepEqual(await look(), []);
+  reports = [
+    report("node-1", { complaints: ["alarm:NOSPACE "] }),
+    report("node-2"),
+    report("node-3", { raftIndex: 10 }),
+  ];
+  assert.deepEqual(await look(), ["resource-exhaustion cluster"]);
+  assert.deepEqual(await look(), ["resource-exhaustion cluster", "slow-follower node-3"]);
+  const text = await metrics.text();
+  assert.match(text, /coordinator_recovery_conditions\{condition="slow-follower"\} 1/);
+  assert.match(text, /coordinator_recovery_conditions\{condition="split-brain"\} 0/);
+  reports = [report("node-1"), report("node-2"), report("node-3")];
+  assert.deepEqual(await look(), []);
+});
+
+test("a member that is away for a restart is no crash, one that stays away is", async () => {
+  const away = report("node-3", { reachable: false, healthy: false, raftIndex: null, appliedIndex: null });
+  let reports = [report("node-1"), report("node-2"), away];
+  const { look } = watchOf(() => clusterOf(reports));
+  assert.deepEqual(await look(), []);
+  assert.deepEqual(await look(), []);
+  reports = [report("node-1"), report("node-2"), report("node-3")];
+  assert.deepEqual(await look(), []);
+  reports = [report("node-1"), report("node-2"), away];
+  assert.deepEqual([await look(), await look(), await look()], [[], [], ["process-crash node-3"]]);
+});
+
+test("where nobody leads, every node says that the quorum is lost; a follower says nothing else", async () => {
+  let cluster = clusterOf([report("node-1"), report("node-2", { reachable: false, healthy: false })], null);
+  const { look } = watchOf(() => cluster);
+  assert.deepEqual([await look(), await look()], [[], ["quorum-lost cluster"]]);
+  cluster = clusterOf([report("node-1", { complaints: ["NOSPACE"] }), report("node-2")], "node-2");
+  assert.deepEqual(await look(), []);
+});

@@ -1,0 +1,84 @@
+/** Watches for conditions inside the node: the leader's last roll call, judged as `recover` judges a look. */
+import type { Logger } from "pino";
+import { nodeMetrics } from "@quorumkit/schema";
+import type { Cluster } from "../../../cluster/cluster.ts";
+import { Loop } from "../../../common/loop.ts";
+import type { Metrics } from "../../../metrics/metrics.ts";
+import { conditionNames, nameFinding } from "./conditions.ts";
+import { diagnose, type Finding, type Memory, noMemory } from "./diagnosis.ts";
+import { factsOfCluster } from "../state/cluster-facts.ts";
+
+interface RecoveryWatchOptions {
+  nodeId: string;
+  /** Undefined until the node has joined its cluster. */
+  cluster: () => Cluster | undefined;
+  /** consensus.quota; null on the embedded engine. */
+  quotaBytes: () => number | null;
+  metrics: Metrics;
+  log: Pick<Logger, "warn" | "info">;
+  now: () => number;
+  /** Default 10 s. */
+  intervalMilliseconds?: number;
+}
+
+export class RecoveryWatch {
+  readonly #options: RecoveryWatchOptions;
+  #memory: Memory = noMemory;
+  #findings: readonly Finding[] = [];
+  #loop: Loop | undefined;
+
+  constructor(options: RecoveryWatchOptions) {
+    this.#options = options;
+    options.metrics.gauge(nodeMetrics.recoveryConditions, (gauge) => {
+      const found = new Set(this.#findings.map(({ condition }) => condition));
+      for (const condition of conditionNames) gauge.set({ condition }, found.has(condition) ? 1 : 0);
+    });
+  }
+
+  /** What is found now, the gravest first. From memory. */
+  get findings(): readonly Finding[] {
+    return this.#findings;
+  }
+
+  start(): void {
+    const { intervalMilliseconds = 10_000, log } = this.#options;
+    this.#loop = new Loop({
+      round: async () => {
+        await this.round();
+        return intervalMilliseconds;
+      },
+      onError: (error, row) => {
+        if (row === 1) log.warn({ err: error }, "the conditions of recovery can't be looked at now");
+      },
+    });
+  }
+
+  async close(): Promise<void> {
+    await this.#loop?.close();
+    this.#findings = [];
+  }
+
+  /** One look. */
+  async round(): Promise<void> {
+    const { cluster: find, nodeId, now, quotaBytes, log } = this.#options;
+    const cluster = find();
+    if (cluster === undefined) return;
+    const { leader } = cluster.standing();
+    // Others see no more than the leader; without one, everybody says so.
+    if (leader !== null && leader !== nodeId) {
+      this.#memory = noMemory;
+      this.#findings = [];
+      return;
+    }
+    const call = cluster.engine === "embedded" ? undefined : await cluster.rollCall();
+    const facts = factsOfCluster({ cluster, call, nodeId, at: now(), quotaBytes: quotaBytes() });
+    const { findings, memory } = diagnose(facts, this.#memory);
+    this.#memory = memory;
+    const before = new Set(this.#findings.map(nameFinding));
+    for (const finding of findings) {
+      if (before.has(nameFinding(finding))) continue;
+      log.warn({ condition: finding.condition, node: finding.node, evidence: finding.evidence }, nameFinding(finding));
+    }
+    this.#findings = findings;
+  }
+}

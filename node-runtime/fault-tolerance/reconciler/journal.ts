@@ -1,0 +1,84 @@
+/** What recovery remembers between looks, also of another run of the command: attempts, what is known, unsent events. */
+import { mkdir, readFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import type { NodeConfig } from "@quorumkit/schema";
+import { z } from "zod";
+import { recoveryDirectory } from "../../backup/settings.ts";
+import { writeDurably } from "../../cluster/durable-file.ts";
+import { nameFinding } from "./diagnosis/conditions.ts";
+import { type Finding } from "./diagnosis/diagnosis.ts";
+
+/** What a caller of `POST /api/v1/cluster/recovery-events` says. */
+export const recoveryEvent = z.strictObject({
+  id: z
+    .string()
+    .max(300)
+    .regex(/^recovery\/[\x21-\x7e]+$/, "must begin with recovery/ and have no spaces"),
+  at: z.iso.datetime(),
+  condition: z.string().min(1).max(64),
+  node: z.string().max(63).nullable(),
+  action: z.string().min(1).max(200),
+  outcome: z.enum(["found", "succeeded", "failed", "refused", "over"]),
+  detail: z.string().max(2_000),
+});
+
+export type RecoveryEvent = z.output<typeof recoveryEvent>;
+
+/** The event of a finding, of what was done about it, or of its end. The same id for the same, whoever writes it. */
+export function eventOf(
+  finding: Pick<Finding, "condition" | "node" | "since">,
+  what: { action: string; outcome: RecoveryEvent["outcome"]; detail: string; at: number },
+): RecoveryEvent {
+  const { condition, node, since } = finding;
+  // Two hosts see the same trouble within the same minute.
+  const minute = Math.floor(since / 60_000);
+  const end = what.outcome === "found" || what.outcome === "over" ? what.outcome : `${what.outcome}/${what.at}`;
+  return {
+    id: `recovery/${condition}/${node ?? "cluster"}/${minute}/${end}`,
+    at: new Date(what.at).toISOString(),
+    condition,
+    node,
+    action: what.action.slice(0, 200),
+    outcome: what.outcome,
+    detail: (what.detail || nameFinding(finding)).slice(0, 2_000),
+  };
+}
+
+const file = z.object({
+  attempts: z.array(
+    z.object({
+      node: z.string(),
+      kind: z.enum(["restart-node", "replace-data", "move-leadership", "free-space"]),
+      at: z.number(),
+    }),
+  ),
+  /** Findings that were written down and are not over, with the ids of their events. */
+  open: z.array(z.object({ condition: z.string(), node: z.string().nullable(), since: z.number() })),
+  unsent: z.array(recoveryEvent),
+});
+
+type Journal = z.output<typeof file>;
+
+const empty: Journal = { attempts: [], open: [], unsent: [] };
+/** Events that wait for a node that takes them; a cluster that stays silent for long drops the oldest. */
+const mostUnsent = 200;
+
+export function journalPath(config: Pick<NodeConfig, "recovery" | "storage">): string {
+  return join(recoveryDirectory(config), "journal.json");
+}
+
+/** An unreadable one counts as none: it decides only how soon something is tried again. */
+export async function readJournal(path: string): Promise<Journal> {
+  try {
+    return file.parse(JSON.parse(await readFile(path, "utf8")));
+  } catch {
+    return empty;
+  }
+}
+
+/** @throws EtcdError where it can't be written */
+export async function writeJournal(path: string, journal: Journal): Promise<void> {
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  const unsent: readonly RecoveryEvent[] = journal.unsent.slice(-mostUnsent);
+  await writeDurably(path, { ...journal, unsent });
+}

@@ -1,0 +1,166 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { strategies, type Strategy } from "../../settings.ts";
+import type { Prediction } from "../../types.ts";
+import { actionKinds, getActionKind, type ActionName, type Candidate, type HealthFacts } from "../types.ts";
+import { candidatesFor, planHealing, type PlanInput, type TargetHistory } from "./healing.ts";
+import { healthScore } from "../state/health-facts.ts";
+
+const calm: HealthFacts = {
+  at: 0,
+  storeProblem: null,
+  engine: { state: "answers" },
+  p2p: { state: "answers" },
+  engines: {},
+  loop: { meanMilliseconds: 1, maximumMilliseconds: 10 },
+  commitMilliseconds: 5,
+  signals: {},
+  noSpace: false,
+  reclaimable: 0.5,
+  hollow: false,
+  leads: true,
+  otherVoters: 2,
+  predictions: [],
+  suspicions: [],
+};
+const usual = { threshold: 0.7, proactive: true, predictive: true };
+const actionsOf = (changes: Partial<HealthFacts>, settings = usual): string[] => {
+  const facts = { ...calm, ...changes };
+  return candidatesFor(facts, healthScore(facts), settings).map(({ action }) => action);
+};
+const prediction: Prediction = {
+  signal: "commit_p99_ms",
+  detector: "trend",
+  confidence: 0.9,
+  at: 0,
+  expectedAt: 60_000,
+  reason: "commits grow slower",
+};
+
+test("a node that is well does nothing", () => {
+  assert.equal(healthScore(calm).score, 1);
+  assert.deepEqual(actionsOf({}), []);
+});
+
+test("each trouble has its remedy", () => {
+  assert.deepEqual(actionsOf({ engine: { state: "silent", milliseconds: 6_000 } }), ["restart-etcd"]);
+  assert.deepEqual(actionsOf({ engine: { state: "silent", milliseconds: 4_000 } }), []);
+  assert.deepEqual(actionsOf({ p2p: { state: "silent", milliseconds: 6_000 } }), ["restart-p2p"]);
+  assert.deepEqual(actionsOf({ engines: { model_server: { state: "silent", milliseconds: 6_000 } } }), [
+    "restart-model-server",
+  ]);
+  assert.deepEqual(actionsOf({ noSpace: true }), ["reclaim-space"]);
+  assert.deepEqual(actionsOf({ noSpace: true, leads: false }), []);
+  const stalled = { loop: { meanMilliseconds: 10, maximumMilliseconds: 4_500 } };
+  assert.deepEqual(actionsOf(stalled), ["move-leadership"]);
+  assert.deepEqual(actionsOf({ ...stalled, leads: false }), []);
+  assert.deepEqual(actionsOf({ ...stalled, otherVoters: 0 }), []);
+});
+
+test("what all nodes may suffer from at once takes nothing out of service", () => {
+  const busy = {
+    loop: { meanMilliseconds: 900, maximumMilliseconds: 4_500 },
+    commitMilliseconds: 5_000,
+    signals: { memory_used_share: 0.99, cpu_share: 1, latency_p95_ms: 30_000 },
+    storeProblem: { code: "no_leader", message: "no member leads" },
+  };
+  assert.deepEqual(actionsOf({ ...busy, leads: false }), ["collect-garbage"]);
+  const stopping: ActionName[] = ["restart-etcd", "restart-model-server", "defragment"];
+  assert.ok(stopping.every((action) => getActionKind(action).disruptive));
+});
+
+test("a database that is mostly empty is written anew, without any other trouble", () => {
+  assert.deepEqual(actionsOf({ hollow: true }), ["defragment"]);
+  assert.deepEqual(actionsOf({ hollow: true }, { ...usual, proactive: false }), []);
+});
+
+test("soft limits and predictions only count where they are switched on", () => {
+  const quota = { signals: { quota_used_share: 0.85 } };
+  assert.deepEqual(actionsOf(quota), ["compact", "defragment"]);
+  assert.deepEqual(actionsOf(quota, { ...usual, proactive: false }), []);
+  assert.deepEqual(actionsOf({ signals: { quota_used_share: 0.95 } }, { ...usual, proactive: false }), [
+    "compact",
+    "defragment",
+  ]);
+  assert.deepEqual(actionsOf({ predictions: [prediction] }), ["fail-over"]);
+  assert.deepEqual(actionsOf({ predictions: [prediction] }, { ...usual, predictive: false }), []);
+  assert.deepEqual(actionsOf({ predictions: [{ ...prediction, confidence: 1 }] }), [], "it is there, or was");
+});
+
+const allOn = Object.fromEntries(strategies.map((name) => [name, true])) as Record<Strategy, boolean>;
+const settings = { interval: 60_000, attempts: 3, recoveryTimeout: 300_000, strategies: allOn };
+const input: PlanInput = { candidates: [], settings, history: new Map(), rate: () => 0.5, now: 1_000_000 };
+const candidate = (action: Candidate["action"], score = 0): Candidate => ({
+  action,
+  cause: "health",
+  score,
+  reason: "",
+});
+
+test("the way that helped more often comes first, then the one that disrupts nothing", () => {
+  const candidates = [candidate("move-leadership"), candidate("collect-garbage")];
+  assert.equal(planHealing({ ...input, candidates }).attempt?.action, "collect-garbage");
+  const rate = (action: string) => (action === "move-leadership" ? 0.9 : 0.1);
+  assert.equal(planHealing({ ...input, candidates, rate }).attempt?.action, "move-leadership");
+});
+
+test("a target that was tried three times in vain rests for recovery_timeout", () => {
+  const candidates = [candidate("restart-etcd")];
+  const failed = (since: number): TargetHistory => ({ endedAt: input.now - since, failures: 3 });
+  const planned = (since: number) => planHealing({ ...input, candidates, history: new Map([["etcd", failed(since)]]) });
+  assert.equal(planned(59_999).refused[0]?.reason, "cooldown");
+  assert.equal(planned(60_000).refused[0]?.reason, "attempts");
+  assert.equal(planned(300_000).attempt?.action, "restart-etcd");
+});
+
+test("a disruption that helped only for a while is not repeated before recovery_timeout is over", () => {
+  const planned = (action: ActionName, since: number) => {
+    const { target } = getActionKind(action);
+    const history = new Map([[target, { endedAt: input.now - since, failures: 0 }]]);
+    return planHealing({ ...input, candidates: [candidate(action)], history });
+  };
+  assert.equal(planned("restart-etcd", 299_999).refused[0]?.reason, "attempts");
+  assert.equal(planned("restart-etcd", 300_000).attempt?.action, "restart-etcd");
+  assert.equal(planned("compact", 60_000).attempt?.action, "compact", "it disrupts nothing");
+});
+
+test("whatever is due: one attempt at most, none that is switched off or too soon, and each other one has its reason", () => {
+  const candidates = fc.uniqueArray(
+    fc.record({
+      action: fc.constantFrom(...(Object.keys(actionKinds) as ActionName[])),
+      cause: fc.constantFrom("health", "limit", "prediction"),
+      score: fc.double({ min: 0, max: 1, noNaN: true }),
+      reason: fc.constant(""),
+    }) as fc.Arbitrary<Candidate>,
+    { selector: ({ action }) => action },
+  );
+  const history = fc.dictionary(
+    fc.constantFrom(...new Set(Object.values(actionKinds).map(({ target }) => target))),
+    fc.record({ endedAt: fc.integer({ min: 0, max: 1_000_000 }), failures: fc.integer({ min: 0, max: 6 }) }),
+  );
+  const switches = fc.record(
+    Object.fromEntries(strategies.map((name) => [name, fc.boolean()])) as Record<Strategy, fc.Arbitrary<boolean>>,
+  );
+  fc.assert(
+    fc.property(candidates, history, switches, (due, past, on) => {
+      const known = new Map(Object.entries(past)) as Map<string, TargetHistory>;
+      const { attempt, refused } = planHealing({
+        ...input,
+        candidates: due,
+        history: known,
+        settings: { ...settings, strategies: on },
+      });
+      const ok = ({ action }: Candidate): boolean => {
+        const { target, strategy, disruptive } = getActionKind(action);
+        const tried = known.get(target);
+        const since = tried === undefined ? Infinity : input.now - tried.endedAt;
+        const often = tried?.failures === 0 ? disruptive : (tried?.failures ?? 0) >= 3;
+        return on[strategy] && since >= (often ? 300_000 : 60_000);
+      };
+      assert.equal(refused.length, due.filter((each) => !ok(each)).length);
+      if (attempt === null) assert.ok(due.every((each) => !ok(each)));
+      else assert.ok(ok(attempt) && due.filter(ok).every(({ score }) => score >= attempt.score));
+    }),
+  );
+});

@@ -1,0 +1,162 @@
+/** What could be done about what is unwell, and what of it is done, within the limits that a node has by itself. Pure. */
+import type { Strategy } from "../../settings.ts";
+import type { SignalName } from "../../types.ts";
+import {
+  getActionKind,
+  type ActionName,
+  type Candidate,
+  type CheckName,
+  type CheckScore,
+  type HealingPlan,
+  type HealthFacts,
+  type HealthScore,
+  type PlanRefusal,
+  type Refusal,
+  restartAction,
+} from "../types.ts";
+
+interface PlanSettings {
+  /** Between two attempts on one target, in ms. */
+  readonly interval: number;
+  /**
+   * Failed attempts in a row after which a target is left alone for `recoveryTimeout`. So is one whose disruption helped
+   * only for a while: another one wouldn't last either.
+   */
+  readonly attempts: number;
+  readonly recoveryTimeout: number;
+  readonly strategies: Readonly<Record<Strategy, boolean>>;
+}
+
+/** What has been tried on a target. Times by a clock that is never set back. */
+export interface TargetHistory {
+  readonly endedAt: number;
+  /** Failures since the latest success. */
+  readonly failures: number;
+}
+
+export interface PlanInput {
+  /** The most pressing first. */
+  readonly candidates: readonly Candidate[];
+  readonly settings: PlanSettings;
+  readonly history: ReadonlyMap<string, TargetHistory>;
+  /** Chance that an action helps, as far as that was learned. */
+  readonly rate: (action: Candidate["action"]) => number;
+  readonly now: number;
+}
+
+export function planHealing({ candidates, settings, history, rate, now }: PlanInput): HealingPlan {
+  const refused: Refusal[] = [];
+  const possible: Candidate[] = [];
+  for (const candidate of candidates) {
+    const reason = refusalOf(candidate, settings, history, now);
+    if (reason === undefined) possible.push(candidate);
+    else refused.push({ candidate, reason });
+  }
+  const [attempt = null] = possible.sort(
+    (left, right) =>
+      left.score - right.score ||
+      rate(right.action) - rate(left.action) ||
+      Number(getActionKind(left.action).disruptive) - Number(getActionKind(right.action).disruptive),
+  );
+  return { attempt, refused };
+}
+
+function refusalOf(
+  { action }: Candidate,
+  { interval, attempts, recoveryTimeout, strategies }: PlanSettings,
+  history: PlanInput["history"],
+  now: number,
+): PlanRefusal | undefined {
+  const { target, strategy, disruptive } = getActionKind(action);
+  if (!strategies[strategy]) return "switched-off";
+  const known = history.get(target);
+  if (known === undefined) return undefined;
+  const since = now - known.endedAt;
+  if (since < interval) return "cooldown";
+  const often = known.failures === 0 ? disruptive : known.failures >= attempts;
+  return often && since < recoveryTimeout ? "attempts" : undefined;
+}
+
+interface CandidateSettings {
+  readonly threshold: number;
+  readonly proactive: boolean;
+  readonly predictive: boolean;
+}
+
+/** Below this share of empty space a defragmentation isn't worth what it costs. */
+const worthwhileShare = 0.2;
+
+/** What helps against a check, best first while nothing has been learned. */
+const remedies: Readonly<Record<CheckName, readonly ActionName[]>> = {
+  store: [],
+  engine: ["restart-etcd"],
+  p2p: ["restart-p2p"],
+  // Requests for models go by how soon each server answers: taking one away would help nobody while all nodes are busy.
+  event_loop: ["move-leadership"],
+  commits: ["move-leadership"],
+  memory: ["collect-garbage"],
+  disk: ["compact", "defragment"],
+  quota: ["reclaim-space", "compact", "defragment"],
+  predictions: [],
+  suspicions: [],
+};
+
+/** What helps against trouble that is foreseen. */
+const precautions: Readonly<Partial<Record<SignalName, readonly ActionName[]>>> = {
+  latency_p95_ms: ["fail-over"],
+  event_loop_delay_ms: ["fail-over"],
+  commit_p99_ms: ["fail-over"],
+  cpu_share: ["fail-over"],
+  memory_used_share: ["collect-garbage", "fail-over"],
+  disk_used_share: ["compact", "defragment", "fail-over"],
+  quota_used_share: ["compact", "defragment"],
+  restarts: ["fail-over"],
+};
+
+/** Everything that could be done now, each action once, the most pressing first. */
+export function candidatesFor(facts: HealthFacts, health: HealthScore, settings: CandidateSettings): Candidate[] {
+  const { threshold, proactive, predictive } = settings;
+  const found: Candidate[] = health.checks.flatMap((check) => {
+    const cause = check.score < threshold ? "health" : proactive && check.overLimit ? "limit" : undefined;
+    if (cause === undefined) return [];
+    const actions = check.name in facts.engines ? [restartAction(check.name)] : remedies[check.name as CheckName];
+    return actions.map((action) => ({ action, cause, score: check.score, reason: reasonOf(check) }));
+  });
+  if (predictive) {
+    for (const { signal, confidence, reason } of facts.predictions) {
+      // It is there already: the checks judge that, and where it has passed nothing is to be done.
+      if (confidence === 1) continue;
+      for (const action of precautions[signal] ?? []) {
+        found.push({ action, cause: "prediction", score: 1 - confidence * 0.5, reason });
+      }
+    }
+  }
+  if (proactive && facts.hollow) {
+    found.push({ action: "defragment", cause: "hollow", score: 1, reason: "most of the database's file is empty" });
+  }
+  const usable = found.filter(({ action }) => applies(action, facts));
+  usable.sort((left, right) => left.score - right.score);
+  return usable.filter(({ action }, place) => usable.findIndex((other) => other.action === action) === place);
+}
+
+/** Whether an action can do anything here. */
+function applies(action: ActionName, facts: HealthFacts): boolean {
+  switch (action) {
+    case "move-leadership":
+    case "fail-over":
+      return facts.leads && facts.otherVoters > 0;
+    case "reclaim-space":
+      return facts.noSpace && facts.leads;
+    case "compact":
+      // Compaction is the cluster's: one node asks for it.
+      return !facts.noSpace && facts.leads;
+    case "defragment":
+      return !facts.noSpace && (facts.reclaimable ?? 0) >= worthwhileShare;
+    default:
+      return true;
+  }
+}
+
+function reasonOf({ name, reason }: CheckScore): string {
+  return reason ?? `${name} is unwell`;
+}

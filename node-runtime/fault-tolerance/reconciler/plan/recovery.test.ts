@@ -1,0 +1,141 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { conditionNames, type ConditionName } from "../diagnosis/conditions.ts";
+import { type Finding } from "../diagnosis/diagnosis.ts";
+import { healthyVoters, type ClusterFacts } from "../state/cluster-facts.ts";
+import { planRecovery, type Attempt, type Limits } from "./recovery.ts";
+import { clusterFacts, memberSeen, silent } from "../testing/facts.ts";
+
+const limits: Limits = {
+  autoRestart: true,
+  maxRestartAttempts: 3,
+  restartCooldown: 60_000,
+  backupBeforeRecovery: true,
+  supervised: false,
+};
+
+function finding(condition: ConditionName, node: string | null): Finding {
+  return { condition, node, confidence: 1, evidence: ["etcd raised the alarm NOSPACE"], since: 0 };
+}
+
+function onHost(nodeId: string, pid: number | null = null): Partial<ClusterFacts> {
+  const damage = { database: null, log: null };
+  const process = pid === null ? null : { pid };
+  return { local: { nodeId, process, hasData: true, removed: false, crashed: pid === null, damage, disk: null } };
+}
+
+function planOne(
+  condition: ConditionName,
+  node: string,
+  facts: ClusterFacts,
+  more: Partial<Limits> = {},
+  attempts: Attempt[] = [],
+) {
+  const [step] = planRecovery({
+    findings: [finding(condition, node)],
+    facts,
+    limits: { ...limits, ...more },
+    attempts,
+  });
+  assert.ok(step !== undefined);
+  return step;
+}
+
+const crashed = clusterFacts(3, { "node-3": silent("nothing-listens") }, onHost("node-3"));
+
+test("a crashed node is started on its own host, within attempts and cooldown, unless something else does it", () => {
+  assert.deepEqual(planOne("process-crash", "node-3", crashed).deed, { kind: "restart-node", node: "node-3" });
+  const tried = (ago: number): Attempt => ({ node: "node-3", kind: "restart-node", at: crashed.at - ago });
+  const cool = planOne("process-crash", "node-3", crashed, {}, [tried(10_000)]);
+  assert.deepEqual([cool.deed, cool.reason], [null, "the next attempt comes in 50 s (recovery.restart_cooldown)"]);
+  const often = planOne("process-crash", "node-3", crashed, {}, [tried(900_000), tried(800_000), tried(700_000)]);
+  assert.match(often.reason, /3 times in a row \(recovery\.max_restart_attempts\)/);
+  assert.match(planOne("process-crash", "node-3", crashed, { autoRestart: false }).reason, /auto_restart is off/);
+  assert.equal(planOne("process-crash", "node-3", crashed, { supervised: true }).deed, null);
+  assert.match(planOne("process-crash", "node-2", crashed).reason, /on the host of node-2/);
+});
+
+test("a hanging node that still votes is not ended where its vote is needed", () => {
+  const members = clusterFacts(3).nodes[0]?.members ?? [];
+  const gone = { "node-2": silent("nothing-listens") };
+  const facts = clusterFacts(3, { ...gone, "node-1": { members }, "node-3": silent("hangs") }, onHost("node-3", 7));
+  assert.match(
+    planOne("deadlock", "node-3", facts).reason,
+    /without node-3 1 of 3 voters would be well, and 2 have to agree/,
+  );
+  const enough = clusterFacts(3, { "node-3": silent("hangs") }, onHost("node-3", 7));
+  assert.equal(planOne("deadlock", "node-3", enough).deed?.kind, "restart-node");
+});
+
+test("a lost quorum: says how many have to come back, and does nothing", () => {
+  const gone = { leader: null, ready: false, role: "candidate" } as const;
+  const away = { "node-4": silent("no-way"), "node-5": silent("hangs"), "node-3": silent("nothing-listens") };
+  const facts = clusterFacts(5, { "node-1": gone, "node-2": gone, ...away }, onHost("node-1", 7));
+  const { deed, guide } = planOne("quorum-lost", "node-1", facts);
+  assert.equal(deed, null);
+  assert.match(guide[0] ?? "", /^bring back 1 of node-3, node-4, node-5 with their data/);
+});
+
+test("a node that answers is not started again, however slow it is", () => {
+  const facts = clusterFacts(3, { "node-3": { loopDelayMilliseconds: 9_000 } }, onHost("node-3", 7));
+  for (const condition of ["deadlock", "slow-follower", "term-divergence", "resource-exhaustion"] as const) {
+    assert.equal(planOne(condition, "node-3", facts).deed?.kind === "restart-node", false, condition);
+  }
+  const members = [memberSeen("node-1"), memberSeen("node-2"), memberSeen("node-3", { reachable: false })];
+  const hangs = clusterFacts(3, { "node-3": { ready: false, members } }, onHost("node-3", 7));
+  assert.equal(planOne("deadlock", "node-3", hangs).deed?.kind, "restart-node", "its etcd answers nothing");
+});
+
+test("damaged data is given up only where every other copy is well, and is moved aside", () => {
+  assert.equal(planOne("log-corruption", "node-3", crashed).deed?.kind, "replace-data");
+  const two = clusterFacts(3, { "node-2": silent("no-way"), "node-3": silent("nothing-listens") }, onHost("node-3"));
+  assert.match(planOne("database-corruption", "node-3", two).reason, /node-2 must be well first/);
+  assert.match(
+    planOne("database-corruption", "node-3", crashed, { backupBeforeRecovery: false }).reason,
+    /never given up without a copy/,
+  );
+  const alone = clusterFacts(1, { "node-1": silent("nothing-listens") }, onHost("node-1"));
+  assert.match(planOne("database-corruption", "node-1", alone).guide.join(), /restore-data/);
+});
+
+test("a leader whose state differs gives its leadership away first; an alarm that no comparison confirms does nothing", () => {
+  const integrity = { status: "divergent", differing: ["node-1"], revision: 9, reason: null } as const;
+  const facts = clusterFacts(3, {}, { ...onHost("node-1", 7), integrity });
+  assert.deepEqual(planOne("state-divergence", "node-1", facts).deed, {
+    kind: "move-leadership",
+    from: "node-1",
+    to: "node-2",
+  });
+  const alone = planOne("state-divergence", "node-1", { ...facts, integrity: null });
+  assert.deepEqual([alone.deed, /could not be compared/.test(alone.reason)], [null, true]);
+});
+
+test("whatever is found: one deed at most, none that costs the quorum or data, and always a reason or a way", () => {
+  const findings = fc.uniqueArray(
+    fc.tuple(fc.constantFrom(...conditionNames), fc.constantFrom("node-1", "node-2", "node-3", null)),
+    { maxLength: 8, selector: ([condition, node]) => `${condition}${node ?? ""}` },
+  );
+  const state = fc.constantFrom({}, {}, silent("hangs"), silent("nothing-listens"), silent("no-way"), { leader: null });
+  const pid = fc.option(fc.constant(7));
+  fc.assert(
+    fc.property(findings, fc.array(state, { minLength: 3, maxLength: 3 }), pid, (found, states, running) => {
+      const changes = Object.fromEntries(states.map((each, index) => [`node-${index + 1}`, each]));
+      const facts = clusterFacts(3, changes, onHost("node-3", running));
+      const steps = planRecovery({ findings: found.map(([c, n]) => finding(c, n)), facts, limits, attempts: [] });
+      assert.equal(steps.length, found.length);
+      const deeds = steps.flatMap(({ deed }) => (deed === null ? [] : [deed]));
+      assert.ok(deeds.length <= 1);
+      for (const { deed, reason, guide, finding: about } of steps) {
+        assert.notEqual(reason, "");
+        if (deed === null && !reason.startsWith("it waits for"))
+          assert.ok(guide.length > 0, `${about.condition}: ${reason}`);
+        if (about.condition === "quorum-lost" || about.condition === "split-brain") assert.equal(deed, null);
+        if (deed?.kind === "replace-data")
+          assert.equal(healthyVoters(facts).filter((id) => id !== deed.node).length, 2);
+        if (deed?.kind === "restart-node" || deed?.kind === "replace-data") assert.equal(deed.node, "node-3");
+      }
+    }),
+    { numRuns: 500 },
+  );
+});

@@ -1,0 +1,277 @@
+/** Decides what is to be done about what was found, within the limits of the config. Pure. */
+import { lackingOf, majorityOf } from "../../../cluster/membership/quorum.ts";
+import { nameFinding } from "../diagnosis/conditions.ts";
+import { gravity, type Finding } from "../diagnosis/diagnosis.ts";
+import { answering, healthyVoters, votersOf, type ClusterFacts } from "../state/cluster-facts.ts";
+
+export type Deed =
+  /** The node of this host is started; one that hangs is ended first. */
+  | { readonly kind: "restart-node"; readonly node: string }
+  /** The data of this host's node is moved aside, and the node comes back empty and takes the state of the others. */
+  | { readonly kind: "replace-data"; readonly node: string }
+  | { readonly kind: "move-leadership"; readonly from: string; readonly to: string }
+  /** Old revisions go, the databases are defragmented one after the other, and the alarm is taken back. */
+  | { readonly kind: "free-space" };
+
+export interface Step {
+  readonly finding: Finding;
+  /** What is done; null where nothing may be done from here by itself. */
+  readonly deed: Deed | null;
+  /** Why nothing is done, or for what the deed is. One sentence. */
+  readonly reason: string;
+  /** What a person can do, in this order. */
+  readonly guide: readonly string[];
+}
+
+/** `recovery` of the config, in milliseconds. */
+export interface Limits {
+  readonly autoRestart: boolean;
+  readonly maxRestartAttempts: number;
+  readonly restartCooldown: number;
+  readonly backupBeforeRecovery: boolean;
+  /** Something else starts a node of this host again: systemd, Docker, Kubernetes. */
+  readonly supervised: boolean;
+}
+
+/** A deed that was tried for a node, the latest last. */
+export interface Attempt {
+  readonly node: string;
+  readonly kind: Deed["kind"];
+  readonly at: number;
+}
+
+interface PlanInputs {
+  readonly findings: readonly Finding[];
+  readonly facts: ClusterFacts;
+  readonly limits: Limits;
+  /** Those since the node, or the cluster, was last found well. */
+  readonly attempts: readonly Attempt[];
+}
+
+/** A step for each finding, in the order in which they matter. At most one has a deed: one node at a time. */
+export function planRecovery(inputs: PlanInputs): readonly Step[] {
+  const ordered = [...inputs.findings].sort((left, right) => gravity(left) - gravity(right));
+  let taken: Step | undefined;
+  return ordered.map((finding) => {
+    const step = stepFor(finding, inputs);
+    if (step.deed === null) return step;
+    if (taken !== undefined) {
+      return {
+        ...step,
+        deed: null,
+        reason: `it waits for what is done about ${nameFinding(taken.finding)}: one at a time`,
+      };
+    }
+    taken = step;
+    return step;
+  });
+}
+
+function stepFor(finding: Finding, inputs: PlanInputs): Step {
+  switch (finding.condition) {
+    case "quorum-lost":
+      return lostQuorum(finding, inputs.facts);
+    case "split-brain":
+      return refuse(finding, "nobody but a person can say which side is to be kept", [
+        "quorumkit-node recover split-brain --config node.yaml (on each host: says which side it is on, and what to do)",
+        "docs/runbooks/procedures/split-brain.md",
+      ]);
+    case "process-crash":
+      return restart(finding, inputs, "it crashed");
+    case "deadlock":
+      return answersLate(finding, inputs.facts) ?? restart(finding, inputs, "it hangs");
+    case "slow-follower":
+      return refuse(finding, "it follows as fast as it can, and a restart would only keep it longer", slowGuide);
+    case "database-corruption":
+    case "log-corruption":
+      return replaceData(finding, inputs);
+    case "state-divergence":
+      return notCompared(finding, inputs.facts) ?? leadsOff(finding, inputs) ?? replaceData(finding, inputs);
+    case "resource-exhaustion":
+      return freeSpace(finding, inputs);
+    case "network-partition":
+      return refuse(
+        finding,
+        "a network can't be mended from here; members that can reach each other go on if they are enough",
+        [
+          `see that ${finding.node ?? "the hosts"} and the others reach each other at the peer ports (consensus.peer_port) and API ports`,
+          "nothing is to be done on the nodes: they find each other as soon as the network is there",
+        ],
+      );
+    case "term-divergence":
+      return (
+        leadsOff(finding, inputs) ??
+        refuse(finding, "terms meet again as soon as the members hear each other", [
+          "see that the clocks, the disks (commit latency) and the network are well: quorumkit-node monitor --config node.yaml",
+          "where elections go on, raise consensus.election_timeout on all members",
+        ])
+      );
+  }
+}
+
+function lostQuorum(finding: Finding, facts: ClusterFacts): Step {
+  const voters = votersOf(facts);
+  const missing = voters.filter((id) => !answering(facts).some(({ nodeId }) => nodeId === id));
+  const { count, among } = lackingOf(voters, missing);
+  return refuse(finding, "what brings it back may cost data, which is never decided by a program", [
+    `bring back ${count} of ${among.join(", ")} with their data: the quorum comes back by itself, and nothing is lost`,
+    "only where a majority is gone for good, and one member with its data is left: quorumkit-node recover force-single --config node.yaml (on its host)",
+    "where no member has its data: quorumkit-node restore-data --config node.yaml --backup-id latest",
+    "docs/runbooks/procedures/quorum-lost.md",
+  ]);
+}
+
+const slowGuide = [
+  "see that its disk (commit latency), its processor and its network are well: quorumkit-node monitor --config node.yaml",
+];
+
+/** A node that answers, and whose etcd does, is slow: it gets no faster by a restart. Undefined for one that is silent. */
+function answersLate(finding: Finding, facts: ClusterFacts): Step | undefined {
+  const own = answering(facts).find(({ nodeId }) => nodeId === finding.node);
+  if (own === undefined || own.members.some(({ nodeId, reachable }) => nodeId === finding.node && !reachable)) {
+    return undefined;
+  }
+  return refuse(finding, "it answers, if late, and a restart makes nothing faster", slowGuide);
+}
+
+/** etcd's leader takes itself for right: the member that its alarm names may be the one that is. */
+function notCompared(finding: Finding, { integrity }: ClusterFacts): Step | undefined {
+  if (finding.node === null || integrity?.differing.includes(finding.node) === true) return undefined;
+  return refuse(finding, "etcd's alarm alone doesn't say who is right, and the members could not be compared", [
+    "bring back the members that are missing, then: quorumkit-node recover --config node.yaml",
+  ]);
+}
+
+/** Starts the node of this host again, or says where to do it. */
+function restart(finding: Finding, { facts, limits, attempts }: PlanInputs, why: string): Step {
+  const { node } = finding;
+  const own = facts.local;
+  if (node === null || own?.nodeId !== node) {
+    return refuse(finding, `it is done on the host of ${node ?? "the node"}`, [
+      `on the host of ${node ?? "the node"}: quorumkit-node recover --config node.yaml --act`,
+      ...(node === null ? [] : [`where the host is gone for good: quorumkit-node recover replace --node ${node}`]),
+    ]);
+  }
+  const guide = [`quorumkit-node recover restart --config node.yaml --yes (on the host of ${node})`];
+  if (limits.supervised && own.process === null) {
+    return refuse(finding, "systemd, Docker or Kubernetes starts it again on this host", guide);
+  }
+  if (!limits.autoRestart) return refuse(finding, "recovery.auto_restart is off", guide);
+  const answers = answering(facts).some(({ nodeId }) => nodeId === node);
+  if (answers && finding.condition === "process-crash")
+    return refuse(finding, "the node starts its etcd again itself", guide);
+  const late = limitOf(node, "restart-node", { facts, limits, attempts });
+  if (late !== undefined) return refuse(finding, late, guide);
+  if (own.process !== null) {
+    const spared = spare(node, facts);
+    if (spared !== undefined) return refuse(finding, spared, guide);
+  }
+  return { finding, deed: { kind: "restart-node", node }, reason: `${node} is started again: ${why}`, guide };
+}
+
+/** Attempts and cooldown. @returns why it may not be done now */
+function limitOf(
+  node: string,
+  kind: Deed["kind"],
+  { facts, limits, attempts }: Pick<PlanInputs, "facts" | "limits" | "attempts">,
+): string | undefined {
+  const own = attempts.filter((attempt) => attempt.node === node && attempt.kind === kind);
+  if (own.length >= limits.maxRestartAttempts) {
+    return `it was tried ${own.length} times in a row (recovery.max_restart_attempts), and ${node} is not well`;
+  }
+  const latest = own.at(-1)?.at ?? Number.NEGATIVE_INFINITY;
+  const wait = latest + limits.restartCooldown - facts.at;
+  return wait > 0 ? `the next attempt comes in ${Math.ceil(wait / 1000)} s (recovery.restart_cooldown)` : undefined;
+}
+
+/** Whether the others decide without this node. @returns why it may not be taken away */
+function spare(node: string, facts: ClusterFacts): string | undefined {
+  const voters = votersOf(facts);
+  if (!voters.includes(node) || voters.length === 1) return undefined;
+  const needed = majorityOf(voters.length);
+  const others = healthyVoters(facts).filter((id) => id !== node);
+  // One whose etcd nobody reaches has no vote that could be lost.
+  const votes = answering(facts).some(
+    ({ nodeId, members }) => nodeId !== node && members.some((member) => member.nodeId === node && member.reachable),
+  );
+  if (others.length >= needed || (!votes && others.length > 0)) return undefined;
+  return `without ${node} ${others.length} of ${voters.length} voters would be well, and ${needed} have to agree`;
+}
+
+function replaceData(finding: Finding, inputs: PlanInputs): Step {
+  const { facts } = inputs;
+  const { node } = finding;
+  if (node === null) {
+    return refuse(finding, "no majority agrees, so that no member is known to be right", [
+      "stop the writers, and copy the data directory of every member",
+      "quorumkit-node restore-data --config node.yaml --backup-id latest, or find the member that is right by its contents",
+      "then on the host of each other member: quorumkit-node recover replace --config node.yaml --node <its id> --force --yes",
+    ]);
+  }
+  const guide = [`quorumkit-node recover corrupted --config node.yaml --node ${node} --yes (on the host of ${node})`];
+  if (facts.local?.nodeId !== node) return refuse(finding, `it is done on the host of ${node}`, guide);
+  const voters = votersOf(facts);
+  if (voters.length < 2) {
+    return refuse(finding, "there is no other copy of the state", [
+      "quorumkit-node restore-data --config node.yaml --backup-id latest --force (the damaged data is moved aside)",
+    ]);
+  }
+  const others = voters.filter((id) => id !== node);
+  const well = healthyVoters(facts).filter((id) => id !== node);
+  if (well.length < others.length) {
+    const missing = others.filter((id) => !well.includes(id));
+    return refuse(finding, `${missing.join(", ")} must be well first: its copy may be the only other one`, guide);
+  }
+  const late = limitOf(node, "replace-data", inputs);
+  if (late !== undefined) return refuse(finding, late, guide);
+  if (!inputs.limits.backupBeforeRecovery) {
+    return refuse(finding, "recovery.backup_before_recovery is off, and data is never given up without a copy", guide);
+  }
+  const reason = `the data of ${node} is moved aside, and it takes the state of ${well.join(", ")}`;
+  return { finding, deed: { kind: "replace-data", node }, reason, guide };
+}
+
+/** A leader that is not well gives its leadership to another one; undefined where the node doesn't lead. */
+function leadsOff(finding: Finding, { facts }: PlanInputs): Step | undefined {
+  const { node } = finding;
+  const leader = answering(facts).find(({ role }) => role === "leader")?.nodeId;
+  if (node === null || leader !== node) return undefined;
+  const to = healthyVoters(facts)
+    .filter((id) => id !== node)
+    .sort()
+    .at(0);
+  if (to === undefined) return undefined;
+  const reason = `${node} leads and is not well: ${to} leads in its place first`;
+  return { finding, deed: { kind: "move-leadership", from: node, to }, reason, guide: [] };
+}
+
+function freeSpace(finding: Finding, { facts, attempts, limits }: PlanInputs): Step {
+  const guide = [
+    "delete keys that nobody needs, or raise consensus.quota on all members, then quorumkit-node recover --config node.yaml --act",
+    "docs/runbooks/QuotaUsage.md, docs/runbooks/DiskSpace.md",
+  ];
+  const quota = finding.evidence.some((sentence) => /NOSPACE|consensus\.quota/.test(sentence));
+  if (!quota) return refuse(finding, "room on a disk, or memory, can't be made from here", guide);
+  // Without room no node is ready; what counts is whether every member takes part.
+  const voters = votersOf(facts);
+  const there = voters.filter((id) =>
+    answering(facts).some(({ members }) =>
+      members.some((member) => member.nodeId === id && member.reachable && member.leaderSeen !== null),
+    ),
+  ).length;
+  if (there < voters.length) {
+    return refuse(
+      finding,
+      `${there} of ${voters.length} voters take part: a member that is defragmented answers nothing meanwhile`,
+      guide,
+    );
+  }
+  const late = limitOf("*", "free-space", { facts, limits, attempts });
+  if (late !== undefined) return refuse(finding, late, guide);
+  const reason = "old revisions go, every database is defragmented, one after the other, and the alarm is taken back";
+  return { finding, deed: { kind: "free-space" }, reason, guide };
+}
+
+function refuse(finding: Finding, reason: string, guide: readonly string[]): Step {
+  return { finding, deed: null, reason, guide };
+}

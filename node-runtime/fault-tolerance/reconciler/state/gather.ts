@@ -1,0 +1,228 @@
+/** One look at a whole cluster. */
+import { engineOfNode, type NodeConfig, quotaOf } from "@quorumkit/schema";
+import { z } from "zod";
+import {
+  answering,
+  type ClusterFacts,
+  type Contact,
+  type IntegrityFacts,
+  type MemberSeen,
+  type NodeFacts,
+  unknownFacts,
+} from "./cluster-facts.ts";
+import { detailOf, type NodeAsker, type Outcome, type Question, type Target } from "../../../cluster/ask.ts";
+import { gatherLocal } from "./local.ts";
+
+// What recovery reads of the API's answers; a node of another release may leave out what it doesn't know.
+
+const role = z.enum(["leader", "follower", "candidate", "learner", "gateway"]);
+const nullable = <Schema extends z.ZodType>(schema: Schema) => schema.nullish().transform((value) => value ?? null);
+const count = nullable(z.number());
+
+const readyAnswer = z.object({
+  ready: z.boolean(),
+  node_id: z.string(),
+  reasons: z.array(z.string()).default([]),
+  waiting_for_members: z.boolean().default(false),
+  leader: nullable(z.string()),
+  term: count,
+  started_at: z.string(),
+  version: z.string(),
+});
+
+const detailedAnswer = z.object({
+  phase: z.string(),
+  uptime_seconds: z.number(),
+  reasons: z.array(z.string()).default([]),
+  checks: z.array(z.object({ name: z.string(), details: z.record(z.string(), z.unknown()).optional() })).default([]),
+});
+
+const statusAnswer = z.object({
+  role,
+  current_leader: nullable(z.string()),
+  term: count,
+  commit_index: count,
+  last_applied: count,
+  revision: count,
+});
+
+const quorumAnswer = z.object({
+  ok: z.boolean(),
+  voters: z.int(),
+  healthy: z.int(),
+  needed: z.int(),
+  spare: z.int(),
+});
+
+const consensusAnswer = z.object({
+  role,
+  leader: nullable(z.string()),
+  term: count,
+  raft_index: count,
+  applied_index: count,
+  quorum: quorumAnswer,
+  members: z.array(
+    z.object({
+      node_id: z.string(),
+      role: z.string(),
+      leader_seen: nullable(z.string()),
+      term: count,
+      raft_index: count,
+      applied_index: count,
+      complaints: z.array(z.string()).default([]),
+      error: nullable(z.string()),
+    }),
+  ),
+});
+
+const membersAnswer = z.object({
+  cluster_id: z.string(),
+  members: z.array(
+    z.object({ node_id: nullable(z.string()), voter: z.boolean(), stopping: z.boolean().default(false) }),
+  ),
+});
+
+const resourcesAnswer = z.object({
+  memory: z.object({ machine_total_bytes: z.number(), machine_free_bytes: z.number() }),
+  disk: nullable(z.object({ total_bytes: z.number(), free_bytes: z.number() })),
+});
+
+const databaseAnswer = z.object({ size_bytes: count });
+
+const integrityAnswer = z.object({
+  status: z.enum(["consistent", "divergent", "unknown"]),
+  differing: z.array(z.string()),
+  revision: count,
+  reason: nullable(z.string()),
+});
+
+/** Asks one node all that recovery wants to know of it. Never fails: a node that can't be asked is a fact. */
+async function gatherNode(asker: NodeAsker, target: Target): Promise<NodeFacts> {
+  const first = await asker.ask(target, { path: "/api/v1/ready" });
+  const ready = read(first, readyAnswer);
+  const contact = contactOf(first, ready !== undefined);
+  const nodeId = ready?.node_id ?? target.nodeId ?? new URL(target.url).host;
+  const base = { ...unknownFacts, nodeId, url: target.url, gateway: target.gateway, contact };
+  if (ready === undefined) return base;
+  const ask = <Answer>(path: string, schema: z.ZodType<Answer>, peers = false) =>
+    askFor(asker, target, { path, peers }, schema);
+  const [detailed, status, consensus, members, resources, database] = await Promise.all([
+    ask("/api/v1/health/detailed", detailedAnswer),
+    ask("/api/status", statusAnswer),
+    ask("/api/v1/consensus/state", consensusAnswer),
+    ask("/api/v1/cluster/members", membersAnswer, true),
+    ask("/api/health/resources", resourcesAnswer),
+    ask("/api/health/db", databaseAnswer),
+  ]);
+  const delay = detailed?.checks.find(({ name }) => name === "event_loop")?.details?.["mean_delay_ms"];
+  const memory = resources?.memory;
+  const term = consensus?.term ?? status?.term ?? ready.term;
+  return {
+    ...base,
+    gateway: target.gateway || status?.role === "gateway",
+    ready: ready.ready,
+    waitingForMembers: ready.waiting_for_members,
+    reasons: [...new Set([...ready.reasons, ...(detailed?.reasons ?? [])])],
+    phase: detailed?.phase ?? null,
+    version: ready.version,
+    uptimeSeconds: detailed?.uptime_seconds ?? null,
+    // A node whose etcd has not answered knows of no term, and says the cluster's name where its id belongs.
+    clusterId: (term ?? 0) > 0 ? (members?.cluster_id ?? null) : null,
+    role: status?.role ?? consensus?.role ?? null,
+    leader: consensus?.leader ?? status?.current_leader ?? ready.leader,
+    term,
+    raftIndex: consensus?.raft_index ?? status?.commit_index ?? null,
+    appliedIndex: consensus?.applied_index ?? status?.last_applied ?? null,
+    revision: status?.revision ?? null,
+    members: seenOf(consensus, members),
+    quorum: consensus?.quorum ?? null,
+    loopDelayMilliseconds: typeof delay === "number" ? delay : null,
+    memoryFreeShare: memory === undefined ? null : memory.machine_free_bytes / memory.machine_total_bytes,
+    disk:
+      resources?.disk == null ? null : { freeBytes: resources.disk.free_bytes, totalBytes: resources.disk.total_bytes },
+    databaseBytes: database?.size_bytes ?? null,
+  };
+}
+
+function contactOf(outcome: Outcome, understood: boolean): Contact {
+  if (outcome.kind === "silent") return outcome;
+  if (understood) return { kind: "answers", milliseconds: outcome.milliseconds };
+  return { kind: "refuses", detail: detailOf(outcome) };
+}
+
+/** Asks, and gives the answer in its form; undefined for anything else. */
+export async function askFor<Answer>(
+  asker: NodeAsker,
+  target: Target,
+  question: Question,
+  schema: z.ZodType<Answer>,
+): Promise<Answer | undefined> {
+  return read(await asker.ask(target, question), schema);
+}
+
+/** Readiness that says no has the form, too. */
+function read<Answer>(outcome: Outcome, schema: z.ZodType<Answer>): Answer | undefined {
+  return outcome.kind === "silent" ? undefined : schema.safeParse(outcome.body).data;
+}
+
+function seenOf(
+  consensus: z.output<typeof consensusAnswer> | undefined,
+  members: z.output<typeof membersAnswer> | undefined,
+): MemberSeen[] {
+  const listed = new Map((members?.members ?? []).map((member) => [member.node_id, member]));
+  return (consensus?.members ?? []).map((member) => ({
+    nodeId: member.node_id,
+    reachable: member.error === null,
+    voter: listed.get(member.node_id)?.voter ?? member.role !== "learner",
+    stopping: listed.get(member.node_id)?.stopping ?? false,
+    leaderSeen: member.leader_seen,
+    term: member.term,
+    raftIndex: member.raft_index,
+    appliedIndex: member.applied_index,
+    complaints: member.complaints,
+  }));
+}
+
+/** What is looked at. */
+interface LookOptions {
+  asker: NodeAsker;
+  /** The node of this host; undefined where nodes were only named. */
+  config?: NodeConfig;
+  /** The files that the config comes from: the process of the node is known by them. */
+  files?: readonly string[];
+  now?: () => number;
+}
+
+/** Reading the whole state of every member takes longer than the other answers. */
+const integrityMilliseconds = 10_000;
+
+/** Asks every node and looks at this host. Never fails: what can't be asked is a fact. */
+export async function lookAtCluster({ asker, config, files = [], now = Date.now }: LookOptions): Promise<ClusterFacts> {
+  const [nodes, local] = await Promise.all([
+    Promise.all(asker.targets.map((target) => gatherNode(asker, target))),
+    config === undefined ? null : gatherLocal(config, files),
+  ]);
+  const lone = nodes.every(({ members }) => members.length < 2) && nodes.length === 1;
+  const engine = config === undefined ? (lone ? "embedded" : "etcd") : engineOfNode(config);
+  const facts: ClusterFacts = {
+    at: now(),
+    cluster: config?.cluster.name ?? "",
+    engine,
+    self: config?.node.id ?? null,
+    nodes,
+    local,
+    integrity: null,
+    quotaBytes: config === undefined || engine === "embedded" ? null : quotaOf(config),
+  };
+  return { ...facts, integrity: engine === "etcd" ? await askIntegrity(asker, answering(facts)) : null };
+}
+
+/** The members compare themselves; the leader is asked, since it surely reaches the others. */
+async function askIntegrity(asker: NodeAsker, nodes: readonly NodeFacts[]): Promise<IntegrityFacts | null> {
+  const able = nodes.filter(({ leader, gateway }) => leader !== null && !gateway);
+  const best = able.find(({ role }) => role === "leader") ?? able[0];
+  const target = asker.targets.find(({ url }) => url === best?.url);
+  if (target === undefined) return null;
+  const question = { path: "/api/v1/cluster/integrity", timeoutMilliseconds: integrityMilliseconds };
+  return (await askFor(asker, target, question, integrityAnswer)) ?? null;
+}

@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FactsReader } from "./health-facts.ts";
+
+test("commits that waited for a store that was away are no trouble once it is back; those that stay slow are", async () => {
+  let [count, total] = [0, 0];
+  const reader = new FactsReader({
+    nodeId: "node-1",
+    store: () => ({
+      status: () =>
+        Promise.resolve({ healthy: true, commitLatency: { count, meanMilliseconds: total / count } } as never),
+    }),
+    care: () => undefined,
+    cluster: () => undefined,
+    call: () => undefined,
+    p2p: { status: () => Promise.reject(new Error("off")) },
+    loop: { delay: { meanMilliseconds: 0, maximumMilliseconds: 0 } },
+    samples: () => [],
+    detection: () => ({ predictions: [], suspicions: [] }) as never,
+    engines: [],
+    now: () => 0,
+  });
+  const look = async (commits: number, milliseconds: number) => {
+    count += commits;
+    total += commits * milliseconds;
+    return (await reader.read()).commitMilliseconds;
+  };
+  assert.equal(await look(100, 5), 0);
+  assert.equal(await look(10, 10_000), 5);
+  assert.equal(await look(10, 5), 5);
+  assert.equal(await look(0, 0), null);
+  await look(10, 800);
+  assert.equal(await look(10, 900), 800);
+});

@@ -1,0 +1,276 @@
+/** Reads what healing looks at, and says how well the node is. */
+import type { Cluster } from "../../../cluster/cluster.ts";
+import type { EngineCare } from "../../../cluster/engine-care.ts";
+import type { RollCall } from "../../../cluster/membership/roll-call.ts";
+import type { LoopDelay } from "../../../common/event-loop.ts";
+import { within } from "../../../common/phases.ts";
+import type { P2pView } from "../../../p2p/view.ts";
+import type { Store, StoreStatus } from "../../../store/store.ts";
+import type { SupervisedEngine } from "../../../workloads/workload.ts";
+import { type DetectionView, type SignalName, signalNames, type SignalSample } from "../../types.ts";
+import type { CheckName, CheckScore, HealthFacts, HealthScore, PartState } from "../types.ts";
+
+interface FactSources {
+  nodeId: string;
+  store: () => Pick<Store, "status"> | undefined;
+  care: () => EngineCare | undefined;
+  /** Undefined on a lone node. */
+  cluster: () => Pick<Cluster, "standing"> | undefined;
+  call: () => RollCall | undefined;
+  p2p: Pick<P2pView, "status">;
+  loop: { readonly delay: LoopDelay };
+  /** Oldest first. */
+  samples: () => readonly SignalSample[];
+  detection: () => DetectionView;
+  engines: readonly SupervisedEngine[];
+  now: () => number;
+}
+
+const limitMilliseconds = 2_000;
+/** A signal that has said nothing new for so many samples isn't known. */
+const recentSamples = 3;
+
+/** Nothing of it rejects: what can't be read isn't known. */
+export class FactsReader {
+  readonly #sources: FactSources;
+  readonly #silentSince = new Map<string, number>();
+  /** Bytes in use of the database at the look before. */
+  #inUse = Infinity;
+  /** Commits up to the look before, and the mean time of its latest. */
+  #commits = { count: 0, milliseconds: 0, mean: 0 };
+
+  constructor(sources: FactSources) {
+    this.#sources = sources;
+  }
+
+  async read(): Promise<HealthFacts> {
+    const { nodeId, care, cluster, call, loop, detection, engines, now } = this.#sources;
+    const own = care();
+    const engine = own?.look() ?? { state: "ended" };
+    const [{ storeProblem, commitMilliseconds }, p2p, database] = await Promise.all([
+      this.#store(),
+      this.#p2p(),
+      engine.state === "answers" ? this.#database(own) : unknownDatabase,
+    ]);
+    const view = detection();
+    const voters = call()?.reports.filter(({ member }) => !member.learner) ?? [];
+    return {
+      at: now(),
+      storeProblem,
+      commitMilliseconds,
+      engine: engine.state === "ended" ? { state: "rests" } : engine,
+      p2p,
+      engines: Object.fromEntries(
+        engines.map((each) => [
+          each.name,
+          this.#track(each.name, each.supervisor?.state.serving === true, each.isUnresponsive()),
+        ]),
+      ),
+      loop: loop.delay,
+      signals: latestOf(this.#sources.samples().slice(-recentSamples)),
+      noSpace: own?.noSpace === true,
+      ...database,
+      leads: cluster()?.standing().role === "leader",
+      otherVoters: voters.filter(({ member, healthy }) => healthy && member.nodeId !== nodeId).length,
+      predictions: view.predictions,
+      suspicions: view.suspicions,
+    };
+  }
+
+  async #store(): Promise<Pick<HealthFacts, "storeProblem" | "commitMilliseconds">> {
+    const store = this.#sources.store();
+    if (store === undefined) return { storeProblem: undefined, commitMilliseconds: null };
+    try {
+      const { healthy, lastError, commitLatency } = await within(store.status(), limitMilliseconds);
+      const { code = "unknown", message = "the store takes no writes" } = lastError ?? {};
+      return {
+        storeProblem: healthy ? null : { code, message },
+        commitMilliseconds: this.#commitTime(commitLatency),
+      };
+    } catch (error) {
+      const message = `the store does not answer: ${(error as Error).message}`;
+      return { storeProblem: { code: "silent", message }, commitMilliseconds: null };
+    }
+  }
+
+  /** Of two looks in a row the shorter: commits that waited for a store that is back are no trouble any more. */
+  #commitTime({ count, meanMilliseconds }: StoreStatus["commitLatency"]): number | null {
+    const before = this.#commits;
+    if (count <= before.count) return null;
+    const milliseconds = count * meanMilliseconds;
+    const mean = (milliseconds - before.milliseconds) / (count - before.count);
+    this.#commits = { count, milliseconds, mean };
+    return Math.min(mean, before.mean);
+  }
+
+  /** A worker that runs listens somewhere; one that hangs can't say where. */
+  async #p2p(): Promise<PartState> {
+    const status = await this.#sources.p2p.status().catch(() => undefined);
+    return this.#track("p2p", status?.worker?.phase === "running", status?.listening.length === 0);
+  }
+
+  /** Measures how long a running component has been unresponsive. */
+  #track(name: string, running: boolean, unresponsive: boolean): PartState {
+    const since = this.#silentSince.get(name) ?? performance.now();
+    if (!running || !unresponsive) {
+      this.#silentSince.delete(name);
+      return { state: running ? "answers" : "rests" };
+    }
+    this.#silentSince.set(name, since);
+    return { state: "silent", milliseconds: performance.now() - since };
+  }
+
+  async #database(care: EngineCare | undefined): Promise<Pick<HealthFacts, "reclaimable" | "hollow">> {
+    if (care === undefined) return unknownDatabase;
+    try {
+      const { size, inUse } = await within(care.databaseSize(), limitMilliseconds);
+      const empty = size - inUse;
+      const steady = Math.abs(inUse - this.#inUse) < empty * steadyShare;
+      this.#inUse = inUse;
+      return {
+        // A small file isn't worth a pause.
+        reclaimable: size < smallBytes ? 0 : empty / size,
+        hollow: steady && empty >= Math.max(hollowBytes, size * hollowShare),
+      };
+    } catch {
+      return unknownDatabase;
+    }
+  }
+}
+
+const unknownDatabase = { reclaimable: null, hollow: false };
+const smallBytes = 1024 * 1024;
+const hollowBytes = 64 * 1024 * 1024;
+const hollowShare = 0.75;
+/** What is in use may change by this share of the empty space from one look to the next. */
+const steadyShare = 0.02;
+
+function latestOf(samples: readonly SignalSample[]): Partial<Record<SignalName, number>> {
+  const values: Partial<Record<SignalName, number>> = {};
+  for (const name of signalNames) {
+    const known = samples.findLast((sample) => sample.values[name] !== null)?.values[name];
+    if (known !== null && known !== undefined) values[name] = known;
+  }
+  return values;
+}
+
+/** A check's score falls from 1 at `from` to 0 at `to`; `soft` is where enable_proactive begins. */
+interface Scale {
+  readonly from: number;
+  readonly to: number;
+  readonly soft: number;
+}
+
+const scales = {
+  /** Mean lateness over a window, in ms. */
+  loopMean: { from: 100, to: 1_000, soft: 200 },
+  /** One stall, in ms: a second is an accident, five are an election timeout. */
+  loopMaximum: { from: 1_000, to: 5_000, soft: 2_000 },
+  commits: { from: 200, to: 2_000, soft: 500 },
+  memory: { from: 0.85, to: 1, soft: 0.85 },
+  disk: { from: 0.9, to: 1, soft: 0.9 },
+  quota: { from: 0.8, to: 1, soft: 0.8 },
+} satisfies Record<string, Scale>;
+
+/** A part that runs and doesn't answer for so long is stuck. */
+const stuckMilliseconds = 5_000;
+
+/** Predictions and suspicions take at most this: they are no failure of this node yet. */
+const forebodingShare = 0.25;
+
+export function healthScore(facts: HealthFacts): HealthScore {
+  const { loop, commitMilliseconds, signals, predictions, suspicions } = facts;
+  const checks: CheckScore[] = [
+    storeCheck(facts),
+    partCheck("engine", "its etcd", facts.engine),
+    partCheck("p2p", "the worker of peer-to-peer", facts.p2p),
+    ...Object.entries(facts.engines).map(([name, part]) => partCheck(name, `its ${name.replaceAll("_", " ")}`, part)),
+    worse(
+      measured(
+        "event_loop",
+        loop.meanMilliseconds,
+        scales.loopMean,
+        (value) => `the event loop is ${ms(value)} late on average`,
+      ),
+      measured(
+        "event_loop",
+        loop.maximumMilliseconds,
+        scales.loopMaximum,
+        (value) => `the event loop stood still for ${ms(value)}`,
+      ),
+    ),
+    measured(
+      "commits",
+      commitMilliseconds ?? undefined,
+      scales.commits,
+      (value) => `commits take ${ms(value)} on average`,
+    ),
+    measured("memory", signals.memory_used_share, scales.memory, (value) => `${percent(value)} of its memory is used`),
+    measured("disk", signals.disk_used_share, scales.disk, (value) => `${percent(value)} of its disk is used`),
+    quotaCheck(facts),
+    foreboding("predictions", predictions[0]?.confidence ?? 0, predictions[0]?.reason),
+    suspicionCheck(suspicions),
+  ];
+  return { at: facts.at, score: Math.min(...checks.map(({ score }) => score)), checks };
+}
+
+function storeCheck({ storeProblem, noSpace }: HealthFacts): CheckScore {
+  if (storeProblem === null || storeProblem === undefined || noSpace) return well("store");
+  return { name: "store", score: 0, overLimit: true, reason: storeProblem.message };
+}
+
+function quotaCheck({ signals, noSpace }: HealthFacts): CheckScore {
+  if (noSpace) {
+    return { name: "quota", score: 0, overLimit: true, reason: "the store's quota is used up: writes are refused" };
+  }
+  return measured(
+    "quota",
+    signals.quota_used_share,
+    scales.quota,
+    (value) => `${percent(value)} of the store's quota is used`,
+  );
+}
+
+function partCheck(name: string, what: string, part: PartState): CheckScore {
+  if (part.state !== "silent" || part.milliseconds < stuckMilliseconds) return well(name);
+  return { name, score: 0, overLimit: true, reason: `${what} runs and has not answered for ${ms(part.milliseconds)}` };
+}
+
+function measured(
+  name: CheckName,
+  value: number | undefined,
+  { from, to, soft }: Scale,
+  describe: (value: number) => string,
+): CheckScore {
+  if (value === undefined || value <= from) return well(name);
+  const score = Math.max(0, 1 - (value - from) / (to - from));
+  return { name, score, overLimit: value > soft, reason: describe(value) };
+}
+
+function foreboding(name: CheckName, confidence: number, reason: string | undefined): CheckScore {
+  if (confidence === 0) return well(name);
+  return { name, score: 1 - forebodingShare * Math.min(1, confidence), overLimit: false, reason: reason ?? null };
+}
+
+function suspicionCheck(suspicions: HealthFacts["suspicions"]): CheckScore {
+  const suspected = suspicions.filter((suspicion) => suspicion.suspected).map(({ nodeId }) => nodeId);
+  if (suspected.length === 0) return well("suspicions");
+  return foreboding("suspicions", suspected.length / suspicions.length, `it takes ${suspected.join(", ")} for gone`);
+}
+
+function worse(left: CheckScore, right: CheckScore): CheckScore {
+  const overLimit = left.overLimit || right.overLimit;
+  return { ...(right.score < left.score ? right : left), overLimit };
+}
+
+function well(name: string): CheckScore {
+  return { name, score: 1, overLimit: false, reason: null };
+}
+
+function ms(value: number): string {
+  return value >= 1_000 ? `${(value / 1_000).toFixed(1)} s` : `${Math.round(value)} ms`;
+}
+
+function percent(share: number): string {
+  return `${(share * 100).toFixed(0)} %`;
+}

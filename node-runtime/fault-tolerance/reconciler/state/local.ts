@@ -1,0 +1,112 @@
+/** What this host says of its own node, without asking it: its process, its files, its disk. */
+import { execFile } from "node:child_process";
+import { copyFile, mkdtemp, rm, statfs } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
+import { exists } from "../../../common/files.ts";
+import { readOwnData } from "../../../cluster/formation/records.ts";
+import { locateEtcd } from "../../../etcd/binary.ts";
+import { checkLog } from "../../../etcd/log/check.ts";
+import { logDirectory } from "../../../etcd/plan.ts";
+import { findNodeProcess } from "../actions/local-node.ts";
+import type { LocalFacts } from "./cluster-facts.ts";
+
+/** Never fails: a directory that can't be read is a fact. */
+export async function gatherLocal(config: NodeConfig, files: readonly string[]): Promise<LocalFacts> {
+  const { dataDir } = config.storage;
+  const etcd = engineOfNode(config) === "etcd";
+  const [found, disk] = await Promise.all([findNodeProcess(config, files), diskOf(dataDir)]);
+  const base = { nodeId: config.node.id, process: found === undefined ? null : { pid: found.pid }, disk };
+  const running = found !== undefined;
+  if (!etcd) {
+    const file = join(dataDir, "store", "store.sqlite");
+    const [hasData, log] = await Promise.all([exists(file), exists(`${file}-wal`)]);
+    const database = running || !hasData ? null : await checkDatabase("embedded", file);
+    return { ...base, hasData, removed: false, crashed: log && !running, damage: { database, log: null } };
+  }
+  const own = await readOwnData(config.storage).catch((error: unknown) => (error as Error).message);
+  if (typeof own === "string") {
+    return { ...base, hasData: true, removed: false, crashed: !running, damage: { database: own, log: null } };
+  }
+  const hasData = own.kind === "member" || own.kind === "started" || own.kind === "lost";
+  // The node takes the note of its etcd's process away when it stops in order.
+  const crashed = !running && (await exists(join(dataDir, "etcd.pid")));
+  const [database, log] =
+    running || own.kind === "removed" || !hasData
+      ? [null, null]
+      : await Promise.all([
+          checkDatabase("etcd", join(dataDir, "etcd", "member", "snap", "db"), config.consensus.binary),
+          checkLog(logDirectory(config.storage)),
+        ]);
+  return { ...base, hasData, removed: own.kind === "removed", crashed, damage: { database, log } };
+}
+
+async function diskOf(directory: string): Promise<LocalFacts["disk"]> {
+  for (let path = directory; ; path = dirname(path)) {
+    const found = await statfs(path).catch(() => undefined);
+    if (found !== undefined) return { freeBytes: found.bavail * found.bsize, totalBytes: found.blocks * found.bsize };
+    if (path === dirname(path)) return null;
+  }
+}
+
+const limitMilliseconds = 120_000;
+
+/**
+ * Whether the database file of a node that is down is whole.
+ * @returns a sentence that says what is wrong; null for a file that is whole, or that can't be checked here
+ */
+async function checkDatabase(engine: "embedded" | "etcd", file: string, binary?: string): Promise<string | null> {
+  if (!(await exists(file))) return engine === "etcd" ? `${file} is gone` : null;
+  return engine === "etcd" ? checkEtcd(file, binary) : checkSqlite(file);
+}
+
+/** etcdutl reads every page and key; it lies beside etcd. */
+export async function checkEtcd(file: string, binary: string | undefined): Promise<string | null> {
+  const etcd = await locateEtcd(binary).catch(() => undefined);
+  const etcdutl = etcd === undefined ? undefined : join(dirname(etcd.path), "etcdutl");
+  if (etcdutl === undefined || !(await exists(etcdutl))) return null;
+  try {
+    await promisify(execFile)(etcdutl, ["snapshot", "status", file, "--write-out", "json"], {
+      timeout: limitMilliseconds,
+      maxBuffer: 16 * 1024 * 1024,
+    });
+    return null;
+  } catch (error) {
+    const { killed, stderr } = error as { killed?: boolean; stderr?: string };
+    if (killed === true) return null;
+    return `${file} is damaged: ${firstLine(stderr ?? String(error))}`;
+  }
+}
+
+/** SQLite's own check, on a copy: opening a database of a node that was killed writes to it. */
+async function checkSqlite(file: string): Promise<string | null> {
+  const { DatabaseSync } = await import("node:sqlite");
+  const folder = await mkdtemp(join(tmpdir(), "quorumkit-check-"));
+  const copy = join(folder, "copy.sqlite");
+  try {
+    await copyFile(file, copy);
+    if (await exists(`${file}-wal`)) await copyFile(`${file}-wal`, `${copy}-wal`);
+    const database = new DatabaseSync(copy);
+    try {
+      const row = database.prepare("PRAGMA integrity_check(1)").get();
+      const answer = row?.["integrity_check"] ?? "ok";
+      return answer === "ok" ? null : `${file} is damaged: ${firstLine(String(answer))}`;
+    } finally {
+      database.close();
+    }
+  } catch (error) {
+    const { errstr, message } = error as { errstr?: string; message: string };
+    // A full disk or a missing right says nothing of the file.
+    const broken = /malformed|not a database|corrupt/i.test(`${errstr ?? ""} ${message}`);
+    return broken ? `${file} is damaged: ${firstLine(message)}` : null;
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+function firstLine(text: string): string {
+  const line = text.split("\n").find((each) => each.trim() !== "") ?? "";
+  return line.length > 200 ? `${line.slice(0, 200)}…` : line;
+}

@@ -1,0 +1,75 @@
+/** Clusters as facts, for tests. */
+import { majorityOf } from "../../../cluster/membership/quorum.ts";
+import { unknownFacts, type ClusterFacts, type MemberSeen, type NodeFacts } from "../state/cluster-facts.ts";
+
+/** A member that is well. */
+export function memberSeen(nodeId: string, changes: Partial<MemberSeen> = {}): MemberSeen {
+  return {
+    nodeId,
+    reachable: true,
+    voter: true,
+    stopping: false,
+    leaderSeen: "node-1",
+    term: 3,
+    raftIndex: 5_000,
+    appliedIndex: 5_000,
+    complaints: [],
+    ...changes,
+  };
+}
+
+/** A node that is well; node-1 leads. */
+export function nodeFacts(nodeId: string, all: readonly string[], changes: Partial<NodeFacts> = {}): NodeFacts {
+  const needed = majorityOf(all.length);
+  return {
+    nodeId,
+    url: `http://${nodeId}:8080`,
+    gateway: false,
+    contact: { kind: "answers", milliseconds: 3 },
+    ready: true,
+    waitingForMembers: false,
+    reasons: [],
+    phase: "ready",
+    version: "0.1.0",
+    uptimeSeconds: 3_600,
+    clusterId: "c1",
+    role: nodeId === "node-1" ? "leader" : "follower",
+    leader: "node-1",
+    term: 3,
+    raftIndex: 5_000,
+    appliedIndex: 5_000,
+    revision: 4_000,
+    members: all.map((id) => memberSeen(id)),
+    quorum: { ok: true, voters: all.length, healthy: all.length, needed, spare: all.length - needed },
+    loopDelayMilliseconds: 2,
+    memoryFreeShare: 0.5,
+    disk: { freeBytes: 50e9, totalBytes: 100e9 },
+    databaseBytes: 1e6,
+    ...changes,
+  };
+}
+
+/** What a node is known of that does not answer. */
+export function silent(way: "nothing-listens" | "no-way" | "hangs"): Partial<NodeFacts> {
+  return { ...unknownFacts, contact: { kind: "silent", way, detail: way } };
+}
+
+/** A cluster of so many nodes that is well, but for what `changes` say of some. */
+export function clusterFacts(
+  count: number,
+  changes: Readonly<Record<string, Partial<NodeFacts>>> = {},
+  more: Partial<ClusterFacts> = {},
+): ClusterFacts {
+  const ids = Array.from({ length: count }, (_, index) => `node-${index + 1}`);
+  return {
+    at: 1_000_000,
+    cluster: "test",
+    engine: "etcd",
+    self: "node-1",
+    nodes: ids.map((id) => nodeFacts(id, ids, changes[id])),
+    local: null,
+    integrity: { status: "consistent", differing: [], revision: 4_000, reason: null },
+    quotaBytes: 2 * 1024 ** 3,
+    ...more,
+  };
+}
