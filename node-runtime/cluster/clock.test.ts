@@ -7,7 +7,8 @@ import { configOf, places, startNode, testDirectory, testToken } from "./formati
 import { PeerClient, PeerUnreachableError } from "./peer-auth/peer-client.ts";
 import { PeerSigner } from "./peer-auth/signer.ts";
 import { until } from "./testing/etcd-members.ts";
-import { type AskClock, clockAsker, ClockWatch, readClock } from "./clock.ts";
+import { type AskClock, clockAsker, ClockWatch } from "./clock.ts";
+import { readClock } from "./peer-auth/clock-reading.ts";
 
 test("the reading is off by half of the round trip at most, however the time of the exchange was spent", () => {
   const time = fc.integer({ min: 0, max: 10_000 });

@@ -10,28 +10,10 @@ import { Loop } from "../common/loop.ts";
 import type { Retrier } from "../common/retrier.ts";
 import type { Breakers } from "./breakers.ts";
 import { formationPaths } from "./formation/formation.ts";
+import type { ClockReading } from "./peer-auth/clock-reading.ts";
 import { type PeerClient, PeerRefusedError, PeerUnreachableError } from "./peer-auth/peer-client.ts";
 import { clockLeewayMilliseconds } from "./peer-auth/signer.ts";
 import { apiUrlOfNode } from "./peer-auth/peer-tls.ts";
-
-/** How far another clock is ahead, from one exchange with it. */
-export interface ClockReading {
-  /** Below 0: it is behind. Off by half of the round trip at most. */
-  readonly aheadMilliseconds: number;
-  readonly roundTripMilliseconds: number;
-}
-
-/** What is known of an exchange: its start by the clock here, how long it took, and the clock there in between. */
-interface ClockExchange {
-  sentAt: number;
-  roundTripMilliseconds: number;
-  peerTime: number;
-}
-
-/** As NTP does it: the other clock is taken to have been read half-way between question and answer. */
-export function readClock({ sentAt, roundTripMilliseconds, peerTime }: ClockExchange): ClockReading {
-  return { aheadMilliseconds: peerTime - (sentAt + roundTripMilliseconds / 2), roundTripMilliseconds };
-}
 
 /** A node that is up. */
 interface ClockPeer {

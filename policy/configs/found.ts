@@ -3,9 +3,7 @@ import {
   camelCase,
   canonicalJson,
   isMap,
-  isSystemName,
   layer,
-  mapAt,
   listOptions,
   type NodeConfig,
   nodeConfigModel,
@@ -13,10 +11,8 @@ import {
   type Problem,
   readNodeConfig,
 } from "@quorumkit/schema";
-import { type KubernetesObject, objectsOf, titleOf } from "../kubernetes/object.ts";
-import { at, holdsUnknown, type Resource, textAt, textsAt, unknownValue, type Values } from "../resource.ts";
+import { at, holdsUnknown, type Resource, textAt, unknownValue, type Values } from "../resource.ts";
 import { isPresetWarning } from "./presets.ts";
-import { type BadFile, podConfigsOf, readConfigText } from "./pods.ts";
 
 /** Part of a config: all of it, or a file of several that are laid over each other. */
 export interface ConfigPart {
@@ -129,48 +125,5 @@ export function configOfResource({ type, urn, name, parent, props }: Resource): 
     parts: [{ urn, title: "", file: "", values: isMap(secretConfig) ? layer(config, secretConfig) : config }],
     wire,
     unknown: apart || at(props, "secretConfig") === unknownValue ? [...unknown, ...secretOptions] : unknown,
-  };
-}
-
-/** Configs in objects, and files that are none. */
-interface KubernetesConfigs {
-  configs: FoundConfig[];
-  bad: BadFile[];
-}
-
-const kept = new WeakMap<readonly Resource[], KubernetesConfigs>();
-
-/** What pods of the stack read, and whole configs in ConfigMaps that no pod of the stack reads. */
-export function kubernetesConfigsOf(resources: readonly Resource[]): KubernetesConfigs {
-  const known = kept.get(resources);
-  if (known !== undefined) return known;
-  const objects = objectsOf(resources);
-  const { configs, bad, read } = podConfigsOf(objects);
-  const others = objects.filter((object) => object.kind === "ConfigMap" && !read.has(object));
-  const result = { configs: [...configs, ...others.flatMap(wholeConfigsOf)], bad };
-  kept.set(resources, result);
-  return result;
-}
-
-/** Files that say which system they are for and which node: only a config does. Its secrets are somewhere else. */
-function wholeConfigsOf(object: KubernetesObject): FoundConfig[] {
-  return Object.entries(textsAt(object.manifest, "data")).flatMap(([key, text]) => {
-    const values = /\.(?:ya?ml|json)$/.test(key) ? readConfigText(text) : undefined;
-    return values !== undefined && isWhole(values) ? [foundIn(object, key, values)] : [];
-  });
-}
-
-function isWhole(values: Values): boolean {
-  return isSystemName(values["system"]) && textAt(mapAt(values, "node"), "id") !== undefined;
-}
-
-function foundIn(object: KubernetesObject, key: string, values: Values): FoundConfig {
-  const { wire, unknown } = withoutUnknown(values);
-  return {
-    node: textAt(values, "node", "id") ?? key,
-    cluster: `${object.namespace}/${textAt(values, "cluster", "name") ?? object.name ?? ""}`,
-    parts: [{ urn: object.resource.urn, title: titleOf(object), file: key, values }],
-    wire,
-    unknown: [...unknown, ...secretOptions],
   };
 }

@@ -13,7 +13,8 @@ import {
   type ClusterSpec,
   type NodeConfig,
 } from "@quorumkit/schema";
-import { configOfResource, type FoundConfig, judgeConfig, kubernetesConfigsOf, partOf } from "../configs/found.ts";
+import { configOfResource, type FoundConfig, judgeConfig, partOf } from "../configs/found.ts";
+import { kubernetesConfigsOf } from "../configs/kubernetes.ts";
 import { isOurs, memberSetsOf, objectsOf, replicasOf } from "../kubernetes/object.ts";
 import type { Finding } from "../policy.ts";
 import { at, textAt, type Resource } from "../resource.ts";

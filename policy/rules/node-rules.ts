@@ -3,7 +3,8 @@
  * it. Pure.
  */
 import { clusterSpecModel, describeProblem, isLoopback, nodeConfigModel, type Problem } from "@quorumkit/schema";
-import { configOfResource, type FoundConfig, judgeConfig, kubernetesConfigsOf, partOf } from "../configs/found.ts";
+import { configOfResource, type FoundConfig, judgeConfig, partOf } from "../configs/found.ts";
+import { kubernetesConfigsOf } from "../configs/kubernetes.ts";
 import type { Finding, Policy } from "../policy.ts";
 import { at, listAt, type Resource, unknownValue } from "../resource.ts";
 import { brokenByCluster, isJudgedByCluster } from "./cluster-rules.ts";

@@ -7,17 +7,12 @@ import type { PlannedService, ServiceFile } from "../../plan/service.ts";
 import { override } from "../children.ts";
 import { copiesBeside } from "../containers.ts";
 import { ServiceFiles, type ServiceFilesArgs } from "../host/docker.ts";
-import { dockerNameOf } from "./host.ts";
+import { dockerNameOf, isCopied } from "./host.ts";
 import type { ClusterJob, Provided, ServiceShape } from "./job.ts";
 
 /** The directory of this machine that a service sees under a path. */
 export function hostDirectory({ place }: Pick<ClusterJob, "place">, service: string, path: string) {
   return pulumi.interpolate`${place.directory}/${service}/${path.replaceAll(/[^A-Za-z0-9._-]+/g, "-").replace(/^-/, "")}`;
-}
-
-/** Whether a service gets a copy: of a file that the spec names. Whatever else it sees of its host, it sees elsewhere. */
-export function isCopied({ host, path }: PlannedService["hostPaths"][number]): boolean {
-  return host === path;
 }
 
 /** These files by the names of their copies; undefined where there are none. */

@@ -2,12 +2,16 @@
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { dockerName } from "../../plan/docker-host.ts";
-import type { ServicePlan } from "../../plan/service.ts";
+import type { PlannedService, ServicePlan } from "../../plan/service.ts";
 import { override, type Parent } from "../children.ts";
 import type { Place } from "../host/cluster.ts";
 import { DockerHost, type DockerHostArgs } from "../host/docker.ts";
-import { isCopied } from "./files.ts";
 import type { DockerChildName, Host } from "./job.ts";
+
+/** Whether a service gets a copy: of a file that the spec names. Whatever else it sees of its host, it sees elsewhere. */
+export function isCopied({ host, path }: PlannedService["hostPaths"][number]): boolean {
+  return host === path;
+}
 
 /** Name of a container or network, and the beginning of the names of volumes. */
 export function dockerNameOf({ origin }: Pick<Place, "origin">, service: pulumi.Input<string>) {

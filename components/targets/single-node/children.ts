@@ -20,7 +20,8 @@ import {
   nodeTemporary,
 } from "../../resources/containers.ts";
 import { hardening, healthArgs, limitArgs, ownedKeys } from "../../resources/docker/container.ts";
-import { copiesOf, hostMounts, isCopied } from "../../resources/docker/files.ts";
+import { copiesOf, hostMounts } from "../../resources/docker/files.ts";
+import { isCopied } from "../../resources/docker/host.ts";
 import { dockerNameOf, type Host, imageIdOf, lookAtHost } from "../../resources/docker/index.ts";
 import type { MemberStorage } from "../../resources/host/backup.ts";
 import type { ClusterPlace } from "../../resources/host/cluster.ts";

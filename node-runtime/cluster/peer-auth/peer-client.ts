@@ -7,7 +7,7 @@ import { appendPath, connectionReason, parseJson, readLimited } from "../../comm
 import type { LiveConfig } from "../../config/live-config.ts";
 import type { CertificateSet } from "../../tls/certificates.ts";
 import { Breakers, breakersEnabled } from "../breakers.ts";
-import { readClock, type ClockReading } from "../clock.ts";
+import { readClock, type ClockReading } from "./clock-reading.ts";
 import { answerSignatureHeader } from "./peer-gate.ts";
 import { type PeerTls, readPeerTls } from "./peer-tls.ts";
 import { digestOf, type PeerSigner } from "./signer.ts";
