@@ -4,6 +4,7 @@
  */
 import { relative } from "node:path";
 import { type ClusterSpec, layer, nearest, type Problem, readClusterSpec, type Validation } from "@quorumkit/schema";
+import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
 import { safeParse } from "zod";
 import type { Override } from "@quorumkit/components/internal/plan/args/overrides.ts";
 import { argsFromWire } from "@quorumkit/components/internal/plan/args/wire.ts";
@@ -18,8 +19,7 @@ import {
   readStackText,
   specKey,
   type StackText,
-  textOf,
-  withLeaves,
+  mapConfigLeaves,
 } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import {
   listStacks,
@@ -241,9 +241,9 @@ export function describePlan({ system, spec, nodes }: TargetPlan): string {
 function withStandIns(cluster: unknown): { value: unknown; encrypted: string[] } {
   const optionAt = optionsOf(cluster);
   const encrypted: string[] = [];
-  const value = withLeaves(cluster, (leaf, path) => {
+  const value = mapConfigLeaves(cluster, (leaf, path) => {
     if (!isEncrypted(leaf)) return leaf;
-    encrypted.push(textOf(path));
+    encrypted.push(formatPath(path));
     const field = optionAt(path);
     return standIns(encrypted.length).find((text) => field !== undefined && safeParse(field, text).success) ?? leaf;
   });

@@ -9,6 +9,7 @@ import {
   readLocated,
   strongestApply,
 } from "@quorumkit/schema";
+import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
 import type { PlannedNode } from "@quorumkit/components/internal/plan/plan.ts";
 import { effectOf, refuseMigrations } from "@quorumkit/components/internal/provider/node/decide.ts";
 import {
@@ -17,7 +18,6 @@ import {
   leavesOf,
   readStackText,
   specKey,
-  textOf,
 } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import type { PlacedProblem } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { readStack, type StackTexts, type TargetPlan } from "../stack.ts";
@@ -81,7 +81,7 @@ function opaqueChanges(before: StackTexts, after: StackTexts): string[] {
     );
     const keys = Object.entries(config).filter(([key]) => key !== clusterKey && key !== specKey);
     const encrypted = leavesOf(config[clusterKey]).flatMap(({ path, leaf }) =>
-      isEncrypted(leaf) ? [[textOf(path), leaf] as const] : [],
+      isEncrypted(leaf) ? [[formatPath(path), leaf] as const] : [],
     );
     return new Map([...sections, ...keys, ...encrypted].map(([key, value]) => [key, canonicalJson(value)]));
   };

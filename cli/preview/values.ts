@@ -1,5 +1,6 @@
 /** Says how the value of an option changes, in words that are the same for all nodes where it does. Pure. */
-import { canonicalJson, isMap } from "@quorumkit/schema";
+import { canonicalJson } from "@quorumkit/schema";
+import { diffIds, indexById } from "@quorumkit/components/internal/plan/list-items.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
 import type { OptionChange } from "./report.ts";
 
@@ -10,22 +11,14 @@ type Texts = Pick<OptionChange, "option" | "before" | "after">;
  * changes of those that stay (`cluster.peers.eu-2.port`).
  */
 export function describeChange(option: string, before: unknown, after: unknown): Texts[] {
-  const [old, now] = [byId(before), byId(after)];
-  const added = [...now.keys()].filter((id) => !old.has(id));
-  const dropped = [...old.keys()].filter((id) => !now.has(id));
+  const [old, now] = [indexById(before) ?? new Map<string, never>(), indexById(after) ?? new Map<string, never>()];
+  const { added, dropped } = diffIds(old, now);
   const moved = [...now].flatMap(([id, item]) => fieldsOf(`${option}.${id}`, old.get(id), item));
   if (added.length + dropped.length + moved.length === 0) {
     return [{ option, before: describe(before), after: describe(after) }];
   }
   const lists = { option, before: listOf(dropped, added), after: listOf(added, dropped) };
   return [...(added.length + dropped.length > 0 ? [lists] : []), ...moved];
-}
-
-/** Things of a list by their ids; nothing where not all have one. */
-function byId(value: unknown): Map<string, Readonly<Record<string, unknown>>> {
-  const items = Array.isArray(value) ? value.filter(isMap) : [];
-  const named = items.flatMap((item) => (typeof item["id"] === "string" ? [[item["id"], item] as const] : []));
-  return new Map(Array.isArray(value) && named.length === value.length ? named : []);
 }
 
 function fieldsOf(

@@ -1,10 +1,11 @@
 /** Checks the args of the components on AWS. */
 import { type Problem, validate } from "@quorumkit/schema";
 import { z } from "zod";
-import { anyArg } from "../plan/args/plain.ts";
+import { anyArg, requirePlain } from "../plan/args/plain.ts";
 import { isOutput, mustBePlain, problemsError } from "../plan/args/problems.ts";
-import { mapLeaves } from "../plan/args/secrets.ts";
+import { mapLeaves } from "../plan/args/leaves.ts";
 import { argsPath } from "../plan/args/wire.ts";
+import { requireOverrides } from "../resources/planning.ts";
 
 /** Of the partition aws alone: the others have other ARNs, and other names for services. */
 export const awsRegion = z
@@ -30,11 +31,25 @@ export function requireArgs<Args>(subject: string, { schema, late, between }: Ar
   const early: Problem[] = [];
   const plain = mapLeaves(args, (leaf, path) => {
     if (!isOutput(leaf)) return leaf;
-    const standIn = late[path.map((key) => (/^\d+$/.test(key) ? anyArg : key)).join(".")];
+    const standIn = late[path.map((key) => (/^\d+$/.test(String(key)) ? anyArg : key)).join(".")];
     if (standIn === undefined) early.push(mustBePlain(path.join(".")));
     return standIn;
   });
   const { value, errors } = validate({ schema, rules: [], smallest: {} }, plain);
   const problems = early.length > 0 ? early : value === undefined ? errors : between(value);
   if (problems.length > 0) throw problemsError(subject, problems, argsPath, argsPath);
+}
+
+/** Validates the args of a component, and separates its overrides from the rest. */
+export function requireComponentArgs<Args extends { overrides?: object | undefined }, Plain>(
+  subject: string,
+  args: Args,
+  model: ArgsModel<Plain>,
+  childNames: readonly string[],
+): { overrides: NonNullable<Args["overrides"]>; given: Omit<Args, "overrides"> } {
+  requirePlain(subject, args);
+  const { overrides = {}, ...given } = args;
+  requireOverrides(subject, overrides, childNames);
+  requireArgs(subject, model, given);
+  return { overrides, given };
 }

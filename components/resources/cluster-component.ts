@@ -5,7 +5,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { clusterSpecSchema, findDetails, schemaAt, typeOf } from "@quorumkit/schema";
 import { findOutputs } from "../plan/args/problems.ts";
-import { mapLeaves } from "../plan/args/secrets.ts";
+import { mapLeaves } from "../plan/args/leaves.ts";
 import { holdsTrace, tracesOf } from "../plan/args/traces.ts";
 
 /** A cluster. Inputs of its children, and its outputs, are secret where they hold a trace of such a secret. */

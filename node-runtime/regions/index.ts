@@ -1,5 +1,4 @@
 /** Mode standby, put together. Only nodes in that mode load it. */
-import { readFile } from "node:fs/promises";
 import { nodeMetrics } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
@@ -8,6 +7,7 @@ import { isDue } from "../common/schedule.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import { type Metrics, onceAScrape, type Unlabelled } from "../metrics/metrics.ts";
 import type { Store } from "../store/store.ts";
+import { readPem } from "../tls/material.ts";
 import { liveSettings } from "../workloads/live-settings.ts";
 import { Calls } from "./calls.ts";
 import { fencedStore } from "./fenced-store.ts";
@@ -42,7 +42,8 @@ const drillLookMilliseconds = 10_000;
 
 export async function makeRegions({ config, store, metrics, log, leads, now }: RegionsParts): Promise<Regions> {
   const settings = liveSettings(() => config.current, settingsOf);
-  const calls = new Calls(await readAuthority(settings().caFile));
+  const { caFile } = settings();
+  const calls = new Calls(caFile === undefined ? undefined : String(await readPem("multi_region.ca_file", caFile)));
   const region = new Region({
     ...{ store, settings, leads, log },
     clock: () => ({ steady: performance.now(), wall: now() }),
@@ -69,14 +70,6 @@ export async function makeRegions({ config, store, metrics, log, leads, now }: R
       await Promise.all([calls.close(), drills?.close(), probes?.close(), region.close()]);
     },
   };
-}
-
-async function readAuthority(file: string | undefined): Promise<string | undefined> {
-  return file === undefined
-    ? undefined
-    : readFile(file, "utf8").catch((error: unknown) => {
-        throw new Error(`multi_region.ca_file: ${file} can't be read: ${(error as Error).message}`, { cause: error });
-      });
 }
 
 /** A drill stops writes, so one that was missed is not made up for at a time that nobody chose. */

@@ -67,7 +67,8 @@ export function coversNamesOf(
   return wanted?.every((name) => own?.includes(name)) === true;
 }
 
-async function readPem(option: string, path: string): Promise<Buffer> {
+/** @throws Error that names the option if the file is unreadable */
+export async function readPem(option: string, path: string): Promise<Buffer> {
   try {
     return await readFile(path);
   } catch (error) {

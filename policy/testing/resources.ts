@@ -2,7 +2,7 @@
 import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
-import { mapLeaves } from "../../components/plan/args/secrets.ts";
+import { mapLeaves } from "../../components/plan/args/leaves.ts";
 import { unknownValue as wireUnknown, unwrap } from "../../components/provider/core/values.ts";
 import {
   KubernetesCluster,

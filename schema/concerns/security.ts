@@ -24,6 +24,21 @@ const permission = () =>
 const taskType = () =>
   z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "the type of a task: up to 63 letters, digits and . _ : -");
 
+const rateLimit = () => ({
+  requestsPerSecond: option(z.int().min(1).max(1_000_000).optional(), {
+    description: "Requests a second in the long run. Without it there is no limit.",
+    unit: "requests per second",
+    apply: "hot",
+    example: 100,
+  }),
+  burstSize: option(z.int().min(1).max(1_000_000).optional(), {
+    description: "Requests taken at once. Without it, twice requests_per_second.",
+    unit: "requests",
+    apply: "hot",
+    example: 200,
+  }),
+});
+
 const user = section(
   { title: "User", description: "Somebody who logs in with a password." },
   {
@@ -90,20 +105,7 @@ const apiKey = section(
     }),
     rateLimits: section(
       { title: "Rate limits of a key", description: "How fast one node takes requests with the key." },
-      {
-        requestsPerSecond: option(z.int().min(1).max(1_000_000).optional(), {
-          description: "Requests a second in the long run. Without it there is no limit.",
-          unit: "requests per second",
-          apply: "hot",
-          example: 100,
-        }),
-        burstSize: option(z.int().min(1).max(1_000_000).optional(), {
-          description: "Requests taken at once. Without it, twice requests_per_second.",
-          unit: "requests",
-          apply: "hot",
-          example: 200,
-        }),
-      },
+      rateLimit(),
     ).prefault({}),
     quotas: section(
       { title: "Quotas of a key", description: "How much the whole cluster does for the key in a day (UTC)." },
@@ -229,20 +231,7 @@ const audit = section(
 
 const addressRateLimit = section(
   { title: "Rate limit of an address", description: "How fast one node takes requests from one client address." },
-  {
-    requestsPerSecond: option(z.int().min(1).max(1_000_000).optional(), {
-      description: "Requests a second in the long run. Without it there is no limit.",
-      unit: "requests per second",
-      apply: "hot",
-      example: 100,
-    }),
-    burstSize: option(z.int().min(1).max(1_000_000).optional(), {
-      description: "Requests taken at once. Without it, twice requests_per_second.",
-      unit: "requests",
-      apply: "hot",
-      example: 200,
-    }),
-  },
+  rateLimit(),
 );
 
 const tls = section(

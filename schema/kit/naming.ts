@@ -17,10 +17,12 @@ export function camelCase(name: string): string {
 
 /** A path as users see it: `faultTolerance.selfHealing` -> `fault_tolerance.self_healing`; list positions in brackets. */
 export function wirePath(path: readonly (string | number)[]): string {
-  return path.reduce<string>((text, part) => {
-    if (typeof part === "number") return `${text}[${part}]`;
-    return text === "" ? snakeCase(part) : `${text}.${snakeCase(part)}`;
-  }, "");
+  return formatPath(path.map((part) => (typeof part === "string" ? snakeCase(part) : part)));
+}
+
+/** Joins a path without renaming its keys: `security.api_keys[0].key`. */
+export function formatPath(path: readonly (string | number)[]): string {
+  return path.map((key, index) => (typeof key === "number" ? `[${key}]` : index === 0 ? key : `.${key}`)).join("");
 }
 
 /** A value in the names of the schema, and the keys of the file that were left out since they are spelled the TypeScript way. */

@@ -63,7 +63,7 @@ export function isDestructive({ deleted, foreign, unknown }) {
 
 /** @param {Pick<StateResource, "urn" | "type">} resource */
 export function describeResource({ urn, type }) {
-  return `${nameOf(urn)} (${type})`;
+  return `${parseUrn(urn).name} (${type})`;
 }
 
 /** Components, providers and resources that were only read have nothing to delete. @param {StateResource} resource */
@@ -78,7 +78,7 @@ export function isManaged({ custom, external, type }) {
  */
 export function isOwned({ urn, type, parent = "" }) {
   const isChild = /(?:^|\$)quorumkit:[^$]*$/.test(parent.split("::")[2] ?? "");
-  return type.startsWith("quorumkit:") || (isChild && nameOf(urn).startsWith(`${nameOf(parent)}-`));
+  return type.startsWith("quorumkit:") || (isChild && parseUrn(urn).name.startsWith(`${parseUrn(parent).name}-`));
 }
 
 /** @param {StoredData} data @param {StateResource} resource @returns {StoredData & { resource: StateResource }} */
@@ -90,7 +90,8 @@ function withOptions(data, resource) {
 /** @param {StateResource} resource @returns {string[]} */
 function uncertainty(resource) {
   const name = describeResource(resource);
-  if (resource.deletedWith) return [`${name} is deleted with ${nameOf(resource.deletedWith)}, not by its provider.`];
+  if (resource.deletedWith)
+    return [`${name} is deleted with ${parseUrn(resource.deletedWith).name}, not by its provider.`];
   const isKnown = storedData(resource)?.every(({ onDelete }) => onDelete !== "unknown");
   return isKnown ? [] : [`Deleting ${name} may delete data.`];
 }
@@ -105,7 +106,7 @@ function lostBackupPassword({ urn, type, parent, inputs }, kept) {
   if (!isGenerated || !urn.endsWith("-backup-password")) return [];
   const ofCluster = kept.filter(({ resource }) => resource.parent === parent);
   if (ofCluster.length === 0 || !ofCluster.every(({ backups }) => backups?.encrypted)) return [];
-  const location = `the generated password ${nameOf(urn)}, which is needed to restore the remaining backups`;
+  const location = `the generated password ${parseUrn(urn).name}, which is needed to restore the remaining backups`;
   return [{ location, advice: "Save it first: `pulumi stack export --show-secrets` shows it." }];
 }
 
@@ -114,7 +115,8 @@ function distinct(data) {
   return [...new Map(data.map((each) => [`${each.path} ${each.location}`, each])).values()];
 }
 
-/** @param {string} urn */
-export function nameOf(urn) {
-  return urn.split("::").slice(3).join("::");
+/** @param {string} urn @returns {{ type: string, name: string }} */
+export function parseUrn(urn) {
+  const [, , types = "", ...name] = urn.split("::");
+  return { type: types.split("$").at(-1) ?? "", name: name.join("::") };
 }

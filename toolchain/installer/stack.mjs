@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { chosenBackend, isService, passphraseFile, prepareBackend } from "./backend.mjs";
 import { confirm } from "./confirm.mjs";
 import { describeImpact, describeStop, describeStopped, section } from "./deletion-report.mjs";
-import { assessDeletion, describeResource, isDestructive, isManaged, nameOf } from "./deletion.mjs";
+import { assessDeletion, describeResource, isDestructive, isManaged, parseUrn } from "./deletion.mjs";
 import { toolEnvironment } from "./environment.mjs";
 import { programsOnPath } from "./locate.mjs";
 import { Problem } from "./problem.mjs";
@@ -157,7 +157,7 @@ export async function replaceKeys({ project, stack, yes = false }) {
     false,
     replaced,
   );
-  const names = urns.map(nameOf).join(", ");
+  const names = urns.map((urn) => parseUrn(urn).name).join(", ");
   return `\n${style("green", "The old keys are refused from now on.", process.stdout)} Replaced: ${names}.
 The admin token of now: pulumi stack output adminToken --show-secrets --stack ${stack}
 What the stack file itself holds (API keys, passwords, keys of a bucket) is changed there.`;

@@ -51,25 +51,38 @@ export function storedData({ type, inputs, outputs }) {
       return [{ ...namespaced("the PersistentVolumeClaims of StatefulSet", read), onDelete }];
     }
     default:
-      return statelessKinds[type.split(":")[0] ?? ""]?.includes(type.split(":")[2] ?? "") ? [] : undefined;
+      return statelessKinds.includes(kindOf(type)) ? [] : undefined;
   }
 }
 
-/** By provider: the kinds that store no data when quorumkit creates them. @type {Record<string, string[]>} */
-const statelessKinds = {
-  quorumkit: [
-    ...["BootstrapCheck", "ClusterCertificates", "ClusterMembers", "ClusterPlace", "ClusterPreflight", "DockerHost"],
-    ...["FixedOptions", "LeaderLast", "MembersReady", "NodeReady", "RandomToken", "ServiceAddress", "ServiceFiles"],
-    ...["DriftRepair", "ServiceReady"],
-  ],
-  docker: ["Container", "Network", "RemoteImage"],
-  kubernetes: [
-    ...["Certificate", "ConfigMap", "CronJob", "Deployment", "HorizontalPodAutoscaler", "HTTPRoute", "Ingress"],
-    ...["NetworkPolicy", "PodDisruptionBudget", "PodMonitor", "PrometheusRule", "Secret", "Service", "ServiceAccount"],
-    ...["ServiceMonitor", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "VerticalPodAutoscaler"],
-  ],
-  aws: ["HealthCheck", "Record"],
-};
+/** @param {string} provider @param {string} kinds separated by spaces @returns {string[]} */
+export const kindsOf = (provider, kinds) => kinds.split(" ").map((kind) => `${provider}:${kind}`);
+
+/** @param {string} type `docker:index/container:Container` @returns {string} `docker:Container` */
+export function kindOf(type) {
+  const [provider = "", , kind = type] = type.split(":");
+  return `${provider}:${kind}`;
+}
+
+/** Checks, credentials and config: the kinds that neither store data nor serve requests. Previews rate them as harmless. */
+export const auxiliaryKinds = [
+  ...kindsOf("quorumkit", "BootstrapCheck ClusterCertificates ClusterMembers ClusterPlace ClusterPreflight DockerHost"),
+  ...kindsOf("quorumkit", "FixedOptions LeaderLast MembersReady NodeReady RandomToken"),
+  ...kindsOf("quorumkit", "ServiceAddress ServiceFiles ServiceReady"),
+  ...kindsOf("kubernetes", "Certificate ConfigMap CronJob HorizontalPodAutoscaler NetworkPolicy PodDisruptionBudget"),
+  ...kindsOf("kubernetes", "PodMonitor PrometheusRule Secret ServiceAccount ServiceMonitor VerticalPodAutoscaler"),
+  ...kindsOf("kubernetes", "ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding"),
+  "docker:RemoteImage",
+];
+
+/** The kinds that store no data when quorumkit creates them. */
+const statelessKinds = [
+  ...auxiliaryKinds,
+  "quorumkit:DriftRepair",
+  ...kindsOf("docker", "Container Network"),
+  ...kindsOf("kubernetes", "Deployment HTTPRoute Ingress Service"),
+  ...kindsOf("aws", "HealthCheck Record"),
+];
 
 /** A process or a systemd unit. @param {Reader} read @param {Property} [host] @returns {StoredData[]} */
 function nodeData(read, host) {

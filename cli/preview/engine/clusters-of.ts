@@ -1,10 +1,11 @@
 /** Finds the clusters among the steps of the engine, and what becomes of each node. */
 import { type Apply, applyOrder, hidden, isMap, mapAt } from "@quorumkit/schema";
+import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { type ClusterChange, listed, type NodeChange, type NodeOption } from "../clusters.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
 import { changeNotes } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { describeChange } from "../values.ts";
-import { nameOf, type Step } from "./steps.ts";
+import { type Step } from "./steps.ts";
 
 /** The resources that carry the config of one node. */
 const nodeTypes = ["quorumkit:host:NodeProcess", "quorumkit:host:NodeUnit", "quorumkit:host:NodeConfigFile"];
@@ -39,7 +40,7 @@ export function clustersOf(all: readonly Step[]): { clusters: ClusterChange[]; e
     const parts = carriers.map((step) => (step.type === membersType ? podsOf(step, siblings) : nodeOf(step, siblings)));
     const names = carriers.map((step) => mapAt(configOf(step), "cluster")["name"]);
     const cluster: ClusterChange = {
-      name: names.find((name) => typeof name === "string") ?? nameOf(parent).name,
+      name: names.find((name) => typeof name === "string") ?? parseUrn(parent).name,
       nodes: parts.flatMap(({ nodes }) => nodes),
       kubernetes: carriers.some(({ type }) => type === membersType),
       simultaneous: overlap(parts.filter(({ nodes }) => nodes.some(({ member }) => member))),

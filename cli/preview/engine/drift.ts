@@ -1,12 +1,13 @@
 /** Says what isn't as declared, and who is right. Pure. */
 import { canonicalJson, isMap } from "@quorumkit/schema";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
+import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { listed } from "../clusters.ts";
 import type { Difference } from "../report.ts";
 import { changeNotes } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { optionsOf } from "./clusters-of.ts";
 import { notesOf } from "./judge.ts";
-import { isReal, kindOf, type Step, stepsOf } from "./steps.ts";
+import { isReal, type Step, stepsOf } from "./steps.ts";
 
 /** Whether the program of now is newer than what was applied last, or that came from somewhere else. */
 export type Applied = { before: true } | { before: false; commit: string };

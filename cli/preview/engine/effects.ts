@@ -1,10 +1,16 @@
 /** What steps do besides changing nodes. A step is harmless only if a rule here says so. Pure. */
 import { engines, mapAt } from "@quorumkit/schema";
 import { assessDeletion, isOwned, workloadTypes } from "@quorumkit/toolchain/installer/deletion.mjs";
-import { readProperty, storedData } from "@quorumkit/toolchain/installer/stored-data.mjs";
+import {
+  auxiliaryKinds,
+  kindOf,
+  kindsOf,
+  readProperty,
+  storedData,
+} from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { listed } from "../clusters.ts";
 import { doubts, type Finding, type Verdict } from "../report.ts";
-import { describeStep, isRemoval, kindOf, type Step } from "./steps.ts";
+import { describeStep, isRemoval, type Step } from "./steps.ts";
 
 /** A verdict, and the sentence that introduces the resources. */
 type Effect = readonly [Verdict, string];
@@ -94,7 +100,6 @@ function only(harmless: RegExp): NonNullable<Rule["update"]> {
   return (paths) => (paths.length > 0 && paths.every((path) => harmless.test(path)) ? undefined : unpredictable);
 }
 
-const kindsOf = (provider: string, kinds: string): string[] => kinds.split(" ").map((kind) => `${provider}:${kind}`);
 const outage: Effect = [
   "interrupts-writes",
   "Clients cannot reach the cluster while these resources are deleted or replaced",
@@ -102,24 +107,8 @@ const outage: Effect = [
 const failedRequests: Effect = ["restarts-nodes", "Requests fail while these resources are deleted or replaced"];
 
 const rules: readonly Rule[] = [
-  {
-    // Checks, credentials and config. If a change to them affects nodes, the steps of the nodes show it.
-    kinds: [
-      ...kindsOf(
-        "quorumkit",
-        "BootstrapCheck ClusterCertificates ClusterMembers ClusterPlace ClusterPreflight DockerHost",
-      ),
-      ...kindsOf("quorumkit", "FixedOptions LeaderLast MembersReady NodeReady RandomToken"),
-      ...kindsOf("quorumkit", "ServiceAddress ServiceFiles ServiceReady"),
-      ...kindsOf(
-        "kubernetes",
-        "Certificate ConfigMap CronJob HorizontalPodAutoscaler NetworkPolicy PodDisruptionBudget",
-      ),
-      ...kindsOf("kubernetes", "PodMonitor PrometheusRule Secret ServiceAccount ServiceMonitor VerticalPodAutoscaler"),
-      ...kindsOf("kubernetes", "ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding"),
-      "docker:RemoteImage",
-    ],
-  },
+  // If a change to these affects nodes, the steps of the nodes show it.
+  { kinds: auxiliaryKinds },
   // Reverting a manual change can do whatever that change did.
   { kinds: ["quorumkit:DriftRepair"], update: only(/^(?:objects|connection)\b/) },
   {

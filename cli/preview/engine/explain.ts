@@ -1,9 +1,10 @@
 /** Says in the kit's own words why a preview failed: what others say may quote values of users. Pure. */
 import { unseenMark } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
+import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { listed } from "../clusters.ts";
 import type { Verdict } from "../report.ts";
 import type { EngineRun } from "./pulumi.ts";
-import { describeStep, isOurs, nameOf } from "./steps.ts";
+import { describeStep, isOurs } from "./steps.ts";
 
 /** Why there is no result. */
 export interface Failure {
@@ -66,7 +67,7 @@ export function explainFailure({ events, complaint, code }: EngineRun, stack: st
   const policies = events.flatMap(({ policyEvent }) =>
     policyEvent?.enforcementLevel === "mandatory"
       ? [
-          `${policyEvent.policyPackName} forbids it: ${policyEvent.policyName} of ${nameOf(policyEvent.resourceUrn ?? "").name}`,
+          `${policyEvent.policyPackName} forbids it: ${policyEvent.policyName} of ${parseUrn(policyEvent.resourceUrn ?? "").name}`,
         ]
       : [],
   );
@@ -90,7 +91,7 @@ function protectedIn(errors: readonly { message: string }[]): string[] {
   const pattern =
     /resource "(urn:.+?)"(?: cannot be deleted\s+because it is protected|.*\s+as it is currently marked for protection)/;
   const names = new Set(
-    errors.flatMap(({ message }) => pattern.exec(message)?.[1] ?? []).map((urn) => nameOf(urn).name),
+    errors.flatMap(({ message }) => pattern.exec(message)?.[1] ?? []).map((urn) => parseUrn(urn).name),
   );
   if (names.size === 0) return [];
   return [
@@ -99,7 +100,7 @@ function protectedIn(errors: readonly { message: string }[]): string[] {
 }
 
 function placeOf(urn: string): string {
-  const { type, name } = nameOf(urn);
+  const { type, name } = parseUrn(urn);
   return type === "" || type === "pulumi:pulumi:Stack" ? "The program" : describeStep({ type, name });
 }
 

@@ -4,12 +4,12 @@ import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { refusalNote } from "@quorumkit/components/internal/provider/core/handler.ts";
 import { pullNote } from "@quorumkit/components/internal/provider/docker/docker-host.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
-import type { StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
+import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { judgeClusters, listed } from "../clusters.ts";
 import { doubts, type Finding, type OptionChange, type StackPreview, summarize } from "../report.ts";
 import { clustersOf, containerType } from "./clusters-of.ts";
 import { effectsOf } from "./effects.ts";
-import { countResources, describeStep, isOurs, isReal, nameOf, type Step, stepsOf } from "./steps.ts";
+import { countResources, describeStep, isOurs, isReal, type Step, stepsOf } from "./steps.ts";
 import { watchedBy } from "./watched.ts";
 
 /** What there is to say of a stack whose events are complete. */
@@ -79,9 +79,9 @@ export function notesOf(events: readonly EngineEvent[]) {
 }
 
 function describeForeign(urn: string): string {
-  if (urn === "" || nameOf(urn).type === "pulumi:pulumi:Stack")
+  if (urn === "" || parseUrn(urn).type === "pulumi:pulumi:Stack")
     return "The program warns of something: `pulumi preview` shows it.";
-  return `${describeStep(nameOf(urn))} warns of something: \`pulumi preview\` shows it.`;
+  return `${describeStep(parseUrn(urn))} warns of something: \`pulumi preview\` shows it.`;
 }
 
 /** What was found of resources that aren't as recorded, and change for no other reason. */

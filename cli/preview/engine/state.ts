@@ -5,9 +5,9 @@ import { fileURLToPath } from "node:url";
 import { isMap } from "@quorumkit/schema";
 import { hasEncrypted, isEncrypted, readStackText } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import { secretSignature, signatureKey, textsIn } from "@quorumkit/components/internal/provider/core/values.ts";
-import type { StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
+import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
+import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { askPulumi, type Pulumi } from "./pulumi.ts";
-import { kindOf, nameOf } from "./steps.ts";
 
 export interface RecordedState {
   /** Whether it has processes of another machine: nobody can look at them from here. */
@@ -53,7 +53,7 @@ function unfinishedIn(deployment: Readonly<Record<string, unknown>>): string[] {
   const pending = deployment["pending_operations"];
   const operations = Array.isArray(pending) ? pending.filter(isMap) : [];
   return operations.map(({ type, resource }) => {
-    const { type: token, name } = nameOf(isMap(resource) ? String(resource["urn"]) : "");
+    const { type: token, name } = parseUrn(isMap(resource) ? String(resource["urn"]) : "");
     return `An update ended in the middle of ${String(type)} ${kindOf(token)} ${name}: look at it, then run \`pulumi up\`.`;
   });
 }

@@ -1,6 +1,7 @@
 /** The events of the engine as steps: what becomes of each resource. */
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
-import type { StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
+import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
+import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import type { ResourceCount } from "../report.ts";
 
 type Metadata = NonNullable<EngineEvent["resourcePreEvent"]>["metadata"];
@@ -100,7 +101,7 @@ function stepOf(metadata: Metadata, becomes: Becomes, state: readonly StateResou
   return {
     urn,
     parent: (now ?? old)?.parent ?? "",
-    ...nameOf(urn),
+    ...parseUrn(urn),
     becomes,
     custom: (now ?? old)?.custom === true || old?.custom === true,
     old: old?.inputs ?? {},
@@ -110,12 +111,6 @@ function stepOf(metadata: Metadata, becomes: Becomes, state: readonly StateResou
     retained: old?.retainOnDelete === true || op === "read",
     unprotected: loses("protect") || loses("retainOnDelete"),
   };
-}
-
-/** What a URN says of its resource. */
-export function nameOf(urn: string): { type: string; name: string } {
-  const [, , types = "", ...name] = urn.split("::");
-  return { type: types.split("$").at(-1) ?? "", name: name.join("::") };
 }
 
 /** Whether a resource is one of the kit's: a component, or what is beneath one. */
@@ -149,10 +144,4 @@ export function countResources(steps: readonly Step[]): ResourceCount[] {
     counts.set(kind, count);
   }
   return [...counts.values()].sort((one, other) => one.kind.localeCompare(other.kind));
-}
-
-/** `docker:Container` of `docker:index/container:Container`. */
-export function kindOf(type: string): string {
-  const [provider = "", , kind = type] = type.split(":");
-  return `${provider}:${kind}`;
 }

@@ -3,12 +3,10 @@ import { PodIdentityAssociation } from "@pulumi/aws/eks/podIdentityAssociation.j
 import { Role } from "@pulumi/aws/iam/role.js";
 import { RolePolicy } from "@pulumi/aws/iam/rolePolicy.js";
 import * as pulumi from "@pulumi/pulumi";
-import { requirePlain } from "../../plan/args/plain.ts";
 import { hideSecrets } from "../../plan/args/secrets.ts";
 import type { Parent } from "../../resources/children.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
-import { requireOverrides } from "../../resources/planning.ts";
-import { requireArgs } from "../args.ts";
+import { requireComponentArgs } from "../args.ts";
 import { child, onceMade } from "../children.ts";
 import { podTrustOf, policyOf, rolePrefixOf } from "../iam.ts";
 import { tags } from "../tags.ts";
@@ -53,10 +51,7 @@ export class BackupBucket extends pulumi.ComponentResource {
   /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
   constructor(name: string, args: BackupBucketArgs, opts?: pulumi.ComponentResourceOptions) {
     const subject = `${name} (${type})`;
-    requirePlain(subject, args);
-    const { overrides = {}, ...given } = args;
-    requireOverrides(subject, overrides, childNames);
-    requireArgs(subject, model, given);
+    const { overrides, given } = requireComponentArgs(subject, args, model, childNames);
     super(type, name, given, opts);
     const { prefix, lockDays = 30, writer } = given;
     const parent = { component: this, name, overrides: hideSecrets(overrides) };

@@ -1,12 +1,10 @@
 /** A Kubernetes cluster of EKS, for those who have none. */
 import { Cluster } from "@pulumi/aws/eks/cluster.js";
 import * as pulumi from "@pulumi/pulumi";
-import { requirePlain } from "../../plan/args/plain.ts";
 import { hideSecrets } from "../../plan/args/secrets.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
-import { requireOverrides } from "../../resources/planning.ts";
-import { requireArgs } from "../args.ts";
+import { requireComponentArgs } from "../args.ts";
 import { child, onceMade } from "../children.ts";
 import { tags } from "../tags.ts";
 import { createInside } from "./inside.ts";
@@ -54,11 +52,7 @@ export class EksCluster extends pulumi.ComponentResource {
 
   /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
   constructor(name: string, args: EksClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    const subject = `${name} (${type})`;
-    requirePlain(subject, args);
-    const { overrides = {}, ...given } = args;
-    requireOverrides(subject, overrides, childNames);
-    requireArgs(subject, model, given);
+    const { overrides, given } = requireComponentArgs(`${name} (${type})`, args, model, childNames);
     super(type, name, given, opts);
     const parent = { component: this, name, overrides: hideSecrets(overrides) };
     const { region, version, publicAccessCidrs = [], deletionProtection = true } = given;

@@ -4,12 +4,10 @@ import { Record as DnsRecord } from "@pulumi/aws/route53/record.js";
 import { Zone } from "@pulumi/aws/route53/zone.js";
 import * as pulumi from "@pulumi/pulumi";
 import { parseDuration, regionChecks } from "@quorumkit/schema";
-import { requirePlain } from "../../plan/args/plain.ts";
 import { hideSecrets } from "../../plan/args/secrets.ts";
 import type { Parent } from "../../resources/children.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
-import { requireOverrides } from "../../resources/planning.ts";
-import { requireArgs } from "../args.ts";
+import { requireComponentArgs } from "../args.ts";
 import { child, onceMade } from "../children.ts";
 import { tags } from "../tags.ts";
 import { type ChildName, childNames, model, type RegionRecordsArgs, timing } from "./spec.ts";
@@ -47,11 +45,7 @@ export class RegionRecords extends pulumi.ComponentResource {
 
   /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
   constructor(name: string, args: RegionRecordsArgs, opts?: pulumi.ComponentResourceOptions) {
-    const subject = `${name} (${type})`;
-    requirePlain(subject, args);
-    const { overrides = {}, ...given } = args;
-    requireOverrides(subject, overrides, childNames);
-    requireArgs(subject, model, given);
+    const { overrides, given } = requireComponentArgs(`${name} (${type})`, args, model, childNames);
     super(type, name, given, opts);
     const parent = { component: this, name, overrides: hideSecrets(overrides) };
     const { host, mode, regions } = given;

@@ -1,7 +1,8 @@
 /** Overrides of what the kit gives to a child resource: plain data, so that they work from a stack file too. */
 
 import { nearest, type Problem } from "@quorumkit/schema";
-import { isPlainMap, reveal, showOpenly } from "./secrets.ts";
+import { isPlainMap } from "./leaves.ts";
+import { reveal, showOpenly } from "./secrets.ts";
 
 /** One operation of a JSON patch (RFC 6902). */
 export interface PatchOperation {

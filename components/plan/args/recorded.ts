@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { chosenValues, defaultsOf, engineOf, valueAt } from "@quorumkit/schema";
 import { isOutput } from "./problems.ts";
-import { isPlainMap } from "./secrets.ts";
+import { isPlainMap } from "./leaves.ts";
 
 /** The defaults come from these. */
 const always = new Set(["name", "system", "preset", "size"]);

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { applyOverride, type Override } from "./overrides.ts";
-import { hideSecrets, mapLeaves, recordedArgs, reveal } from "./secrets.ts";
+import { mapLeaves } from "./leaves.ts";
+import { hideSecrets, recordedArgs, reveal } from "./secrets.ts";
 
 const marked = (value: unknown) => mapLeaves(value, (leaf) => (pulumi.Output.isInstance(leaf) ? "[secret]" : leaf));
 

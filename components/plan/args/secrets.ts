@@ -1,6 +1,7 @@
 /** Secrets among plain data: Pulumi sees Outputs that are secret, and the kit can still read what it put there itself. */
 import * as pulumi from "@pulumi/pulumi";
 import { camelCase, clusterSpecSchema, findDetails, listOptions, nodeConfigSchema, schemaAt } from "@quorumkit/schema";
+import { isPlainMap, mapLeaves } from "./leaves.ts";
 
 const hidden = new WeakMap<object, unknown>();
 
@@ -28,24 +29,6 @@ export function holdsHidden(value: unknown): boolean {
 /** Plain data as JSON for people, without its secrets. */
 export function showOpenly(value: unknown): string {
   return JSON.stringify(mapLeaves(value, (leaf) => (pulumi.Output.isInstance(leaf) ? "(hidden)" : leaf)));
-}
-
-/** Changes everything in plain data that is neither a list nor a map. `path` has the keys and positions on the way. */
-export function mapLeaves(
-  value: unknown,
-  change: (leaf: unknown, path: readonly string[]) => unknown,
-  path: readonly string[] = [],
-): unknown {
-  if (Array.isArray(value)) return value.map((item, index) => mapLeaves(item, change, [...path, String(index)]));
-  if (!isPlainMap(value)) return change(value, path);
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapLeaves(item, change, [...path, key])]));
-}
-
-/** Outputs and other objects with a class of their own are values, not maps. */
-export function isPlainMap(value: unknown): value is Record<string, unknown> {
-  if (!isObject(value)) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
 }
 
 function isObject(value: unknown): value is object {
@@ -86,7 +69,7 @@ export function mapOverrides<Overrides>(
 ): Overrides {
   const below = (value: unknown, { path, names, compared }: OverridePlace) =>
     mapLeaves(value, (leaf, inner) =>
-      change(leaf, { path: [...path, ...inner], names: [...names, ...inner], compared }),
+      change(leaf, { path: [...path, ...inner.map(String)], names: [...names, ...inner.map(String)], compared }),
     );
   const patch = (operations: readonly unknown[], path: readonly string[]) =>
     operations.map((operation, index) => {

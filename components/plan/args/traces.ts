@@ -1,5 +1,5 @@
 /** Finds a text again in what is made of it: quoted, escaped, in other case, or only the host of an address. Pure. */
-import { mapLeaves } from "./secrets.ts";
+import { mapLeaves } from "./leaves.ts";
 
 /** A shorter one is in everything. */
 const shortest = 4;
@@ -18,7 +18,7 @@ export function holdsTrace(value: unknown, traces: readonly string[]): boolean {
   let holds = false;
   mapLeaves(value, (leaf, path) => {
     if (holds) return;
-    const text = [...path, String(leaf)].map(bare).join(" ");
+    const text = [...path, leaf].map(String).map(bare).join(" ");
     holds = traces.some((trace) => text.includes(trace));
   });
   return holds;

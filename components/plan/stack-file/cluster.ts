@@ -1,16 +1,16 @@
 /** From the config of a stack to its cluster: the one way for `pulumi up` and for the commands that do without Pulumi. Pure. */
 import { fromPulumiTime, isMap, isTime, type Problem, typeOf } from "@quorumkit/schema";
+import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
+import type { Path } from "../args/leaves.ts";
 import {
   clusterKey,
   fromJson,
   leavesOf,
   optionsOf,
   overridesKey,
-  type Path,
   specKey,
   type StackText,
-  textOf,
-  withLeaves,
+  mapConfigLeaves,
 } from "./config.ts";
 import { type FilePlace, layOverShared, type PlacedProblem, type SharedFile } from "./shared-spec.ts";
 
@@ -54,7 +54,7 @@ export function readCluster(
 /** Pulumi chooses the type of a value without knowing the option, so this converts each value to the option's type. */
 function withOptionTypes(cluster: unknown, file: StackText | undefined): unknown {
   const optionAt = optionsOf(cluster);
-  return withLeaves(cluster, (leaf, path) => {
+  return mapConfigLeaves(cluster, (leaf, path) => {
     const option = optionAt(path);
     if (option === undefined) return leaf;
     const types = typeOf(option).split(" or ");
@@ -91,7 +91,9 @@ function changedTexts(value: unknown, start: Path): Problem[] {
     if (typeof got !== "string") return [];
     const meant = (fromPulumiTime(got) ?? "").replace("T00:00:00Z", "");
     const message = `Pulumi takes a date without quotes for a time, and makes "${got}" of it`;
-    return [{ severity: "error", path: textOf(path), message, want: `it in quotes: "${meant}"`, rule: "quoted-dates" }];
+    return [
+      { severity: "error", path: formatPath(path), message, want: `it in quotes: "${meant}"`, rule: "quoted-dates" },
+    ];
   });
 }
 

@@ -11,6 +11,8 @@ import {
   type SyntaxProblem,
   valueAt,
 } from "@quorumkit/schema";
+import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
+import { mapLeaves, type Path } from "../args/leaves.ts";
 
 export const clusterKey = "quorumkit:cluster";
 export const specKey = "quorumkit:spec";
@@ -54,7 +56,7 @@ export function readStackText(text: string, project = ""): StackText {
   const octals = leavesOf(written[nameOf(clusterKey)]).flatMap(({ path, leaf }) => {
     const other = valueAt(asItLooks[nameOf(clusterKey)], path);
     return typeof leaf === "number" && typeof other === "number" && leaf !== other
-      ? [{ path: textOf(path), value: leaf }]
+      ? [{ path: formatPath(path), value: leaf }]
       : [];
   });
   return {
@@ -67,33 +69,21 @@ export function readStackText(text: string, project = ""): StackText {
   };
 }
 
-/** Keys and positions. */
-export type Path = readonly (string | number)[];
+/** Like `mapLeaves`, but an encrypted value is a leaf. */
+export function mapConfigLeaves(value: unknown, change: (leaf: unknown, path: Path) => unknown): unknown {
+  return mapLeaves(value, change, (inner) => isMap(inner) && !isEncrypted(inner));
+}
 
 /** Everything in a value that is neither a list nor a map. What is encrypted is one. */
-export function leavesOf(value: unknown, path: Path = []): { path: Path; leaf: unknown }[] {
-  if (Array.isArray(value)) return value.flatMap((item: unknown, index) => leavesOf(item, [...path, index]));
-  if (!isMap(value) || isEncrypted(value)) return [{ path, leaf: value }];
-  return Object.entries(value).flatMap(([key, item]) => leavesOf(item, [...path, key]));
+export function leavesOf(value: unknown, start: Path = []): { path: Path; leaf: unknown }[] {
+  const leaves: { path: Path; leaf: unknown }[] = [];
+  mapConfigLeaves(value, (leaf, path) => leaves.push({ path: [...start, ...path], leaf }));
+  return leaves;
 }
 
 /** Whether anything in a value is encrypted. */
 export function hasEncrypted(value: unknown): boolean {
   return leavesOf(value).some(({ leaf }) => isEncrypted(leaf));
-}
-
-/** A value with each of its leaves changed. */
-export function withLeaves(value: unknown, change: (leaf: unknown, path: Path) => unknown, path: Path = []): unknown {
-  if (Array.isArray(value)) return value.map((item: unknown, index) => withLeaves(item, change, [...path, index]));
-  if (!isMap(value) || isEncrypted(value)) return change(value, path);
-  return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [key, withLeaves(item, change, [...path, key])]),
-  );
-}
-
-/** As problems have it: `security.api_keys[0].key`. */
-export function textOf(path: Path): string {
-  return path.map((key, index) => (typeof key === "number" ? `[${key}]` : index === 0 ? key : `.${key}`)).join("");
 }
 
 /** Finds the options of a cluster as files have it. */

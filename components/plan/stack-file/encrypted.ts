@@ -3,6 +3,7 @@
  * file alone. So a value of such a key is a secret unless a file shows it in plain text.
  */
 import { mapAt, typeOf, valueAt } from "@quorumkit/schema";
+import type { Path } from "../args/leaves.ts";
 import { decidingArgs, meetsAny } from "../args/plain.ts";
 import { hide, mapOverrides } from "../args/secrets.ts";
 import {
@@ -12,9 +13,8 @@ import {
   isEncrypted,
   optionsOf,
   overridesKey,
-  type Path,
   type StackText,
-  withLeaves,
+  mapConfigLeaves,
 } from "./config.ts";
 
 /** What Pulumi has. */
@@ -68,7 +68,7 @@ export function hideInCluster(wire: unknown, file: StackText, given: Given): unk
     const option = optionAt(path);
     return (option === undefined || /\bstring\b/.test(typeOf(option))) && !meetsAny(path, deciding);
   };
-  return withLeaves(wire, (leaf, path) => {
+  return mapConfigLeaves(wire, (leaf, path) => {
     const secrecy = secrecyAt(path);
     return secrecy === "secret" || (secrecy === "perhaps" && typeof leaf === "string" && mayBeSecret(path))
       ? hide(leaf)

@@ -2,6 +2,7 @@
 import type { Override } from "../args/overrides.ts";
 import { argsFromWire } from "../args/wire.ts";
 import { readCluster } from "./cluster.ts";
+import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
 import {
   clusterKey,
   fromJson,
@@ -11,7 +12,6 @@ import {
   readStackText,
   specKey,
   type StackText,
-  textOf,
 } from "./config.ts";
 import { projectNameAt } from "./project.ts";
 import { describePlace, type FilePlace, openShared, type PlacedProblem } from "./shared-spec.ts";
@@ -61,7 +61,7 @@ function requirePlainValues(path: string, { config, locate }: StackText): void {
     leavesOf(fromJson(config[key]))
       .filter(({ leaf }) => isEncrypted(leaf))
       .map((found) => {
-        const option = textOf(found.path);
+        const option = formatPath(found.path);
         const name = key === clusterKey && option !== "" ? option : `${key} ${option}`.trimEnd();
         return `  ${describePlace(path, locate(key, option))} ${name} is encrypted (secure: …), and only Pulumi has its key`;
       }),

@@ -9,7 +9,9 @@ import {
   readLocated,
   type SyntaxProblem,
 } from "@quorumkit/schema";
-import { clusterKey, isEncrypted, leavesOf, optionsOf, type Path, specKey, type StackText, textOf } from "./config.ts";
+import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
+import type { Path } from "../args/leaves.ts";
+import { clusterKey, isEncrypted, leavesOf, optionsOf, specKey, type StackText } from "./config.ts";
 import { readTextFile, whyUnreadable } from "./project.ts";
 
 /** The file of a shared spec, by the path that people are shown: its text, or why there is none. */
@@ -128,7 +130,7 @@ function listSecrets(value: unknown): string[] {
   };
   const places = leavesOf(value).flatMap(({ path, leaf }) => {
     const around = path.map((_, index) => path.slice(0, index + 1)).find(isSecret);
-    return around !== undefined || isEncrypted(leaf) ? [textOf(around ?? path)] : [];
+    return around !== undefined || isEncrypted(leaf) ? [formatPath(around ?? path)] : [];
   });
   return [...new Set(places)];
 }

@@ -8,7 +8,7 @@ import type { Override } from "../args/overrides.ts";
 import { problemsError } from "../args/problems.ts";
 import { argsFromWire } from "../args/wire.ts";
 import { missingCluster, readCluster, type StackCluster } from "./cluster.ts";
-import { clusterKey, overridesKey, readStackText, specKey } from "./config.ts";
+import { clusterKey, overridesKey, readStackText, specKey, type StackText } from "./config.ts";
 import { type Given, hideInCluster, hideInOverrides, isSourceOf } from "./encrypted.ts";
 import { configFilesIn, findProject, readTextFile, stackFile } from "./project.ts";
 import { byPlace, describePlace, openShared, type PlacedProblem, type SharedFile } from "./shared-spec.ts";
@@ -34,10 +34,12 @@ export interface StackFile {
 }
 
 /** Checks a stack file and returns the args. Throws one `pulumi.InputPropertiesError` with every problem and its place. */
-export function readStackFile({ path, text, config, secretKeys = [], project, shared }: StackFile): {
+export function readStackFile(
+  { path, text, config, secretKeys = [], project, shared }: StackFile,
+  file: StackText = readStackText(text, project),
+): {
   args: StackArgs;
 } {
-  const file = readStackText(text, project);
   const given = { config, secretKeys };
   const isSource = isSourceOf(file, given);
   const shown = isSource ? path : "the config of the stack";
@@ -98,10 +100,10 @@ export function loadStack(): StackArgs {
   const directory = findProject(from)?.directory ?? from;
   const given = { config: pulumi.runtime.allConfig(), secretKeys: [clusterKey, overridesKey].filter(holdsSecret) };
   const own = stackFile(pulumi.getStack(), from);
-  const file = findSource(own, directory, project, given);
+  const { file, text, parsed } = findSource(own, directory, project, given);
   const path = relative(directory, file);
   const shared = openShared(path, given.config[specKey], directory);
-  return readStackFile({ path, text: readIfSmall(file), ...given, project, shared }).args;
+  return readStackFile({ path, text, ...given, project, shared }, parsed).args;
 }
 
 /** The SDK has the function, but leaves it out of its types. Should it go, every key counts as one with a secret. */
@@ -110,16 +112,30 @@ function holdsSecret(key: string): boolean {
 }
 
 /** The stack's own file, unless another one of the project has what Pulumi has (`--config-file`). */
-function findSource(own: string, directory: string, project: string, given: Given): string {
-  const isSource = (file: string) => {
+function findSource(
+  own: string,
+  directory: string,
+  project: string,
+  given: Given,
+): { file: string; text: string; parsed?: StackText } {
+  const read = (file: string) => {
     const text = readIfSmall(file);
-    if (!text.includes("config")) return false;
-    const read = readStackText(text, project);
-    return isSourceOf(read, given) && read.config[specKey] === given.config[specKey];
+    if (!text.includes("config")) return { file, text, isSource: false };
+    const parsed = readStackText(text, project);
+    return {
+      file,
+      text,
+      parsed,
+      isSource: isSourceOf(parsed, given) && parsed.config[specKey] === given.config[specKey],
+    };
   };
-  if (given.config[clusterKey] === undefined || isSource(own)) return own;
-  for (const file of configFilesIn(directory)) if (isSource(file)) return file;
-  return own;
+  const first = read(own);
+  if (given.config[clusterKey] === undefined || first.isSource) return first;
+  for (const file of configFilesIn(directory)) {
+    const other = read(file);
+    if (other.isSource) return other;
+  }
+  return first;
 }
 
 /** Empty where there is none to be had: it serves only to find lines and marks of secrets. */

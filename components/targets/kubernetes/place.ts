@@ -51,7 +51,7 @@ export function certificateFiles(id: string, source: "kit" | "cert-manager"): Re
 
 /** The whole name of a node. Its own is in the hosts file of its pod, so that it reaches its own etcd without DNS. */
 export function hostOfNode(spec: ClusterSpec, id: string): string {
-  return `${id}.${headlessName(spec)}.${namespaceOf(spec)}.svc.${spec.target.kubernetes.clusterDomain}`;
+  return `${id}.${serviceFqdn(spec, "nodes")}`;
 }
 
 /** Every pod of the load balancer: a name without an address of its own. */

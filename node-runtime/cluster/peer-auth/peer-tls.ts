@@ -1,7 +1,7 @@
 /** What a node shows and trusts when it calls another one. */
-import { readFile } from "node:fs/promises";
 import { tlsPortOf, type NodeConfig } from "@quorumkit/schema";
 import { urlOf } from "../../etcd/plan.ts";
+import { readPem } from "../../tls/material.ts";
 
 /** Certificates in PEM. */
 export interface PeerTls {
@@ -32,11 +32,13 @@ export function apiUrlOfNode(config: NodeConfig, { nodeId, address }: { nodeId: 
  */
 export async function readPeerTls({ p2p, api }: Pick<NodeConfig, "p2p" | "api">): Promise<PeerTls> {
   const own = p2p.tls.enabled ? p2p.tls : undefined;
+  const read = async (option: string, path: string | undefined) =>
+    path === undefined ? undefined : readPem(option, path);
   const [p2pAuthority, apiAuthority, cert, key] = await Promise.all([
-    readPem("p2p.tls.ca_file", own?.caFile),
-    readPem("api.tls.ca_file", api.tls.caFile),
-    readPem("p2p.tls.cert_file", own?.certFile),
-    readPem("p2p.tls.key_file", own?.keyFile),
+    read("p2p.tls.ca_file", own?.caFile),
+    read("api.tls.ca_file", api.tls.caFile),
+    read("p2p.tls.cert_file", own?.certFile),
+    read("p2p.tls.key_file", own?.keyFile),
   ]);
   const ca = [p2pAuthority, apiAuthority].filter((authority) => authority !== undefined);
   return {
@@ -44,14 +46,4 @@ export async function readPeerTls({ p2p, api }: Pick<NodeConfig, "p2p" | "api">)
     ...(cert === undefined || key === undefined ? {} : { cert, key }),
     minVersion: (own ?? api.tls).minVersion,
   };
-}
-
-async function readPem(option: string, path: string | undefined): Promise<Buffer | undefined> {
-  if (path === undefined) return undefined;
-  try {
-    return await readFile(path);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new Error(`${option}: ${path} can't be read: ${reason}`, { cause: error });
-  }
 }

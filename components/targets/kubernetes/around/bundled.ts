@@ -1,6 +1,6 @@
 /** The Prometheus, Alertmanager and Grafana of a cluster's own. Pure. */
 import { type ClusterSpec, jobs as jobNames, nodeJobs } from "@quorumkit/schema";
-import { headlessName, namespaceOf, objectName } from "../../../plan/kubernetes-names.ts";
+import { objectName, serviceFqdn } from "../../../plan/kubernetes-names.ts";
 import type { PlannedService, ServiceFile } from "../../../plan/service.ts";
 import { alertmanagerConfig, planAlertmanager } from "../../../services/alertmanager.ts";
 import { grafanaPassword, planGrafana } from "../../../services/grafana.ts";
@@ -131,9 +131,8 @@ function prometheusOf(layout: Layout): PlannedService {
 
 /** Links in alerts lead to the Service: whoever is in the cluster, or has its network, can open them. */
 function placeOf(spec: ClusterSpec, name: "prometheus" | "alertmanager") {
-  const { keepData, clusterDomain } = spec.target.kubernetes;
-  const host = `${objectName(spec, name)}.${namespaceOf(spec)}.svc.${clusterDomain}`;
-  return { keepData, externalUrl: `http://${host}:${spec.observability[name].port}/` };
+  const { keepData } = spec.target.kubernetes;
+  return { keepData, externalUrl: `http://${serviceFqdn(spec, name)}:${spec.observability[name].port}/` };
 }
 
 /**
@@ -160,7 +159,7 @@ function scrapeJobs(layout: Layout, authority: string | undefined): ScrapeJob[] 
             name: jobNames[job],
             targets: [],
             discovery: {
-              name: serviceRecord(layout, objectName(spec, "load-balancer"), port),
+              name: serviceRecord(layout, "load-balancer", port),
               labels: { cluster },
               instancePrefix: "load-balancer-",
             },
@@ -180,12 +179,12 @@ function gateways(layout: Layout): ScrapeDiscovery {
   const { spec, plan } = layout;
   const [first] = plan.nodes.filter(({ role }) => role === "gateway");
   return {
-    name: serviceRecord(layout, headlessName(spec), "metrics"),
+    name: serviceRecord(layout, "nodes", "metrics"),
     hosts: `${first?.id.replace(/\d+$/, "") ?? ""}\\d+`,
     labels: { cluster: spec.name },
   };
 }
 
-function serviceRecord({ spec }: Layout, service: string, port: string): string {
-  return `_${port}._tcp.${service}.${namespaceOf(spec)}.svc.${spec.target.kubernetes.clusterDomain}`;
+function serviceRecord({ spec }: Layout, purpose: string, port: string): string {
+  return `_${port}._tcp.${serviceFqdn(spec, purpose)}`;
 }

@@ -53,12 +53,13 @@ export const longestReliance = 5 * 60_000;
 
 /** The roles in a claim: a list, or names with spaces between. The claim's name may be a path (`realm_access.roles`). */
 export function rolesOf(claims: Readonly<Record<string, unknown>>, claim: string): string[] {
-  const value = Object.hasOwn(claims, claim) ? claims[claim] : valueAt(claims, claim.split("."));
+  const value = Object.hasOwn(claims, claim) ? claims[claim] : ownValueAt(claims, claim.split("."));
   if (typeof value === "string") return value.split(" ").filter((role) => role !== "");
   return Array.isArray(value) ? value.filter((role): role is string => typeof role === "string") : [];
 }
 
-function valueAt(value: unknown, path: readonly string[]): unknown {
+/** Unlike `valueAt` of the schema, this ignores inherited properties, which must never grant a role. */
+function ownValueAt(value: unknown, path: readonly string[]): unknown {
   return path.reduce<unknown>(
     (inner, key) =>
       typeof inner === "object" && inner !== null && Object.hasOwn(inner, key)
