@@ -38,14 +38,14 @@ ARG VERSION=0.0.0
 ARG SOURCE_DATE_EPOCH=0
 COPY runtime /build/runtime
 COPY node.json /build/node.json
-# A new volume takes over owner and mode from the directory where it is mounted: these are the data directories of the
-# four systems, the general one, and the one of backups beside it. They are open like /tmp, because the container may run as another account (the
-# owner of a mounted config file); nobody else is in there. A data directory elsewhere needs a volume that belongs to
-# the node's account already.
+COPY data-directories /build/data-directories
+# A new volume inherits owner and mode from its mount point, so the image has the node's data and backup directories, and
+# those that workloads declare (toolchain/release/image-parts.ts). They are world-writable like /tmp, because the container
+# may run as a different user (the owner of a mounted config file). A volume elsewhere must already belong to the node's user.
 RUN layer=/build/layers/application \
  && sh /build/scripts/install-runtime.sh /build/runtime $layer \
- && for data in quorumkit quorumkit/models quorumkit-backups coordinator ollama-distributed/data grape-vector-db maif; do \
-      install --directory --owner=10001 --group=10001 --mode=1777 "$layer/var/lib/$data"; \
+ && for data in /var/lib/quorumkit /var/lib/quorumkit-backups $(cat /build/data-directories); do \
+      install --directory --owner=10001 --group=10001 --mode=1777 "$layer$data"; \
     done \
  && /build/bin/node /build/scripts/sbom/write.ts --image "$IMAGE" --version "$VERSION" --known /build/node.json \
       --system /build/layers/debian --into $layer \

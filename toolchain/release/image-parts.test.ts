@@ -1,10 +1,15 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { folderFor } from "../../test/support/temporary.ts";
 import { makeParts } from "./image-parts.ts";
 
 test("the parts of the images can be made, and name the packages that are in the program and no others", async (t) => {
-  const names = (await makeParts(folderFor(t))).bundle.components.map(({ name }) => name);
+  const folder = folderFor(t);
+  const names = (await makeParts(folder)).bundle.components.map(({ name }) => name);
   for (const name of ["@quorumkit/schema", "fastify", "libp2p"]) assert.ok(names.includes(name), name);
   for (const name of ["@fastify/ajv-compiler", "ajv", "esbuild"]) assert.ok(!names.includes(name), name);
+  const directories = readFileSync(join(folder, "data-directories"), "utf8").split("\n");
+  for (const path of ["/var/lib/coordinator", "/var/lib/quorumkit/models"]) assert.ok(directories.includes(path), path);
 });

@@ -1,6 +1,7 @@
 /** What goes into the images and is known in the repository only. The package `quorumkit` takes it along. */
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { valueAt, volumePath, workloads } from "@quorumkit/schema";
 import { bundleRuntime } from "./bundle.ts";
 import type { Parts } from "../image/context.ts";
 import { describeBundle } from "../image/sbom/programs.ts";
@@ -42,6 +43,16 @@ function copyBuild(folder: string): void {
   for (const name of scripts) cpSync(join(root, "toolchain", "image", name), join(folder, "scripts", name));
   writeFileSync(join(folder, "scripts", "package.json"), '{ "type": "module" }\n');
   cpSync(join(root, "node-runtime", "Dockerfile"), join(folder, "Dockerfile"));
+  writeFileSync(join(folder, "data-directories"), `${listDataDirectories().join("\n")}\n`);
+}
+
+/** The default data directory of each system, and the mount points of the workloads' volumes. */
+function listDataDirectories(): string[] {
+  return workloads.flatMap(({ system, engine, volumes = [] }) => {
+    const dataDirectory = valueAt(system.preset, ["storage", "data_dir"]);
+    const mountPoints = [...volumes, ...(engine?.volumes ?? [])].map((volume) => volumePath(volume));
+    return typeof dataDirectory === "string" ? [dataDirectory, ...mountPoints] : mountPoints;
+  });
 }
 
 function describeParts(inputs: readonly string[]): Parts {
