@@ -88,6 +88,7 @@ export { isSystemName, type SystemName, systemNames, systemPresets, systems } fr
 export { commitSeconds, type MetricDefinition, requestSeconds } from "./metrics/definition.ts";
 export { engineMetrics } from "./metrics/engine.ts";
 export { exporterMetrics } from "./metrics/exporters.ts";
+export { localBackend, modelsVolume, ollama } from "./workloads/inference/engine.ts";
 export { genAiMetrics, inferenceMetrics } from "./workloads/inference/metrics.ts";
 export { loadBalancerMetrics } from "./metrics/load-balancer.ts";
 export { nodeMetrics } from "./metrics/node.ts";

@@ -2,7 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { types } from "@pulumi/kubernetes";
-import { engines, type EngineSpec, getWorkload, type Validation, type VolumeSpec } from "@quorumkit/schema";
+import {
+  engines,
+  type EngineSpec,
+  getWorkload,
+  type NodeConfig,
+  type Validation,
+  type VolumeSpec,
+} from "@quorumkit/schema";
 import { parse } from "yaml";
 import { captureRegistrations } from "../../test/engine/mocks.ts";
 
@@ -23,7 +30,7 @@ const echo: EngineSpec = {
   volumes: [volume("replies", "2Gi")],
   options: { settings: "echo.server", deployment: "echo_servers", url: "echo.url" },
   settings: (config) => {
-    const labels = "node" in config ? config.node.labels : {};
+    const labels = (config as Partial<NodeConfig>).node?.labels ?? {};
     return { managed: labels["managed"] === "true", port: Number(labels["port"] ?? 7100), startTimeout: "20s" };
   },
   deployment: () => ({

@@ -12,6 +12,7 @@ import type { RequestMeter } from "../metrics/request-meter.ts";
 import type { EventLoopMonitor } from "../common/event-loop.ts";
 import type { NodeState } from "./node-state.ts";
 import type { LateStore } from "../store/late-store.ts";
+import type { EngineSupervisor } from "../process/engine-supervisor.ts";
 import type { Workload } from "../workloads/workload.ts";
 import type { AuditLog } from "../http/audit-log.ts";
 import type { CertificateSet } from "../tls/certificates.ts";
@@ -40,7 +41,7 @@ interface NodeIdentity {
 
 /** The workload of the node, or the reason why there is none. */
 export type WorkloadSlot =
-  | { available: true; workload: Workload }
+  | { available: true; workload: Workload; engine: EngineSupervisor | undefined }
   | {
       available: false;
       name: string;

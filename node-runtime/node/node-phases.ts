@@ -194,11 +194,12 @@ function workloadPhase(node: NodeParts): StartPhase {
     stopLimitMilliseconds: 30_000,
     start: async () => {
       if (!slot.available) return;
-      const { workload } = slot;
+      const { workload, engine } = slot;
+      await engine?.start();
       await patiently(node, () => workload.start());
     },
     stop: async () => {
-      if (slot.available) await slot.workload.stop();
+      if (slot.available) await slot.workload.stop().finally(() => slot.engine?.stop());
     },
   };
 }

@@ -1,6 +1,7 @@
 /** Which workloads this release has, by the name that the system gives. */
 import { getWorkload, type NodeConfig } from "@quorumkit/schema";
 import type { WorkloadSlot } from "../api/deps.ts";
+import { EngineSupervisor } from "../process/engine-supervisor.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload.ts";
 
 type Factory = (context: WorkloadContext) => Workload;
@@ -12,10 +13,26 @@ const factories: Readonly<Record<string, () => Promise<Factory>>> = {
 };
 
 /** Loads the workload of the config's system. @returns what makes it */
-export async function loadWorkload(config: NodeConfig): Promise<(context: () => WorkloadContext) => WorkloadSlot> {
-  const { name, routes } = getWorkload(config.system);
+export async function loadWorkload(
+  config: NodeConfig,
+): Promise<(context: () => Omit<WorkloadContext, "engine">) => WorkloadSlot> {
+  const { name, routes, engine: declared } = getWorkload(config.system);
   const factory = await factories[name]?.();
-  if (factory !== undefined) return (context) => ({ available: true, workload: factory(context()) });
+  if (factory !== undefined) {
+    return (createContext) => {
+      const context = createContext();
+      const engine =
+        declared?.settings(config).managed === true
+          ? new EngineSupervisor({
+              engine: declared,
+              config: context.config,
+              log: context.log,
+              environment: process.env,
+            })
+          : undefined;
+      return { available: true, engine, workload: factory({ ...context, engine }) };
+    };
+  }
   const reason = `workload ${name} is not available in this release; the node serves everything else`;
   return () => ({ available: false, name, prefixes: routes?.plannedPrefixes ?? [], reason });
 }

@@ -1,42 +1,29 @@
-/** Supervises a workload's engine: a program that serves HTTP on a loopback port. */
+/** Runs a workload's declared engine as a child process that serves HTTP on a loopback port. */
 import { mkdir, readdir, readFile, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import {
+  type EngineSpec,
+  engineTitle,
+  engineUrl,
+  engineVariable,
+  type NodeConfig,
+  parseDuration,
+  volumePath,
+} from "@quorumkit/schema";
 import type { Logger } from "pino";
-import type { Environment } from "../common/programs.ts";
-import { type ChildProcess, type PauseLimits, type ProcessEnd, startProcess } from "./child-process.ts";
+import { type Environment, locateProgram } from "../common/programs.ts";
+import { type ChildProcess, longestLine, type PauseLimits, type ProcessEnd, startProcess } from "./child-process.ts";
 import { endProcess, identify, notedProcess, noteProcess, signalAndWait } from "./process-identity.ts";
 import { ProcessSupervisor } from "./supervisor.ts";
 
-/** How one process of the engine is started and probed. */
-export interface EngineCommand {
-  binary: string;
-  args: readonly string[];
-  env: Readonly<Record<string, string>>;
-  /** Directories to create before the start. */
-  directories: readonly string[];
-  port: number;
-  /** The engine is ready once a GET of this path succeeds. */
-  probePath: string;
-  startTimeoutMilliseconds: number;
-}
-
-export interface EngineOptions {
-  /** The subject of log messages, such as "the model server". */
-  name: string;
-  /** The config section with the options `port` and `start_timeout`, for error messages. */
-  section: string;
-  /** The engine's HOME and working directory. It also contains the PID file. */
-  home: string;
-  /** Called before every start, so that a restart applies config changes. Rejects if the binary is missing. */
-  command: () => Promise<EngineCommand>;
+interface EngineOptions {
+  engine: EngineSpec;
+  /** Read before every start, so that a restart applies config changes. */
+  config: () => NodeConfig;
   /** The node's environment. */
   environment: Environment;
   log: Logger;
-  /** Logs a line of the engine's output. @returns the line if it may explain an exit */
-  logLine: (line: string) => string | undefined;
-  /** The argument that identifies worker processes of the binary. They outlive the engine unless they are killed. */
-  workerArgument?: string;
   /** Default: 500 ms to 30 s. */
   backoff?: PauseLimits;
   /** The time between SIGTERM and SIGKILL. Default: 10,000. */
@@ -50,61 +37,75 @@ const inheritedVariables = ["PATH", "LD_LIBRARY_PATH", "TZ"];
 
 export class EngineSupervisor extends ProcessSupervisor {
   readonly #options: EngineOptions;
+  /** The subject of log messages, such as "the model server". */
+  readonly #name: string;
+  /** The engine's home and working directory. */
+  readonly #home: string;
   readonly #pidFile: string;
-  /** The command of the current process. */
-  #command!: EngineCommand;
+  /** The executable and the settings of the current process. */
+  #current!: { binary: string; port: number; startTimeout: string };
 
   constructor(options: EngineOptions) {
-    const { name, log, backoff = { first: 500, most: 30_000 }, stopMilliseconds = defaultStopMilliseconds } = options;
+    const { engine, log, backoff = { first: 500, most: 30_000 }, stopMilliseconds = defaultStopMilliseconds } = options;
+    const name = `the ${engineTitle(engine)}`;
     super({ name, log, backoff, stopLimitMilliseconds: stopMilliseconds, restartLimitMilliseconds: stopMilliseconds });
     this.#options = options;
-    this.#pidFile = join(options.home, "server.pid");
+    this.#name = name;
+    this.#home = join(options.config().storage.dataDir, engine.kind);
+    this.#pidFile = join(this.#home, "server.pid");
   }
 
   /** Does not wait until the engine is ready. Idempotent. @throws if the binary is missing */
   async start(): Promise<void> {
-    await this.#options.command();
+    const { engine, config, environment } = this.#options;
+    await locateEngine(engine, engine.settings(config()).binary, environment);
     this.supervise();
   }
 
   protected async spawn(): Promise<ChildProcess> {
-    const { home, command, environment, logLine } = this.#options;
+    const { engine, environment, log } = this.#options;
+    const home = this.#home;
     await mkdir(home, { recursive: true, mode: 0o700 });
     await this.#stopOrphans();
-    const next = await command();
+    const config = this.#options.config();
+    const { binary: configured, port, startTimeout } = engine.settings(config);
     // Workers are started with the resolved path, and are recognized by it.
-    const binary = await realpath(next.binary);
-    this.#command = { ...next, binary };
-    for (const directory of next.directories) await mkdir(directory, { recursive: true, mode: 0o750 });
+    const binary = await realpath(await locateEngine(engine, configured, environment));
+    this.#current = { binary, port, startTimeout };
+    const dataDirectory = config.storage.dataDir;
+    for (const volume of engine.volumes)
+      await mkdir(volumePath(volume, dataDirectory), { recursive: true, mode: 0o750 });
+    const { args, env } = engine.command(config, { host: "127.0.0.1", port, home, dataDirectory });
     const inherited = Object.entries(environment).filter(([name]) => inheritedVariables.includes(name));
-    return startProcess([binary, ...next.args], {
+    return startProcess([binary, ...args], {
       cwd: home,
       // A separate process group makes the workers findable.
       detached: true,
-      env: { ...Object.fromEntries(inherited), ...next.env, HOME: home },
-      take: logLine,
+      env: { ...Object.fromEntries(inherited), ...env },
+      take: (line) => logEngineLine(engine, line, log),
       // Workers would keep the output pipes open.
       afterExit: (pid) => this.#killWorkers(pid, binary),
     });
   }
 
   protected async probe({ pid }: ChildProcess, exited: AbortSignal): Promise<void> {
-    const { name, section } = this.#options;
-    const { binary, port, probePath, startTimeoutMilliseconds: timeout } = this.#command;
+    const { probe, options } = this.#options.engine;
+    const { binary, port, startTimeout } = this.#current;
+    const timeout = parseDuration(startTimeout);
     const deadline = performance.now() + timeout;
     this.setState({ phase: "starting", serving: false, pid });
     await noteProcess(this.#pidFile, pid, binary).catch((error: unknown) => {
-      this.log.warn({ reason: (error as Error).message }, `the process of ${name} can't be noted`);
+      this.log.warn({ reason: (error as Error).message }, `the process of ${this.#name} can't be noted`);
     });
     for (let ready = false; !ready;) {
-      ready = await responds(`http://127.0.0.1:${port}${probePath}`, exited);
+      ready = await responds(`${engineUrl(port)}${probe.path}`, exited);
       if (!ready && performance.now() > deadline) {
-        throw new Error(`it did not answer within ${timeout} ms (${section}.start_timeout)`);
+        throw new Error(`it did not answer within ${timeout} ms (${options.settings}.start_timeout)`);
       }
       // Also after a success: the response may be from another server on the port, and this process about to exit.
       await delay(probeIntervalMilliseconds, undefined, { signal: exited });
     }
-    this.log.info({ pid, port }, `${name} answers`);
+    this.log.info({ pid, port }, `${this.#name} answers`);
     this.setState({ phase: "running", serving: true, pid });
   }
 
@@ -113,8 +114,10 @@ export class EngineSupervisor extends ProcessSupervisor {
     const status = signal === null ? `code ${code ?? "?"}` : `signal ${signal}`;
     const message = [`it ended with ${status}`, ...lastLines.slice(-1)].join(": ");
     if (!/address already in use/.test(message)) return new Error(message);
-    const { port } = this.#command;
-    return new Error(`port ${port} is in use; stop what listens there, or set ${this.#options.section}.port`);
+    const { port } = this.#current;
+    return new Error(
+      `port ${port} is in use; stop what listens there, or set ${this.#options.engine.options.settings}.port`,
+    );
   }
 
   protected toFailure(error: Error): Error {
@@ -122,19 +125,19 @@ export class EngineSupervisor extends ProcessSupervisor {
   }
 
   protected logFailure({ message }: Error, retry: object): void {
-    this.log.error({ reason: message, ...retry }, `${this.#options.name} does not run: ${message}`);
+    this.log.error({ reason: message, ...retry }, `${this.#name} does not run: ${message}`);
   }
 
   /** An engine or its workers may have outlived a killed node. They would still use the port and the memory. */
   async #stopOrphans(): Promise<void> {
-    const { name, stopMilliseconds = defaultStopMilliseconds } = this.#options;
+    const { stopMilliseconds = defaultStopMilliseconds } = this.#options;
     const noted = await notedProcess(this.#pidFile);
     if (noted?.binary === undefined) return;
     const { pid, binary, running } = noted;
     if (running !== undefined) {
-      this.log.warn({ pid }, `${name} of an earlier run of this node is still there and is stopped`);
+      this.log.warn({ pid }, `${this.#name} of an earlier run of this node is still there and is stopped`);
       if (!(await endProcess(running, stopMilliseconds))) {
-        throw new Error(`${name} of an earlier run (process ${pid}) does not end. Stop it`);
+        throw new Error(`${this.#name} of an earlier run (process ${pid}) does not end. Stop it`);
       }
     }
     await this.#killWorkers(pid, binary);
@@ -142,7 +145,7 @@ export class EngineSupervisor extends ProcessSupervisor {
   }
 
   async #killWorkers(group: number, binary: string): Promise<void> {
-    const { workerArgument } = this.#options;
+    const { workerArgument } = this.#options.engine;
     if (workerArgument === undefined) return;
     for (const pid of await listProcessGroup(group)) {
       const worker = await identify(pid);
@@ -150,6 +153,30 @@ export class EngineSupervisor extends ProcessSupervisor {
       await signalAndWait(worker, "SIGKILL", 5_000);
     }
   }
+}
+
+/** Finds the executable: the configured one, else the one in the engine's variable, else the one on the PATH. */
+export function locateEngine(
+  engine: EngineSpec,
+  configured: string | undefined,
+  environment: Environment,
+): Promise<string> {
+  const { settings, url } = engine.options;
+  const variable = engineVariable(engine);
+  const fix =
+    `${engine.installHint}, and name it in ${settings}.binary or ${variable} or put it on the PATH; ` +
+    `or set ${settings}.managed: false and name the ${engineTitle(engine)}s that are there in ${url}`;
+  const refuse = (problem: string): Error => new Error(`${problem}. ${fix}`);
+  return locateProgram(engine.binary, { configured, option: `${settings}.binary`, variable, environment, refuse });
+}
+
+/** Logs a line of the engine's output. @returns the line if it may explain an exit */
+export function logEngineLine(engine: EngineSpec, line: string, log: Logger): string | undefined {
+  const text = line.slice(0, longestLine);
+  const record = engine.parseLog?.(text);
+  const level = record?.level ?? "debug";
+  log[level]({ [engine.kind.replaceAll("-", "_")]: text }, `${engineTitle(engine)}: ${record?.message ?? text}`);
+  return record?.level === "debug" ? undefined : text;
 }
 
 /** Lists a process group without its leader. The list is empty on systems without /proc. */

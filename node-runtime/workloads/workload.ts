@@ -34,6 +34,8 @@ export interface WorkloadContext {
   peers: PeerWays | undefined;
   /** Blocks of other nodes. */
   p2p: () => Pick<P2pView, "fetchBlock">;
+  /** Supervises the declared engine, which the node starts before the workload. Undefined if the node does not run it. */
+  engine: Pick<ProcessSupervisor, "state" | "subscribe" | "restart"> | undefined;
   /** What API keys may use up in a day. */
   quotas: Quotas;
   /** Milliseconds since the epoch, as the cluster has it. */

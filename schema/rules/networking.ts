@@ -3,9 +3,9 @@ import { tlsPortOf } from "../concerns/api.ts";
 import { defaultEnginePorts, engineOf } from "../concerns/consensus.ts";
 import { listenPort } from "../concerns/p2p.ts";
 import { parseDuration } from "../kit/duration.ts";
-import { wirePath } from "../kit/naming.ts";
+import { camelCase, wirePath } from "../kit/naming.ts";
 import type { SharedConfig } from "../sections.ts";
-import { workloads } from "../workloads/index.ts";
+import { type Engine, engines } from "../workloads/index.ts";
 import type { Rule, Violation } from "./rule.ts";
 
 interface Scope extends SharedConfig {
@@ -19,7 +19,7 @@ interface PortUse {
   port: number;
 }
 
-const workloadPorts = workloads.flatMap(({ ports = {} }) => Object.entries(ports));
+const enginePortOption = ({ options }: Engine): string => `${camelCase(options.settings)}.port`;
 
 /** Every port that a node listens on. p2p counts unless it is off, since more nodes turn it on by themselves. */
 function listPorts(scope: Scope): PortUse[] {
@@ -38,9 +38,9 @@ function listPorts(scope: Scope): PortUse[] {
     ports.push({ path: "consensus.clientPort", port: consensus.clientPort ?? defaultEnginePorts.client });
     ports.push({ path: "consensus.peerPort", port: consensus.peerPort ?? defaultEnginePorts.peer });
   }
-  for (const [path, select] of workloadPorts) {
-    const port = select(scope);
-    if (port !== undefined) ports.push({ path, port });
+  for (const sidecar of engines) {
+    const { managed, port } = sidecar.settings(scope);
+    if (managed) ports.push({ path: enginePortOption(sidecar), port });
   }
   return ports;
 }
@@ -66,7 +66,7 @@ export const networkingRules: readonly Rule<Scope>[] = [
       "consensus",
       "monitoring.enabled",
       "monitoring.metricsPort",
-      ...workloadPorts.map(([path]) => path),
+      ...engines.map(enginePortOption),
       "members",
       "gateways",
     ],

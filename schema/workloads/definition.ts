@@ -66,8 +66,6 @@ export interface WorkloadDefinition extends WorkloadShape {
   rules?: readonly Rule<SharedConfig>[];
   /** Validation rules for cluster specs only. */
   clusterRules?: readonly Rule<ClusterSpec>[];
-  /** The ports that it adds to a node, by option path; undefined if unused. They must differ from the node's other ports. */
-  ports?: Readonly<Record<string, (config: SharedConfig) => number | undefined>>;
   /** Paths of the options that list regions, which must exist in `regions.list`. */
   regionOptions?: readonly string[];
   /** The value that a node uses if an option without a default is unset, by option path. Setting that value is no change. */

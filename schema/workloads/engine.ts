@@ -2,6 +2,7 @@
 import type { ClusterSpec } from "../cluster-spec.ts";
 import { type Problem, show } from "../kit/problems.ts";
 import type { NodeConfig } from "../node-config.ts";
+import type { SharedConfig } from "../sections.ts";
 
 /** The directory `<data directory>/<name>` of each member. Container targets mount a separate volume there. */
 export interface VolumeSpec {
@@ -89,7 +90,7 @@ export interface EngineSpec<Kind extends string = string> {
   volumes: readonly VolumeSpec[];
   /** The paths, as in files, of {@link settings}, of {@link deployment}, and of the option that gets the engine's URL. */
   options: { settings: string; deployment: string; url: string };
-  settings: (config: ClusterSpec | NodeConfig) => EngineSettings;
+  settings: (config: SharedConfig) => EngineSettings;
   deployment: (spec: ClusterSpec) => EngineDeployment;
   /** The arguments of its executable or image, and its environment. On Kubernetes all members get those of the first. */
   command: (config: NodeConfig, context: EngineContext) => { args: string[]; env: Record<string, string> };
@@ -97,6 +98,8 @@ export interface EngineSpec<Kind extends string = string> {
   configure: (config: NodeConfig, location: EngineLocation, spec: ClusterSpec) => NodeConfig;
   /** Its own checks of a spec whose target deploys it. */
   validate?: (spec: ClusterSpec) => Problem[];
+  /** The argument that identifies worker processes of the executable. The node kills them when the engine exits. */
+  workerArgument?: string;
   /** Default: every line is a debug record. */
   parseLog?: (line: string) => EngineLogRecord;
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clusterSpecSchema } from "../cluster-spec.ts";
+import { camelCase } from "../kit/naming.ts";
 import { schemaAt, unwrap } from "../kit/walk.ts";
 import { workloads } from "./index.ts";
 
@@ -15,13 +16,22 @@ test("names, systems, metric prefixes and jobs are unique", () => {
 });
 
 test("the cluster spec has each workload's sections and the options that it refers to", () => {
-  for (const { name, options, clusterOptions, ports, implicitValues, regionOptions = [] } of workloads) {
+  for (const { name, options, clusterOptions, implicitValues, regionOptions = [] } of workloads) {
     for (const [section, schema] of Object.entries({ [name]: options, ...clusterOptions })) {
       const found = schemaAt(clusterSpecSchema, [section]);
       assert.ok(found !== undefined && unwrap(found) === schema, section);
     }
-    for (const path of [...Object.keys({ ...ports, ...implicitValues }), ...regionOptions]) {
+    for (const path of [...Object.keys({ ...implicitValues }), ...regionOptions]) {
       assert.ok(schemaAt(clusterSpecSchema, path.split(".")), path);
     }
+  }
+});
+
+test("the options that engines and volumes name in messages exist", () => {
+  for (const { engine, volumes = [] } of workloads) {
+    const paths = [engine ?? [], volumes, engine?.volumes ?? []]
+      .flat()
+      .flatMap(({ options }) => Object.values(options));
+    for (const path of paths) assert.ok(schemaAt(clusterSpecSchema, path.split(".").map(camelCase)), path);
   }
 });

@@ -7,10 +7,10 @@ import { join } from "node:path";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { test, type TestContext } from "node:test";
+import { ollama } from "@quorumkit/schema";
 import { identify } from "../../node-runtime/process/process-identity.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
-import { createModelServer } from "../../node-runtime/workloads/inference/model-server/model-server.ts";
-import { inferenceSettings } from "../../node-runtime/workloads/inference/settings.ts";
+import { EngineSupervisor } from "../../node-runtime/process/engine-supervisor.ts";
 import { provideTinyModel } from "../support/ollama/tiny-model.ts";
 import { freePorts } from "../support/ports.ts";
 import { provideOllama } from "../support/toolchain.ts";
@@ -142,14 +142,14 @@ async function managed(t: TestContext) {
     model_server: { managed: true, port, binary: await provideOllama() },
   };
   const config = testConfig(directory, { system: "ollamamax", inference });
-  return { directory, port, url: `http://127.0.0.1:${port}`, settings: inferenceSettings(config) };
+  return { directory, port, url: `http://127.0.0.1:${port}`, config };
 }
 
 test("a managed Ollama that is killed comes back by itself, with its models", async (t) => {
-  const { directory, url, settings } = await managed(t);
-  const server = createModelServer({
-    settings: () => settings,
-    dataDirectory: directory,
+  const { url, config } = await managed(t);
+  const server = new EngineSupervisor({
+    engine: ollama,
+    config: () => config,
     environment: process.env,
     log: recordingLog().log,
   });
@@ -175,9 +175,9 @@ test("a managed Ollama that is killed comes back by itself, with its models", as
 });
 
 test("a managed Ollama that outlived its node is ended by the next one", async (t) => {
-  const { directory, url, port, settings } = await managed(t);
+  const { directory, url, port, config } = await managed(t);
   const file = join(import.meta.dirname, "..", "support", "ollama", "run-model-server.ts");
-  const node = spawn(process.execPath, [file, directory, String(port), settings.modelServer.binary ?? ""], {
+  const node = spawn(process.execPath, [file, directory, String(port), config.inference.modelServer.binary ?? ""], {
     stdio: ["ignore", "pipe", "inherit"],
   });
   const [line] = (await once(createInterface({ input: node.stdout }), "line")) as [string];
@@ -188,9 +188,7 @@ test("a managed Ollama that outlived its node is ended by the next one", async (
   await once(node, "exit");
   assert.notEqual(await identify(pid), undefined);
   const { log, records } = recordingLog();
-  const server = createModelServer({
-    ...{ settings: () => settings, dataDirectory: directory, environment: process.env, log },
-  });
+  const server = new EngineSupervisor({ engine: ollama, config: () => config, environment: process.env, log });
   t.after(() => server.stop());
   await server.start();
   await until("it runs", limit, () => Promise.resolve(server.state.phase === "running" ? true : undefined));

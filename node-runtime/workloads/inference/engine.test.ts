@@ -1,14 +1,16 @@
 /** The supervision of a model server, with a program that behaves as Ollama does. */
 import assert from "node:assert/strict";
-import { mkdir, writeFile } from "node:fs/promises";
+import { chmod, mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import process from "node:process";
-import { freePorts } from "../../../../test/support/ports.ts";
-import { identify } from "../../../process/process-identity.ts";
-import { recordingLog, temporaryDirectory, testConfig } from "../../../node/testing/in-process-node.ts";
-import { inferenceSettings } from "../settings.ts";
-import type { ProcessState } from "../../../process/supervisor.ts";
-import { createModelServer } from "./model-server.ts";
+import { ollama } from "@quorumkit/schema";
+import { freePorts } from "../../../test/support/ports.ts";
+import { identify } from "../../process/process-identity.ts";
+import { recordingLog, temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
+import type { ProcessState } from "../../process/supervisor.ts";
+import { ProcessOutput } from "../../process/child-process.ts";
+import { EngineSupervisor, locateEngine, logEngineLine } from "../../process/engine-supervisor.ts";
 import { writeFakeOllama } from "./testing/fake-ollama.ts";
 
 interface Options {
@@ -32,9 +34,9 @@ async function prepare(t: TestContext, { variables = {}, startTimeout = "5m", ..
   const states: ProcessState[] = [];
   const listeners = new Set<() => void>();
   const { log, records } = recordingLog();
-  const modelServer = createModelServer({
-    settings: () => inferenceSettings(config),
-    dataDirectory: directory,
+  const modelServer = new EngineSupervisor({
+    engine: ollama,
+    config: () => config,
     environment: { PATH: process.env["PATH"], TZ: "UTC", SECRET: "secret", ...rest.environment },
     log,
     backoff: rest.backoff ?? { first: 10, most: 50 },
@@ -183,4 +185,60 @@ test("what outlived a killed node is ended before another one starts", async (t)
   await second.become("running");
   // One that has ended and that nobody has asked about yet has no command line any more.
   for (const ended of [pid, model]) assert.deepEqual((await identify(ended))?.command ?? [], []);
+});
+
+test("the config goes before QUORUMKIT_OLLAMA, and that before the PATH", async (t) => {
+  const directory = await temporaryDirectory(t);
+  const programs = await Promise.all(
+    ["a", "b", "c"].map(async (name) => {
+      await mkdir(join(directory, name));
+      const program = join(directory, name, "ollama");
+      await writeFile(program, "");
+      await chmod(program, 0o755);
+      return program;
+    }),
+  );
+  const [configured = "", named = "", onPath = ""] = programs;
+  const environment = { QUORUMKIT_OLLAMA: named, PATH: `${directory}:${join(directory, "c")}` };
+  assert.equal(await locateEngine(ollama, configured, environment), configured);
+  assert.equal(await locateEngine(ollama, undefined, environment), named);
+  assert.equal(await locateEngine(ollama, undefined, { ...environment, QUORUMKIT_OLLAMA: "" }), onPath);
+});
+
+test("where there is none, all ways to name one are named", async () => {
+  const fix =
+    /inference\.model_server\.binary or QUORUMKIT_OLLAMA or put it on the PATH; or set inference\.model_server\.managed: false/;
+  await assert.rejects(locateEngine(ollama, undefined, { PATH: "/nowhere" }), fix);
+  await assert.rejects(locateEngine(ollama, undefined, {}), /there is no ollama on the PATH/);
+  await assert.rejects(
+    locateEngine(ollama, undefined, { QUORUMKIT_OLLAMA: "/nowhere/ollama" }),
+    /^Error: QUORUMKIT_OLLAMA: /,
+  );
+});
+
+test("lines of all forms come into the node's log, whole, and the important ones are kept", () => {
+  const { log, records } = recordingLog();
+  const output = new ProcessOutput((line) => logEngineLine(ollama, line, log));
+  output.write(
+    'time=2026-01-01T00:00:00Z level=INFO source=routes.go:1 msg="Listening on 127.0.0.1:1"\ntime=x level=WA',
+  );
+  output.write(
+    'RN source=gpu.go:2 msg="no \\"nvidia\\" found" id=0\n\n[GIN] 2026/01/01 | 200 | 1ms | GET "/api/tags"\n',
+  );
+  output.write("llama_model_loader: loaded meta data\nError: listen tcp: bind: address already in use");
+  output.end();
+  assert.deepEqual(
+    records.map(({ level, msg }) => [level, msg]),
+    [
+      [20, "model server: Listening on 127.0.0.1:1"],
+      [40, 'model server: no \\"nvidia\\" found'],
+      [20, 'model server: [GIN] 2026/01/01 | 200 | 1ms | GET "/api/tags"'],
+      [20, "model server: llama_model_loader: loaded meta data"],
+      [50, "model server: Error: listen tcp: bind: address already in use"],
+    ],
+  );
+  assert.deepEqual(output.lastLines, [
+    'time=x level=WARN source=gpu.go:2 msg="no \\"nvidia\\" found" id=0',
+    "Error: listen tcp: bind: address already in use",
+  ]);
 });

@@ -1,5 +1,5 @@
 /** The `inference` workload of system ollamamax: requests for models, served wherever one is best placed. */
-import { p2pRuns, parseSize } from "@quorumkit/schema";
+import { localBackend, p2pRuns, parseSize } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
@@ -8,17 +8,16 @@ import { jsonFetcher } from "./fleet/ask.ts";
 import { ClusterFleet } from "./fleet/fleet.ts";
 import { checkInference, describeInference, type HealthParts } from "./health.ts";
 import { InferenceMetrics, registerServerMetrics } from "./metrics.ts";
-import { createModelServer } from "./model-server/model-server.ts";
 import { createModelKeeping } from "./models/index.ts";
 import { knock } from "./proxy/attempt.ts";
 import { BackendClient } from "./proxy/backend-client.ts";
 import { Figures, followRequests } from "./figures.ts";
 import { inferenceRoutes } from "./routes.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
-import { inferenceSettings, managedName, nodeUrlOf } from "./settings.ts";
+import { inferenceSettings, nodeUrlOf } from "./settings.ts";
 
 export function createInferenceWorkload(context: WorkloadContext): Workload {
-  const { nodeId, config, store, metrics, log, peers, quotas, now, p2p } = context;
+  const { nodeId, config, store, metrics, log, peers, quotas, now, p2p, engine: modelServer } = context;
   const dataDirectory = config().storage.dataDir;
   const settings = liveSettings(config, inferenceSettings);
   const client = new BackendClient(peers);
@@ -40,12 +39,9 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
     p2pEnabled: () => peers !== undefined && p2pRuns(config()),
   });
   const restarted = registerServerMetrics(metrics);
-  const modelServer = settings().modelServer.managed
-    ? createModelServer({ settings, dataDirectory, log, environment: process.env })
-    : undefined;
   modelServer?.subscribe(({ phase }, previous) => {
     if (phase === "starting" && previous.phase === "backing-off") restarted();
-    if (phase === "running") void fleet.refresh("local");
+    if (phase === "running") void fleet.refresh(localBackend);
   });
   let unsubscribe: (() => void) | undefined;
   const health: HealthParts = {
@@ -57,7 +53,6 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   return {
     name: "inference",
     start: async () => {
-      await modelServer?.start();
       await fleet.start();
       keeping.start();
       unsubscribe = context.onConfig(() => {
@@ -70,7 +65,6 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
       await keeping.stop();
       await fleet.stop();
       await client.close();
-      await modelServer?.stop();
     },
     routes: (app: FastifyInstance) => {
       inferenceRoutes(app, { fleet, scheduler, figures, wantedCopies: (model) => keeping.wanted().get(model) ?? 0 });
@@ -88,7 +82,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
       {
         name: "model_server",
         supervisor: modelServer,
-        isUnresponsive: () => fleet.find(`${nodeId}/${managedName}`)?.healthy === false,
+        isUnresponsive: () => fleet.find(`${nodeId}/${localBackend}`)?.healthy === false,
       },
     ],
     health: () => Promise.resolve(checkInference(health)),

@@ -1,6 +1,13 @@
 /** The workload's options in the units that it works with: spans in milliseconds, sizes in bytes. */
-import { join } from "node:path";
-import { type NodeConfig, parseDuration, parseSize, tlsPortOf } from "@quorumkit/schema";
+import {
+  localBackend,
+  modelsVolume,
+  type NodeConfig,
+  parseDuration,
+  parseSize,
+  tlsPortOf,
+  volumePath,
+} from "@quorumkit/schema";
 import { urlOf } from "../../etcd/plan.ts";
 import { modelKey } from "./model-name.ts";
 
@@ -36,14 +43,6 @@ interface RetrySettings {
 /** Options of `inference`, and of `fault_tolerance` as far as the workload follows them. */
 export interface InferenceSettings {
   readonly backends: readonly BackendSettings[];
-  readonly modelServer: {
-    readonly managed: boolean;
-    /** Null: QUORUMKIT_OLLAMA, else ollama on PATH. */
-    readonly binary: string | null;
-    readonly port: number;
-    readonly startTimeout: number;
-    readonly environment: Readonly<Record<string, string>>;
-  };
   readonly scheduling: SchedulingPolicy;
   readonly affinity: { readonly prefix: boolean; readonly prefixLifetime: number; readonly slack: number };
   readonly latency: { readonly enabled: boolean; readonly halfLife: number };
@@ -75,14 +74,6 @@ export interface InferenceSettings {
   };
 }
 
-/** The name of the backend that the node runs itself. */
-export const managedName = "local";
-
-/** Where a managed model server has its models: OLLAMA_MODELS. */
-export function managedModelsDirectory(dataDirectory: string): string {
-  return join(dataDirectory, "models");
-}
-
 export function inferenceSettings({
   inference,
   faultTolerance,
@@ -92,19 +83,12 @@ export function inferenceSettings({
   const { redundancy } = faultTolerance;
   return {
     backends: inference.backends.map(({ modelsDirectory, ...backend }) => {
-      const managed = modelServer.managed && backend.name === managedName;
+      const managed = modelServer.managed && backend.name === localBackend;
       return {
         ...backend,
-        modelsDirectory: modelsDirectory ?? (managed ? managedModelsDirectory(storage.dataDir) : null),
+        modelsDirectory: modelsDirectory ?? (managed ? volumePath(modelsVolume, storage.dataDir) : null),
       };
     }),
-    modelServer: {
-      managed: modelServer.managed,
-      binary: modelServer.binary ?? null,
-      port: modelServer.port,
-      startTimeout: parseDuration(modelServer.startTimeout),
-      environment: modelServer.environment,
-    },
     scheduling: inference.scheduling,
     affinity: {
       prefix: affinity.prefix,

@@ -34,7 +34,7 @@ export interface TasksWorkload extends Workload {
 }
 
 export function createTasksWorkload(
-  context: Omit<WorkloadContext, "onConfig" | "peers" | "p2p" | "quotas">,
+  context: Omit<WorkloadContext, "onConfig" | "peers" | "p2p" | "quotas" | "engine">,
 ): TasksWorkload {
   const { nodeId, store, now, term, outOfStep, log } = context;
   const settings = liveSettings(context.config, taskSettings);

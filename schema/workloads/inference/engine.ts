@@ -60,6 +60,7 @@ export const ollama: EngineSpec<"model-server"> = {
     };
   },
   validate,
+  workerArgument: "runner",
   parseLog,
 };
 

@@ -25,10 +25,6 @@ export const inferenceWorkload: TypedWorkload<typeof shape> = {
   routes,
   rules,
   clusterRules,
-  ports: {
-    "inference.modelServer.port": ({ inference: { modelServer } }) =>
-      modelServer.managed ? modelServer.port : undefined,
-  },
   clusterDefaults: (spec) => ({ modelServers: requestsWithin(spec.modelServers) }),
   standardMetrics: genAiMetrics,
 };

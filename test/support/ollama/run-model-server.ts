@@ -1,15 +1,14 @@
 /** A process that runs a managed model server and nothing else, to be killed: `DATA_DIRECTORY PORT BINARY`. Writes the pid. */
 import process from "node:process";
-import { recordingLog } from "../../../node-runtime/node/testing/in-process-node.ts";
-import { createModelServer } from "../../../node-runtime/workloads/inference/model-server/model-server.ts";
+import { ollama } from "@quorumkit/schema";
+import { recordingLog, testConfig } from "../../../node-runtime/node/testing/in-process-node.ts";
+import { EngineSupervisor } from "../../../node-runtime/process/engine-supervisor.ts";
 
 const [dataDirectory = "", port = "", binary = ""] = process.argv.slice(2);
-const server = createModelServer({
-  settings: () => ({
-    modelServer: { managed: true, binary, port: Number(port), startTimeout: 60_000, environment: {} },
-    keepAlive: 300_000,
-  }),
-  dataDirectory,
+const inference = { backends: [], model_server: { managed: true, binary, port: Number(port) } };
+const server = new EngineSupervisor({
+  engine: ollama,
+  config: () => testConfig(dataDirectory, { system: "ollamamax", inference }),
   environment: process.env,
   log: recordingLog().log,
 });
