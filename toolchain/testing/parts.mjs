@@ -56,7 +56,7 @@ export const parts = {
     needs: ["etcd"],
   },
   "load-balancer": {
-    folders: ["node-runtime/balancer", "components/services/load-balancer"],
+    folders: ["node-runtime/balancer", "components/services/load-balancer", "schema/workloads"],
     needs: ["etcd"],
     debian: ["nginx", "apache2-utils"],
   },
@@ -90,7 +90,7 @@ export const parts = {
   },
   previews: { folders: ["cli/preview", "examples/pull-request"], needs: ["pulumi", "etcd", "actionlint"] },
   watching: {
-    folders: ["test/dashboards", "alerts", "dashboards", "schema/metrics"],
+    folders: ["test/dashboards", "alerts", "dashboards", "schema/metrics", "schema/workloads"],
     needs: ["etcd"],
     debian: [
       ...["prometheus", "prometheus-alertmanager", "prometheus-node-exporter", "prometheus-nginx-exporter"],
