@@ -89,6 +89,7 @@ export { commitSeconds, type MetricDefinition, requestSeconds } from "./metrics/
 export { engineMetrics } from "./metrics/engine.ts";
 export { exporterMetrics } from "./metrics/exporters.ts";
 export { localBackend, modelsVolume, ollama } from "./workloads/inference/engine.ts";
+export { hasModelServers } from "./workloads/inference/model-servers.ts";
 export { genAiMetrics, inferenceMetrics } from "./workloads/inference/metrics.ts";
 export { loadBalancerMetrics } from "./metrics/load-balancer.ts";
 export { nodeMetrics } from "./metrics/node.ts";

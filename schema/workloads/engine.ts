@@ -113,7 +113,10 @@ export function volumePath({ name }: Pick<VolumeSpec, "name">, dataDirectory = c
 }
 
 /** Whether the target deploys the engine as a sidecar of each member. */
-export function isDeployed({ deployment }: Pick<EngineSpec, "deployment">, spec: ClusterSpec): boolean {
+export function isDeployed<Spec extends { target: { kind: string } }>(
+  { deployment }: { deployment: (spec: Spec) => Pick<EngineDeployment, "placement"> },
+  spec: Spec,
+): boolean {
   const { placement } = deployment(spec);
   return placement === "auto" ? ["compose", "kubernetes"].includes(spec.target.kind) : placement === "beside";
 }

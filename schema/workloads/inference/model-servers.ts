@@ -4,6 +4,8 @@ import { imageName } from "../../kit/address.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { cpuQuantity, objectName } from "../../kit/text.ts";
+import { type EngineDeployment, isDeployed } from "../engine.ts";
+import type { SystemName } from "../index.ts";
 
 const kit = { source: "quorumkit" } as const;
 
@@ -114,3 +116,12 @@ export const modelServers = section(
     }),
   },
 );
+
+/** Whether the target deploys model servers. Public API for users' programs; shared code reads the engine declaration. */
+export function hasModelServers(spec: {
+  system: SystemName;
+  target: { kind: string };
+  modelServers: Pick<EngineDeployment, "placement">;
+}): boolean {
+  return spec.system === "ollamamax" && isDeployed({ deployment: () => spec.modelServers }, spec);
+}
