@@ -7,11 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { readClusterSpec, type ClusterSpec } from "@quorumkit/schema";
-import {
-  type BalancedNode,
-  balancerConfig,
-  type BalancerPlace,
-} from "../../components/services/load-balancer/load-balancer.ts";
+import { balancerConfig } from "../../components/services/load-balancer/load-balancer.ts";
+import type { BalancedNode, BalancerPlace } from "../../components/services/load-balancer/topology.ts";
 import { nginxConfig } from "../../components/services/load-balancer/nginx-config.ts";
 import { nodeCommand } from "../support/running-cluster.ts";
 import { freePorts } from "../support/ports.ts";

@@ -7,11 +7,8 @@ import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { parseDuration, readClusterSpec, systemNames, type ClusterSpec } from "@quorumkit/schema";
 import fc from "fast-check";
-import {
-  type BalancedNode,
-  balancerConfig,
-  type BalancerPlace,
-} from "../../components/services/load-balancer/load-balancer.ts";
+import { balancerConfig } from "../../components/services/load-balancer/load-balancer.ts";
+import type { BalancedNode, BalancerPlace } from "../../components/services/load-balancer/topology.ts";
 import { nginxConfig } from "../../components/services/load-balancer/nginx-config.ts";
 import { readBalancerConfig } from "../../node-runtime/balancer/config.ts";
 import { renderUpstreams } from "../../node-runtime/balancer/upstreams.ts";

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { readClusterSpec, systemNames, type ClusterSpec } from "@quorumkit/schema";
 import { parse } from "yaml";
 import { nginxConfig } from "./nginx-config.ts";
-import { type BalancedNode, planLoadBalancer, weightOf } from "./load-balancer.ts";
+import { planLoadBalancer, weightOf } from "./load-balancer.ts";
+import type { BalancedNode } from "./topology.ts";
 
 function specOf(loadBalancer: Record<string, unknown> = {}, more: Record<string, unknown> = {}): ClusterSpec {
   const wire = { name: "orders", system: "coordinator", members: 3, ...more, load_balancer: loadBalancer };

@@ -1,7 +1,7 @@
 /** What becomes of requests: a location for each route. */
 import { type ClusterSpec, getRouteClasses, getRouteTable, type RouteClass } from "@quorumkit/schema";
 import { cacheLines, limitLines } from "./limits.ts";
-import type { BalancedNode, BalancerPlace } from "./load-balancer.ts";
+import type { BalancedNode, BalancerPlace } from "./topology.ts";
 import { errorPages, problemLocations } from "./problems.ts";
 import {
   answerHeaders,

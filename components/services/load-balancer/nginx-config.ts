@@ -1,7 +1,7 @@
 /** nginx's configuration, as far as it doesn't change while the nodes come and go. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { cacheZone, credentialMaps, limitZones } from "./limits.ts";
-import { type BalancedNode, type BalancerPlace, placeOf } from "./load-balancer.ts";
+import { type BalancedNode, type BalancerPlace, placeOf } from "./topology.ts";
 import { pageMaps, pageServers, pageUsers } from "./pages.ts";
 import { errorPages, problemMaps } from "./problems.ts";
 import { proxyDefaults } from "./proxying.ts";

@@ -1,7 +1,7 @@
 /** How a request is given to a node. */
 import { parseDuration, type ClusterSpec } from "@quorumkit/schema";
 import { credentialVariables } from "./limits.ts";
-import type { BalancedNode, BalancerPlace } from "./load-balancer.ts";
+import type { BalancedNode, BalancerPlace } from "./topology.ts";
 import { milliseconds, quotePath } from "./text.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer" | "security">;

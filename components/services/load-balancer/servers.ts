@@ -1,7 +1,7 @@
 /** What listens: HTTP, HTTPS, and nginx's figures. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { regionHosts } from "../../plan/regions/hosts.ts";
-import type { BalancedNode, BalancerPlace } from "./load-balancer.ts";
+import type { BalancedNode, BalancerPlace } from "./topology.ts";
 import { healthLocation, locations } from "./locations.ts";
 import { problemLocations } from "./problems.ts";
 import { answerHeaders, passTo } from "./proxying.ts";

@@ -4,7 +4,7 @@
  * restore, or the node's start). Before that the old data is untouched; after it the new one is the data.
  */
 import { randomBytes } from "node:crypto";
-import { mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
+import { mkdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";

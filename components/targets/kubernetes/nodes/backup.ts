@@ -9,7 +9,7 @@ import { confinedPod, containerSecurity, makeObject, nodesOf, podLabels, pullSec
 import { accountName } from "./objects.ts";
 import { configArguments } from "./container.ts";
 import { afterFiles } from "./members.ts";
-import { mountsOf, volumesOf } from "./pod.ts";
+import { mountsOf, volumesOf } from "./volumes.ts";
 
 /**
  * A CronJob, where backups are on. The leader makes backups by itself, on the same schedule; the job asks for one then as

@@ -8,7 +8,7 @@ import { planVolumes } from "../../../plan/sidecar.ts";
 import { directories } from "../place.ts";
 import { containerSecurity, portName, quantityOf, secondsOf } from "../common.ts";
 import { admissionFile, configFile } from "./config.ts";
-import { backupsVolume, dataVolume, hasBackupsVolume, type Mounted, mountsOf } from "./pod.ts";
+import { backupsVolume, dataVolume, hasBackupsVolume, type Mounted, mountsOf } from "./volumes.ts";
 
 /** Name of the node's container. */
 export const containerName = "node";

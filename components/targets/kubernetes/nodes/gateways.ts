@@ -4,7 +4,8 @@ import { headlessName, objectName, selectorLabels } from "../../../plan/kubernet
 import { makeObject, nodesOf, quantityOf, secondsOf } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { afterFiles, nodeSet } from "./members.ts";
-import { dataVolume, podTemplate } from "./pod.ts";
+import { podTemplate } from "./pod.ts";
+import { dataVolume } from "./volumes.ts";
 
 /** The StatefulSet of the gateways, its disruption budget, and what scales it. Nothing where there can be none. */
 export function planGateways(layout: Layout): PlannedObject[] {

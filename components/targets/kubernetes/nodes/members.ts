@@ -6,7 +6,8 @@ import type { Endpoint } from "../../../plan/endpoints.ts";
 import { planVolumes } from "../../../plan/sidecar.ts";
 import { claimSpec, makeObject, nodesOf, portName } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { backupsVolume, dataVolume, hasBackupsVolume, nodeSelector, podTemplate } from "./pod.ts";
+import { nodeSelector, podTemplate } from "./pod.ts";
+import { backupsVolume, dataVolume, hasBackupsVolume } from "./volumes.ts";
 import { ownVoters } from "./voters.ts";
 
 /** Everything that pods of nodes need before they start. */

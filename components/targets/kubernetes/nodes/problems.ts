@@ -9,7 +9,7 @@ import { restoreDirectory } from "../../../plan/restore.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
 import { directories, kubernetesPlace, splitConfigs } from "../place.ts";
 import { hotText } from "./config.ts";
-import { hasBackupsVolume } from "./pod.ts";
+import { hasBackupsVolume } from "./volumes.ts";
 
 /** All problems of a spec that the schema alone can't see. */
 export function nodeProblems(spec: ClusterSpec): Problem[] {
