@@ -164,10 +164,10 @@ function faultToleranceBody(
   tolerance: FaultTolerance,
   holder: DisruptionRecord | null,
 ): z.input<typeof faultToleranceAnswer> {
-  const { settings, healing, healer, watches, adapter, retrier, overrides } = tolerance;
+  const { settings, healing, watches, adapter, retrier, overrides } = tolerance;
   const { health } = healing;
   const figures = watches.tracker.figures();
-  const { running } = healer;
+  const { running } = healing;
   const { stability } = adapter;
   return {
     node_id: nodeId,
@@ -194,8 +194,8 @@ function faultToleranceBody(
         running === null
           ? null
           : {
-              action: running.candidate.action,
-              reason: running.candidate.reason,
+              action: running.action.action,
+              reason: running.action.reason,
               since: new Date(running.since).toISOString(),
             },
       latest: healing.results.map(({ at, action, target, strategy, outcome, reason, detail, milliseconds }) => ({

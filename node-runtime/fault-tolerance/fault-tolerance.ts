@@ -1,12 +1,15 @@
 /** Fault tolerance as a part of the node: everything of it can be changed and switched while the node runs. */
 import { parseDuration, quotaOf, type Change } from "@quorumkit/schema";
 import type { Logger } from "pino";
+import { DisruptionBudget } from "../cluster/disruption-budget.ts";
 import { Retrier } from "../common/retrier.ts";
 import { adaptableOptions, Adapter, type StabilityFacts } from "./adaptation.ts";
 import { Detection, detectionSettings } from "./detection/detection.ts";
 import { signsOf } from "./detection/suspicions.ts";
 import { UsageMeter } from "./detection/usage.ts";
-import { makeHealing, type HealingParts } from "./reconciler/self-healing.ts";
+import { RemediationActions } from "./reconciler/actions/remediation-actions.ts";
+import { SelfHealing } from "./reconciler/self-healing.ts";
+import { FactsReader } from "./reconciler/state/health-facts.ts";
 import type { HealingResult } from "./reconciler/types.ts";
 import { CheckpointFile } from "./learning.ts";
 import { pointInterval } from "./performance.ts";
@@ -24,13 +27,14 @@ export class FaultTolerance {
   readonly overrides = new Overrides();
   readonly watches: Watches;
   readonly adapter: Adapter;
+  readonly budget: DisruptionBudget;
+  readonly healing: SelfHealing;
   readonly #sources: FaultToleranceSources;
   readonly #log: Logger;
   readonly #tell: TellEvent;
   readonly #metrics: ReturnType<typeof faultToleranceMetrics>;
   readonly #reports: DetectionReports;
   readonly #checkpoint: CheckpointFile;
-  readonly #parts: HealingParts;
   readonly #rounds: Readonly<Record<RoundName, Rounds>>;
   #detection: Detection;
   #settings: FaultToleranceSettings;
@@ -59,15 +63,8 @@ export class FaultTolerance {
         this.#metrics.retries.inc({ operation, outcome });
       },
     });
-    this.#parts = makeHealing(sources, {
-      ...{ settings, log, detection: () => this.#detection },
-      onRefused: (reason) => {
-        this.#metrics.refused.inc({ reason });
-      },
-      onResult: (result) => {
-        this.#healed(result);
-      },
-    });
+    this.budget = new DisruptionBudget({ nodeId, now });
+    this.healing = this.#createHealing();
     this.adapter = new Adapter({
       overrides: this.overrides,
       configured: () => config.configured,
@@ -103,18 +100,6 @@ export class FaultTolerance {
     return this.#detection;
   }
 
-  get healing(): HealingParts["healing"] {
-    return this.#parts.healing;
-  }
-
-  get healer(): HealingParts["healer"] {
-    return this.#parts.healer;
-  }
-
-  get budget(): HealingParts["budget"] {
-    return this.#parts.budget;
-  }
-
   /** Begins, with the store open. Never rejects: what was learned before may be unreadable, and is learned anew then. */
   async start(): Promise<void> {
     const { config } = this.#sources;
@@ -139,8 +124,7 @@ export class FaultTolerance {
   async stop(): Promise<void> {
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;
-    this.#parts.supervised.set(false);
-    const ending = this.healing.end();
+    const ending = this.healing.stop();
     await Promise.all(Object.values(this.#rounds).map((round) => round.close()));
     await ending;
     if (this.#settings.enabled) {
@@ -178,6 +162,42 @@ export class FaultTolerance {
         this.#reports.outcome(outcome);
       },
       baselines,
+    });
+  }
+
+  #createHealing(): SelfHealing {
+    const { nodeId, meter, now, store, cluster, engine } = this.#sources;
+    return new SelfHealing({
+      nodeId,
+      meter,
+      now,
+      log: this.#log,
+      budget: this.budget,
+      facts: new FactsReader({
+        ...this.#sources,
+        samples: () => this.#detection.collector.samples(),
+        detection: () => this.#detection.view(),
+      }),
+      actions: new RemediationActions(this.#sources),
+      settings: () => this.#settings,
+      elapsed: () => performance.now(),
+      rollCall: () => cluster()?.rollCall() ?? Promise.reject(new Error("the node has not joined its cluster yet")),
+      budgetStore: () => {
+        // If the node's own etcd is unresponsive, the budget is acquired through the other members.
+        const care = engine()?.care;
+        if (care?.look().state === "silent") return care.elsewhere();
+        const opened = store();
+        return opened === undefined ? undefined : { store: opened, close: () => undefined };
+      },
+      onRefused: (reason) => {
+        this.#metrics.refused.inc({ reason });
+      },
+      onResult: (result) => {
+        this.#healed(result);
+      },
+      averted: (signal) => {
+        this.#detection.averted(signal);
+      },
     });
   }
 
@@ -224,7 +244,6 @@ export class FaultTolerance {
       this.#detection.collector.update({ ...detecting, enabled: features.self_healing });
       this.#reports.clear();
     }
-    this.#parts.supervised.set(features.self_healing);
     this.#rounds.healing.set(on(features.self_healing, healing.monitoringInterval));
     this.#rounds.learning.set(on(features.self_healing && learning, healing.learningInterval));
     this.#rounds.redundancy.set(on(features.redundancy, settings.redundancy.updateInterval));
@@ -232,7 +251,8 @@ export class FaultTolerance {
     this.#rounds.adaptation.set(on(features.config_adaptation, settings.adaptationInterval));
     this.#rounds.checkpoint.set(on(enabled, settings.checkpointInterval));
     if (!features.self_healing || !learning) this.healing.outcomes.forget();
-    if (!features.self_healing) void this.healing.end();
+    if (features.self_healing) this.healing.start();
+    else void this.healing.stop();
     if (!features.self_healing || !strategies.scaling) this.watches.noGateways();
     if (!features.redundancy) this.watches.noRedundancy();
     else if (changes.length > 0) this.#rounds.redundancy.wake();

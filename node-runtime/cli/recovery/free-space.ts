@@ -3,7 +3,7 @@ import { freeEngineSpace } from "../../fault-tolerance/reconciler/actions/cluste
 import { type Output, printResult } from "../output.ts";
 import { type CommonOptions, withLocalNode } from "./context.ts";
 
-/** @throws ConfigError; DeedError with what is to be done first */
+/** @throws ConfigError; ActionError with what is to be done first */
 export async function freeSpaceCommand(options: CommonOptions, output: Output): Promise<void> {
   await withLocalNode(options, output, async ({ config, tell }) => {
     const steps: string[] = [];

@@ -20,7 +20,7 @@ export async function lookCommand(options: LookOptions, output: Output): Promise
     const supervised = options.supervised === true ? { supervised: true } : {};
     const session = new RecoverySession({ ...node, ...supervised });
     if (options.daemon) await watch(session, options, output);
-    else report(await session.look({ act: options.act }), options.act, output);
+    else report(await session.run({ act: options.act }), options.act, output);
   });
 }
 
@@ -33,7 +33,7 @@ async function watch(session: RecoverySession, { interval, act }: LookOptions, o
   process.once("SIGINT", end).once("SIGTERM", end);
   let before = "";
   while (!stop.signal.aborted) {
-    const result = await session.look({ act, signal: stop.signal });
+    const result = await session.run({ act, signal: stop.signal });
     const text = textOf(result, act, output);
     // What stays as it was is not said again for people; documents are for programs, one a look.
     if (output.json) output.out(JSON.stringify(documentOf(result)));
@@ -75,13 +75,13 @@ export function documentOf({ facts, outcomes, pending }: Result): Record<string,
       term,
       raft_index: raftIndex,
     })),
-    findings: outcomes.map(({ step: { finding, deed, reason, guide }, done }) => ({
+    findings: outcomes.map(({ step: { finding, action, reason, guide }, done }) => ({
       condition: finding.condition,
       node: finding.node,
       confidence: finding.confidence,
       since: new Date(finding.since).toISOString(),
       evidence: finding.evidence,
-      action: deed?.kind ?? null,
+      action: action?.kind ?? null,
       reason,
       guide,
       done,
@@ -122,14 +122,14 @@ function textOf({ facts, outcomes, pending }: Result, act: boolean, output: Outp
 }
 
 function linesOf({ step, done }: Outcome, act: boolean, paint: Output["style"]): string[] {
-  const { finding, deed, reason, guide } = step;
+  const { finding, action, reason, guide } = step;
   const sure = finding.confidence >= 1 ? "" : ` (${Math.round(finding.confidence * 100)} % sure)`;
   const what =
     done !== null
       ? done.ok
         ? `${paint("green", "done")}: ${done.detail}`
         : `${paint("red", "failed")}: ${done.detail}`
-      : deed !== null && !act
+      : action !== null && !act
         ? `${paint("yellow", "would do")} (--act): ${reason}`
         : `${paint("yellow", "not done")}: ${reason}`;
   const steps = done?.ok === true ? [] : guide.map((line, index) => `    ${index + 1}. ${line}`);

@@ -3,12 +3,8 @@ import { majorityOf } from "../../cluster/membership/quorum.ts";
 import { removeNode } from "../../fault-tolerance/reconciler/actions/cluster-calls.ts";
 import { replaceLocalData, type LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
 import { diagnose, noMemory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
-import {
-  answering,
-  healthyVoters,
-  votersOf,
-  type ClusterFacts,
-} from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import { getRemainingVoters } from "../../fault-tolerance/reconciler/guards.ts";
+import { answering, votersOf, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { CommandError, exitCode, type Output, printResult } from "../output.ts";
 import { type CommonOptions, confirm, lookUntil, requireCluster, requireNode, withLocalNode } from "./context.ts";
 
@@ -119,8 +115,8 @@ function stateOf(nodeId: string, facts: ClusterFacts): string {
 
 /** Those that stay: they have to be enough, and whole, since the copy that is given up may be the only other one. */
 function othersOf(nodeId: string, facts: ClusterFacts) {
-  const others = votersOf(facts).filter((id) => id !== nodeId);
-  const well = healthyVoters(facts).filter((id) => id !== nodeId);
+  const { healthy, unhealthy } = getRemainingVoters(facts, nodeId);
+  const others = [...healthy, ...unhealthy];
   const voters = others.length + 1;
   const needed = majorityOf(voters);
   const suffice = (count: number) => count >= needed || (count === others.length && count > 0);
@@ -128,16 +124,16 @@ function othersOf(nodeId: string, facts: ClusterFacts) {
   const there = facts.nodes.filter(
     ({ nodeId: id, contact }) => others.includes(id) && (contact.kind !== "silent" || contact.way === "hangs"),
   );
-  return { others, well, voters, needed, enough: suffice(well.length), couldBe: suffice(there.length) };
+  return { healthy, unhealthy, voters, needed, enough: suffice(healthy.length), couldBe: suffice(there.length) };
 }
 
 /** @throws CommandError */
 function requireOthers(nodeId: string, facts: ClusterFacts): void {
-  const { others, well, voters, needed, enough } = othersOf(nodeId, facts);
+  const { healthy, unhealthy, voters, needed, enough } = othersOf(nodeId, facts);
   if (enough) return;
-  const unwell = others.filter((id) => !well.includes(id)).map((id) => stateOf(id, facts));
+  const unwell = unhealthy.map((id) => stateOf(id, facts));
   throw new CommandError(
-    `${nodeId} can't be replaced now: without it ${well.length} of ${voters} voters are well, and ${needed} have to agree ` +
+    `${nodeId} can't be replaced now: without it ${healthy.length} of ${voters} voters are well, and ${needed} have to agree ` +
       `(${unwell.join("; ")}). ` +
       "Bring the others back first; where they are gone for good: quorumkit-node recover force-single",
     exitCode.failure,

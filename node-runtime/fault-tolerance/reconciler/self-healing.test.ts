@@ -1,13 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { readNodeConfig } from "@quorumkit/schema";
+import { type BudgetStore, DisruptionBudget } from "../../cluster/disruption-budget.ts";
+import { quorumOf } from "../../cluster/membership/quorum.ts";
+import type { RollCall } from "../../cluster/membership/roll-call.ts";
+import { HealingMeter } from "../../metrics/healing-meter.ts";
+import { Metrics } from "../../metrics/metrics.ts";
 import { faultToleranceSettings } from "../settings.ts";
-import type { Healer } from "./guards.ts";
-import { Healing } from "./self-healing.ts";
-import { getActionKind, type Candidate, type HealingResult, type HealthFacts } from "./types.ts";
+import { SelfHealing } from "./self-healing.ts";
+import type { ActionName, HealingResult, HealthFacts } from "./types.ts";
 
 const { value: config } = readNodeConfig({ system: "coordinator", node: { id: "node-1" } });
-const silent: HealthFacts = {
+const etcdHangs: HealthFacts = {
   at: 0,
   storeProblem: null,
   engine: { state: "silent", milliseconds: 6_000 },
@@ -25,66 +30,226 @@ const silent: HealthFacts = {
   suspicions: [],
 };
 
-function setUp(outcome: "succeeded" | "failed" | "refused") {
-  assert.ok(config !== undefined);
-  let now = 1_000_000;
-  let facts = silent;
-  const attempts: Candidate[] = [];
-  const lines: string[] = [];
-  const healer: Pick<Healer, "attempt" | "running"> = {
-    running: null,
-    attempt: (candidate) => {
-      attempts.push(candidate);
-      if (outcome === "refused") {
-        healing.refused(candidate, "quorum", "the others are gone");
-        return Promise.resolve(undefined);
-      }
-      const { target, strategy } = getActionKind(candidate.action);
-      const common = { at: now, action: candidate.action, target, strategy, reason: candidate.reason };
-      return Promise.resolve<HealingResult>({ ...common, outcome, detail: "", milliseconds: 5 });
-    },
-  };
-  const settings = faultToleranceSettings(config);
-  const healing: Healing = new Healing({
-    facts: { read: () => Promise.resolve(facts) },
-    healer,
-    settings: () => settings,
-    onRefused: () => undefined,
-    averted: () => undefined,
-    log: { info: (_fields: unknown, line: string) => lines.push(line) } as never,
-    elapsed: () => now,
-  });
-  const round = async (after: number, next: Partial<HealthFacts> = {}) => {
-    now += after;
-    facts = { ...silent, ...next };
-    await healing.round(new AbortController().signal);
-    await new Promise((resolve) => setImmediate(resolve));
-  };
-  return { healing, round, attempts, lines };
+/** Changes of `etcdHangs` that lead to a different action. */
+const healthy = { engine: { state: "answers" } } as const;
+const needsCompaction = { ...healthy, leads: true, signals: { quota_used_share: 0.95 } };
+const needsDefragmentation = { ...healthy, reclaimable: 0.5, signals: { quota_used_share: 0.95 } };
+
+function callOf(...health: boolean[]): RollCall {
+  const reports = health.map((healthy, number) => ({
+    member: { id: String(number), nodeId: `node-${number + 1}`, learner: false },
+    healthy,
+  }));
+  const voters = health.map((healthy, number) => ({ id: String(number), healthy }));
+  return { reports, quorum: quorumOf(voters) } as unknown as RollCall;
 }
 
-test("between two attempts on a part lies healing_interval, and what came of them is learned", async () => {
-  const { healing, round, attempts } = setUp("failed");
+/** A store of one key, as the budget uses it. */
+function tinyStore(): BudgetStore & { value: string | null } {
+  let revision = 1;
+  const store = {
+    value: null as string | null,
+    get: (key: string) =>
+      Promise.resolve(
+        store.value === null
+          ? null
+          : { key, value: store.value, modRevision: revision, createRevision: revision, version: 1, lease: null },
+      ),
+    txn: ({ compare = [], then = [] }: Parameters<BudgetStore["txn"]>[0]) => {
+      const [wanted] = compare;
+      const succeeded = wanted?.value === (store.value === null ? 0 : revision);
+      const [put] = then;
+      if (succeeded && put?.operation === "put") {
+        revision += 1;
+        store.value = put.value;
+      }
+      return Promise.resolve({ succeeded, revision, results: [] });
+    },
+    grantLease: (ttlMilliseconds: number) => Promise.resolve({ id: "1", ttlMilliseconds }),
+    revokeLease: () => Promise.resolve({ revision }),
+  };
+  return store;
+}
+
+interface Options {
+  calls?: RollCall[];
+  run?: () => Promise<string>;
+  store?: BudgetStore | null;
+  recoveryTimeout?: number;
+}
+
+function setUp({ calls = [callOf(true, true, true)], run = () => Promise.resolve("done"), ...options }: Options = {}) {
+  assert.ok(config !== undefined);
+  const settings = { ...faultToleranceSettings(config), recoveryTimeout: options.recoveryTimeout ?? 30_000 };
+  const store = options.store === null ? undefined : (options.store ?? tinyStore());
+  const done: ActionName[] = [];
+  const refused: string[] = [];
+  const results: HealingResult[] = [];
+  const reported = Promise.withResolvers<HealingResult>();
+  const metrics = new Metrics("test_");
+  const meter = new HealingMeter(metrics);
+  let now = 1_000_000;
+  let facts = etcdHangs;
+  const info = ({ reason }: { reason: string }, line: string) =>
+    refused.push(line.replace("Healing attempt not made", reason));
+  const healing = new SelfHealing({
+    nodeId: "node-1",
+    facts: { read: () => Promise.resolve(facts) },
+    actions: {
+      run: ({ action }) => {
+        done.push(action);
+        return run();
+      },
+    },
+    budget: new DisruptionBudget({ nodeId: "node-1", now: () => 0 }),
+    rollCall: () => Promise.resolve(calls.length > 1 ? (calls.shift() as RollCall) : (calls[0] as RollCall)),
+    budgetStore: () => (store === undefined ? undefined : { store, close: () => undefined }),
+    meter,
+    log: { info, warn: () => undefined } as never,
+    settings: () => settings,
+    onRefused: () => undefined,
+    onResult: (result) => {
+      results.push(result);
+      reported.resolve(result);
+    },
+    averted: () => undefined,
+    now: () => 0,
+    elapsed: () => now,
+  });
+  const round = async (after = 0, changes: Partial<HealthFacts> = {}) => {
+    now += after;
+    facts = { ...etcdHangs, ...changes };
+    await healing.round(new AbortController().signal);
+    await nextTurn();
+  };
+  return { healing, round, done, refused, results, firstResult: reported.promise, metrics, meter };
+}
+
+test("a disruption needs the budget, which stays unavailable for a while afterwards", async () => {
+  const store = tinyStore();
+  const { round, done, results, refused } = setUp({ store });
+  await round();
+  assert.deepEqual([results[0]?.outcome, results[0]?.detail, results[0]?.target], ["succeeded", "done", "etcd"]);
+  assert.match(store.value ?? "", /"resting"/);
+  await round(600_000);
+  assert.deepEqual(refused, ["budget: node-1 has just disrupted etcd"]);
+  assert.deepEqual([done, results.length], [["restart-etcd"], 1]);
+});
+
+test("a member that the quorum needs is not disrupted, even if another one fails after the first poll", async () => {
+  const before = setUp({ calls: [callOf(true, true, false)] });
+  await before.round();
+  assert.match(before.refused.join(), /^quorum: without node-1/);
+  const store = tinyStore();
+  const after = setUp({ store, calls: [callOf(true, true, true), callOf(true, false, true)] });
+  await after.round();
+  assert.match(after.refused.join(), /^quorum: without node-1/);
+  assert.match(store.value ?? "", /"resting"/, "the budget was released");
+  assert.deepEqual([before.done, after.done], [[], []]);
+});
+
+test("an etcd that responds again is not restarted", async () => {
+  const back = callOf(true, true, true);
+  const [own, ...others] = back.reports;
+  assert.ok(own !== undefined);
+  const { round, done, refused } = setUp({ calls: [{ ...back, reports: [{ ...own, reachable: true }, ...others] }] });
+  await round();
+  assert.deepEqual([done, refused], [[], ["cooldown: its etcd answers again"]]);
+});
+
+test("a single member is disrupted only if it is unhealthy", async () => {
+  const down = setUp({ calls: [callOf(false)], store: null });
+  await down.round();
+  assert.equal(down.results[0]?.outcome, "succeeded");
+  const up = setUp({ calls: [callOf(true)] });
+  await up.round(0, needsDefragmentation);
+  assert.match(up.refused.join(), /^quorum/);
+  assert.deepEqual(up.done, []);
+});
+
+test("without a working store for the budget, only non-disruptive actions run", async () => {
+  const { round, done, refused } = setUp({ store: null });
+  await round();
+  assert.deepEqual(refused, ["quorum: no other member can be reached to decide on it"]);
+  await round(0, { ...healthy, signals: { memory_used_share: 0.99 } });
+  assert.deepEqual(done, ["collect-garbage"]);
+  const failing = setUp({ store: { ...tinyStore(), get: () => Promise.reject(new Error("no leader")) } });
+  await failing.round();
+  assert.deepEqual([failing.done, failing.refused], [[], ["quorum: no leader"]]);
+});
+
+test("an action fails with its error or on timeout, and only one runs at a time", async () => {
+  const failing = setUp({ run: () => Promise.reject(new Error("it is broken")) });
+  await failing.round(0, needsCompaction);
+  assert.deepEqual([failing.results[0]?.outcome, failing.results[0]?.detail], ["failed", "it is broken"]);
+  const endless = () => new Promise<string>(() => undefined);
+  const busy = setUp({ run: endless });
+  await busy.round(0, needsCompaction);
+  await busy.round();
+  assert.deepEqual([busy.healing.running?.action.action, busy.done], ["compact", ["compact"]]);
+  await busy.healing.stop();
+  assert.match(busy.results[0]?.detail ?? "", /switched off/);
+  const slow = setUp({ run: endless, recoveryTimeout: 20 });
+  await slow.round(0, needsCompaction);
+  assert.match((await slow.firstResult).detail, /longer than fault_tolerance.recovery_timeout/);
+});
+
+test("attempts and successes are counted by target, from the first failure on", async () => {
+  let works = false;
+  const { round, metrics } = setUp({ run: () => (works ? Promise.resolve("") : Promise.reject(new Error("not yet"))) });
+  await round(0, needsCompaction);
+  works = true;
+  await round(60_000, needsCompaction);
+  const text = await metrics.text();
+  assert.match(text, /healing_attempts_total\{target="history"\} 2/);
+  assert.match(text, /healing_successes_total\{target="history"\} 1/);
+  assert.match(text, /recovery_time_seconds_count\{target="history"\} 1/);
+});
+
+test("attempts on one target are healing_interval apart, and their outcomes are learned", async () => {
+  const { healing, round, done } = setUp({ calls: [callOf(false)], run: () => Promise.reject(new Error("no")) });
   await round(0);
   await round(59_000);
-  assert.equal(attempts.length, 1);
+  assert.equal(done.length, 1);
   assert.equal(healing.refusals.get("cooldown"), 1);
   await round(1_000);
-  assert.equal(attempts.length, 2);
+  assert.equal(done.length, 2);
   healing.outcomes.learn();
   assert.ok(healing.outcomes.rate("restart-etcd") < 0.5);
   assert.deepEqual([healing.health?.score, healing.takeLowest()], [0, 0]);
-  await healing.end();
+  await healing.stop();
   assert.deepEqual([healing.health, healing.results, healing.takeLowest()], [null, [], null]);
 });
 
-test("a refusal is told once, until the part is well again", async () => {
-  const { healing, round, attempts, lines } = setUp("refused");
+test("a refused action is retried in every round, but logged once until the component is healthy again", async () => {
+  const { healing, round, refused } = setUp({ store: null });
   for (let count = 0; count < 3; count += 1) await round(1_000);
-  assert.equal(attempts.length, 3, "what was refused may be tried at the next look");
-  assert.deepEqual(lines, ["Healing attempt not made: the others are gone"]);
-  assert.equal(healing.refusals.get("quorum"), 3);
-  await round(1_000, { engine: { state: "answers" } });
+  assert.deepEqual([healing.refusals.get("quorum"), refused.length], [3, 1]);
+  await round(1_000, healthy);
   await round(1_000);
-  assert.equal(lines.length, 2);
+  assert.equal(refused.length, 2);
+});
+
+test("an engine's name determines its check, its action and its target", async () => {
+  const { healing, round, results } = setUp();
+  await round(0, { ...healthy, engines: { search_index: { state: "silent", milliseconds: 6_000 } } });
+  assert.equal(healing.health?.checks.find(({ name }) => name === "search_index")?.score, 0);
+  assert.deepEqual([results[0]?.action, results[0]?.target], ["restart-search-index", "search_index"]);
+});
+
+test("restarts by a supervisor count as attempts while self-healing is on", async () => {
+  const { healing, meter, results } = setUp();
+  const etcd = meter.of("etcd");
+  healing.start();
+  etcd.failed();
+  etcd.started();
+  etcd.started();
+  etcd.serves();
+  await healing.stop();
+  etcd.failed();
+  etcd.serves();
+  assert.deepEqual(
+    results.map(({ action, outcome }) => `${action} ${outcome}`),
+    ["restart-etcd failed", "restart-etcd succeeded"],
+  );
 });

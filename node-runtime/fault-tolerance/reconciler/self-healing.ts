@@ -1,221 +1,244 @@
-/** Self-healing: looks, judges, chooses, does one thing at a time, and learns from what came of it. */
-import type { Logger } from "pino";
-import { type BudgetStore, DisruptionBudget } from "../../cluster/disruption-budget.ts";
-import type { Detection } from "../detection/detection.ts";
+/** The reconciler inside the node: it repairs the node's components, and learns which actions help. */
+import type { HealingMeter, HealingSign } from "../../metrics/healing-meter.ts";
 import { Outcomes } from "../learning.ts";
 import type { FaultToleranceSettings } from "../settings.ts";
-import type { FaultToleranceSources, SignalName } from "../types.ts";
-import { Deeds } from "./actions/remediation-actions.ts";
-import { FactsReader, healthScore } from "./state/health-facts.ts";
-import { Healer, SupervisedHealing } from "./guards.ts";
+import type { SignalName } from "../types.ts";
+import { acquireDisruption, type DisruptionGuardOptions } from "./guards.ts";
+import { candidatesFor, planHealing, type TargetHistory } from "./plan/healing.ts";
+import { type ActionOutcome, type AdmittedAction, Reconciler, RefusedError } from "./reconciler.ts";
+import { healthScore } from "./state/health-facts.ts";
 import {
-  getActionKind,
+  type ActionName,
   type Candidate,
+  getActionKind,
   type HealingResult,
   type HealthFacts,
   type HealthScore,
   type PlanRefusal,
   type RefusalReason,
 } from "./types.ts";
-import { candidatesFor, planHealing, type TargetHistory } from "./plan/healing.ts";
 
-interface HealingOptions {
+export interface SelfHealingOptions extends DisruptionGuardOptions {
   readonly facts: { read: () => Promise<HealthFacts> };
-  readonly healer: Pick<Healer, "attempt" | "running">;
+  readonly actions: { run: (candidate: Candidate, signal: AbortSignal) => Promise<string> };
+  readonly meter: HealingMeter;
   readonly settings: () => FaultToleranceSettings;
   readonly onRefused: (reason: RefusalReason) => void;
-  /** Something was done about signals: what was predicted of them won't be judged. */
+  /** Called after every attempt, including those of supervisors. */
+  readonly onResult: (result: HealingResult) => void;
+  /** An action addressed this signal, so its prediction must not be scored. */
   readonly averted: (signal: SignalName) => void;
-  readonly log: Pick<Logger, "info">;
-  /** Milliseconds of a clock that is never set back. */
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+  /** Milliseconds of a monotonic clock. */
   readonly elapsed: () => number;
 }
 
-/** Why the plan leaves an attempt out. */
-const limits: Readonly<Record<PlanRefusal, string>> = {
+interface NodeState {
+  readonly facts: HealthFacts;
+  readonly health: HealthScore;
+}
+
+/** A candidate, with the signals whose predictions caused it. */
+type HealingAction = Candidate & { readonly signals: readonly SignalName[] };
+
+const refusalDetails: Readonly<Record<PlanRefusal, string>> = {
   "switched-off": "its strategy is off in fault_tolerance.self_healing",
   cooldown: "the latest attempt was less than fault_tolerance.self_healing.healing_interval ago",
   attempts: "attempts failed, or helped only for a while: none for fault_tolerance.recovery_timeout after the latest",
 };
 
-/** Results that the endpoint shows. */
-const shownResults = 20;
+/** The targets whose supervisors restart them after a crash, and report that to the meter. */
+const supervised: Readonly<Partial<Record<string, ActionName>>> = { etcd: "restart-etcd", p2p: "restart-p2p" };
 
-export class Healing {
+const keptResults = 20;
+
+export class SelfHealing extends Reconciler<NodeState, HealingAction> {
   readonly outcomes = new Outcomes();
-  readonly #options: HealingOptions;
+  readonly #options: SelfHealingOptions;
   readonly #history = new Map<string, TargetHistory>();
-  /** Refusals that were logged, by action and reason: said once, not at every look. */
-  #saidRefused = new Set<string>();
-  readonly #refused = new Map<RefusalReason, number>();
+  readonly #refusals = new Map<RefusalReason, number>();
+  /** `<action> <reason>` of each ongoing refusal, so that it is logged only once. */
+  #logged = new Set<string>();
+  /** When a supervisor began to restart each target. */
+  readonly #restartingSince = new Map<string, number>();
   #results: HealingResult[] = [];
   #health: HealthScore | null = null;
   #lowest: number | null = null;
-  #attempting: Promise<void> | undefined;
+  #attempt: Promise<unknown> | undefined;
   #stop = new AbortController();
+  #unsubscribe: (() => void) | undefined;
 
-  constructor(options: HealingOptions) {
+  constructor(options: SelfHealingOptions) {
+    super(options.now);
     this.#options = options;
   }
 
-  /** Null before the first look, and while it is off. */
+  /** Null before the first round, and while self-healing is off. */
   get health(): HealthScore | null {
     return this.#health;
   }
 
-  /** The latest attempts, the newest first. */
+  /** The latest attempts, newest first. */
   get results(): readonly HealingResult[] {
     return this.#results;
   }
 
   get refusals(): ReadonlyMap<RefusalReason, number> {
-    return this.#refused;
+    return this.#refusals;
   }
 
-  /** The lowest score since this was asked before; null where nobody looked. */
+  /** The lowest score since the previous call; null if there was no round. */
   takeLowest(): number | null {
     const lowest = this.#lowest;
     this.#lowest = this.#health?.score ?? null;
     return lowest;
   }
 
-  /** One look, and where it is due one attempt, which goes on by itself. */
-  async round(signal: AbortSignal): Promise<void> {
-    const { facts: reader, settings, healer } = this.#options;
-    const facts = await reader.read();
-    if (signal.aborted) return;
-    const health = healthScore(facts);
-    this.#health = health;
-    this.#lowest = Math.min(this.#lowest ?? 1, health.score);
-    if (healer.running !== null) return;
-    const { healing, recoveryTimeout, retries } = settings();
-    const plan = planHealing({
-      candidates: candidatesFor(facts, health, healing),
-      settings: {
-        interval: healing.interval,
-        attempts: Math.max(1, retries.foreground.retries),
-        recoveryTimeout,
-        strategies: healing.strategies,
-      },
-      history: this.#history,
-      rate: (action) => (healing.learning ? this.outcomes.rate(action) : 0.5),
-      now: this.#options.elapsed(),
+  /** Starts to count restarts by supervisors as healing attempts. Idempotent. */
+  start(): void {
+    this.#unsubscribe ??= this.#options.meter.subscribe((sign) => {
+      this.#recordRestart(sign);
     });
-    const saidBefore = this.#saidRefused;
-    this.#saidRefused = new Set();
-    for (const { candidate, reason } of plan.refused) this.refused(candidate, reason, limits[reason], saidBefore);
-    if (plan.attempt === null) return;
-    this.#attempting = this.#attempt(plan.attempt, facts, saidBefore);
   }
 
-  /** The budget or the quorum forbade what was chosen, or the plan did. */
-  refused(candidate: Candidate, reason: RefusalReason, detail: string, saidBefore = this.#saidRefused): void {
-    this.#options.onRefused(reason);
-    this.#refused.set(reason, (this.#refused.get(reason) ?? 0) + 1);
-    const key = `${candidate.action} ${reason}`;
-    const said = saidBefore.has(key);
-    this.#saidRefused.add(key);
-    if (said) return;
-    const fields = { action: candidate.action, because: candidate.reason, reason };
-    this.#options.log.info(fields, `Healing attempt not made: ${detail}`);
+  /** Checks the node's health once. An action continues in the background. */
+  async round(signal: AbortSignal): Promise<void> {
+    const { outcome } = await this.reconcile({ dryRun: false, signal });
+    this.#attempt = outcome ?? this.#attempt;
   }
 
-  /** A supervisor has healed a part by itself. */
-  note(result: HealingResult): void {
-    this.#results = [result, ...this.#results].slice(0, shownResults);
-  }
-
-  /** Resolves when no attempt is under way; keeps nothing but what was learned. */
-  async end(): Promise<void> {
+  /** Cancels the running action, and resets everything except the learned outcomes. */
+  async stop(): Promise<void> {
+    this.#unsubscribe?.();
+    this.#unsubscribe = undefined;
     this.#stop.abort();
-    await this.#attempting;
+    await this.#attempt;
     this.#stop = new AbortController();
-    this.#history.clear();
-    this.#saidRefused.clear();
-    this.#refused.clear();
+    for (const state of [this.#history, this.#logged, this.#refusals, this.#restartingSince]) state.clear();
     this.#results = [];
     this.#health = null;
     this.#lowest = null;
   }
 
-  async #attempt(candidate: Candidate, facts: HealthFacts, saidBefore: Set<string>): Promise<void> {
-    const { healer, settings, averted, elapsed } = this.#options;
-    const { healing, recoveryTimeout } = settings();
-    for (const key of saidBefore) if (key.startsWith(`${candidate.action} `)) this.#saidRefused.add(key);
-    const limits = { recoveryTimeout, healingInterval: healing.interval };
-    const result = await healer.attempt(candidate, limits, this.#stop.signal);
-    if (result === undefined || this.#stop.signal.aborted) return;
-    const { target } = getActionKind(candidate.action);
-    const succeeded = result.outcome === "succeeded";
-    const failures = succeeded ? 0 : (this.#history.get(target)?.failures ?? 0) + 1;
-    this.#history.set(target, { endedAt: elapsed(), failures });
-    if (healing.learning) this.outcomes.note(candidate.action, succeeded);
-    if (succeeded && candidate.cause === "prediction") {
-      for (const { signal } of facts.predictions.filter(({ reason }) => reason === candidate.reason)) averted(signal);
+  protected async observe(signal: AbortSignal | undefined): Promise<NodeState> {
+    const facts = await this.#options.facts.read();
+    const health = healthScore(facts);
+    if (signal?.aborted !== true) {
+      this.#health = health;
+      this.#lowest = Math.min(this.#lowest ?? 1, health.score);
     }
-    this.note(result);
+    return { facts, health };
+  }
+
+  protected plan({ facts, health }: NodeState): HealingAction | undefined {
+    const { healing, recoveryTimeout, retries } = this.#options.settings();
+    const { attempt, refused } = planHealing({
+      candidates: candidatesFor(facts, health, healing),
+      settings: { ...healing, attempts: Math.max(1, retries.foreground.retries), recoveryTimeout },
+      history: this.#history,
+      rate: (action) => (healing.learning ? this.outcomes.rate(action) : 0.5),
+      now: this.#options.elapsed(),
+    });
+    for (const { candidate, reason } of refused) this.#recordRefusal(candidate, reason, refusalDetails[reason]);
+    const ongoing = [...this.#logged].filter((key) => attempt !== null && key.startsWith(`${attempt.action} `));
+    this.#logged = new Set([...ongoing, ...refused.map(({ candidate, reason }) => `${candidate.action} ${reason}`)]);
+    if (attempt === null) return undefined;
+    const causes = facts.predictions.filter(
+      ({ reason }) => attempt.cause === "prediction" && reason === attempt.reason,
+    );
+    return { ...attempt, signals: causes.map(({ signal }) => signal) };
+  }
+
+  protected async admit(candidate: Candidate): Promise<AdmittedAction> {
+    const { settings, rollCall, meter, actions } = this.#options;
+    const { healing, recoveryTimeout } = settings();
+    const { target, disruptive } = getActionKind(candidate.action);
+    const stop = this.#stop.signal;
+    const signal = AbortSignal.any([stop, AbortSignal.timeout(recoveryTimeout)]);
+    const guard = { ...this.#options, rollCall: () => raceAbort(rollCall(), signal) };
+    const durations = { holdMilliseconds: recoveryTimeout, restMilliseconds: healing.interval };
+    const release = disruptive
+      ? await acquireDisruption(guard, candidate, durations).catch((error: unknown) => {
+          throw error instanceof RefusedError ? error : new RefusedError("quorum", (error as Error).message);
+        })
+      : undefined;
+    const run = async (): Promise<string> => {
+      const record = target in supervised ? undefined : meter.of(target);
+      record?.failed();
+      record?.started();
+      const detail = await raceAbort(actions.run(candidate, signal), signal).catch((error: unknown) => {
+        if (stop.aborted) throw new Error("the node stops, or self-healing was switched off");
+        throw signal.aborted ? new Error("it took longer than fault_tolerance.recovery_timeout") : error;
+      });
+      record?.serves();
+      return detail;
+    };
+    return { run, release };
+  }
+
+  protected record(candidate: HealingAction, outcome: ActionOutcome): void {
+    if (outcome.status === "refused") {
+      this.#recordRefusal(candidate, outcome.reason, outcome.detail);
+      return;
+    }
+    const { action, reason, signals } = candidate;
+    const { status, detail, milliseconds } = outcome;
+    this.#report(action, { reason, outcome: status, detail, milliseconds });
+    if (this.#stop.signal.aborted) return;
+    const { settings, elapsed, averted } = this.#options;
+    const { target } = getActionKind(action);
+    const failures = status === "succeeded" ? 0 : (this.#history.get(target)?.failures ?? 0) + 1;
+    this.#history.set(target, { endedAt: elapsed(), failures });
+    if (settings().healing.learning) this.outcomes.note(action, status === "succeeded");
+    if (status === "succeeded") for (const signal of signals) averted(signal);
+  }
+
+  #recordRefusal({ action, reason: because }: Candidate, reason: RefusalReason, detail: string): void {
+    this.#options.onRefused(reason);
+    this.#refusals.set(reason, (this.#refusals.get(reason) ?? 0) + 1);
+    if (this.#logged.has(`${action} ${reason}`)) return;
+    this.#logged.add(`${action} ${reason}`);
+    this.#options.log.info({ action, because, reason }, `Healing attempt not made: ${detail}`);
+  }
+
+  #recordRestart(sign: HealingSign): void {
+    const action = supervised[sign.target];
+    // A restart that self-healing requested is recorded when its action ends.
+    if (action === undefined || action === this.running?.action.action) return;
+    const reason = `${sign.target} had ended`;
+    const since = this.#restartingSince.get(sign.target);
+    if (sign.kind === "success") {
+      this.#restartingSince.delete(sign.target);
+      const milliseconds = Math.round(sign.seconds * 1_000);
+      this.#report(action, { reason, outcome: "succeeded", detail: "its supervisor started it again", milliseconds });
+      return;
+    }
+    this.#restartingSince.set(sign.target, performance.now());
+    if (since === undefined) return;
+    const milliseconds = Math.round(performance.now() - since);
+    this.#report(action, { reason, outcome: "failed", detail: "it ended again before it was well", milliseconds });
+  }
+
+  #report(action: ActionName, fields: Pick<HealingResult, "reason" | "outcome" | "detail" | "milliseconds">): void {
+    const { target, strategy } = getActionKind(action);
+    const result = { at: this.#options.now(), action, target, strategy, ...fields };
+    this.#results = [result, ...this.#results].slice(0, keptResults);
+    this.#options.onResult(result);
   }
 }
 
-export interface HealingParts {
-  readonly budget: DisruptionBudget;
-  readonly healer: Healer;
-  readonly healing: Healing;
-  readonly supervised: SupervisedHealing;
-}
-
-interface HealingWays {
-  readonly detection: () => Detection;
-  readonly settings: () => FaultToleranceSettings;
-  readonly log: Logger;
-  readonly onRefused: (reason: RefusalReason) => void;
-  /** Told of every attempt, also those of supervisors. */
-  readonly onResult: (result: HealingResult) => void;
-}
-
-/** Makes the parts of self-healing and joins them. */
-export function makeHealing(sources: FaultToleranceSources, ways: HealingWays): HealingParts {
-  const { nodeId, store, cluster, engine, engines, p2p, loop, meter, now, restartP2p } = sources;
-  const { detection, settings, log, onRefused, onResult } = ways;
-  const care = () => engine()?.care;
-  const deeds = new Deeds({ store, cluster, engines, care, p2p: { restart: restartP2p } });
-  const budget = new DisruptionBudget({ nodeId, now });
-  const healer = new Healer({
-    ...{ nodeId, run: deeds.run, budget, meter, log, now, onResult },
-    rollCall: () => cluster()?.rollCall() ?? Promise.reject(new Error("the node has not joined its cluster yet")),
-    budgetStore: () => budgetStore(sources),
-    onRefused: (candidate, reason, detail) => {
-      healing.refused(candidate, reason, detail);
-    },
-  });
-  const healing = new Healing({
-    facts: new FactsReader({
-      ...{ nodeId, store, care, p2p, loop, now, engines },
-      call: () => engine()?.cluster?.latestCall,
-      cluster: () => engine()?.cluster,
-      samples: () => detection().collector.samples(),
-      detection: () => detection().view(),
-    }),
-    ...{ healer, settings, onRefused, log },
-    averted: (signal) => {
-      detection().averted(signal);
-    },
-    elapsed: () => performance.now(),
-  });
-  const supervised = new SupervisedHealing({
-    ...{ meter, healer, now },
-    onResult: (result) => {
-      healing.note(result);
-      onResult(result);
-    },
-  });
-  return { budget, healer, healing, supervised };
-}
-
-/** A node whose own etcd is silent decides by way of the other members. */
-function budgetStore({ engine, store }: FaultToleranceSources): { store: BudgetStore; close: () => void } | undefined {
-  const care = engine()?.care;
-  if (care?.look().state === "silent") return care.elsewhere();
-  const opened = store();
-  return opened === undefined ? undefined : { store: opened, close: () => undefined };
+/** Stops waiting when the signal aborts, because some work cannot be cancelled. */
+async function raceAbort<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
+  const { promise, reject } = Promise.withResolvers<never>();
+  const abort = (): void => {
+    reject(signal.reason as Error);
+  };
+  signal.addEventListener("abort", abort, { once: true });
+  if (signal.aborted) abort();
+  try {
+    return await Promise.race([promise, work]);
+  } finally {
+    signal.removeEventListener("abort", abort);
+  }
 }

@@ -120,7 +120,7 @@ test("one that doesn't answer in time is ended", async (t) => {
   assert.ok(pid !== undefined);
   const { reason } = await become("backing-off");
   assert.match(reason?.message ?? "", /did not answer within 1000 ms \(inference\.model_server\.start_timeout\)/);
-  assert.equal(await identify(pid ?? 0), undefined);
+  assert.equal(await identify(pid), undefined);
 });
 
 test("one that ignores SIGTERM is killed", async (t) => {

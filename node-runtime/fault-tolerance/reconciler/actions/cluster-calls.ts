@@ -7,14 +7,14 @@ import { readPeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
 import { otherMembers, planEtcd } from "../../../etcd/plan.ts";
 import { detailOf, type NodeAsker, type Question, type Target } from "../../../cluster/ask.ts";
 
-/** A deed that didn't come about: one sentence with what to do. */
-export class DeedError extends Error {
-  override readonly name = "DeedError";
+/** An action failed. The message says what to do. */
+export class ActionError extends Error {
+  override readonly name = "ActionError";
 }
 
 const changeMilliseconds = 30_000;
 
-/** Asks one node after the other until one does it. @throws DeedError with what the last one said */
+/** Asks one node after the other until one does it. @throws ActionError with what the last one said */
 export async function askAny(
   asker: NodeAsker,
   targets: readonly Target[],
@@ -29,16 +29,16 @@ export async function askAny(
     // Who is no member stays none, whomever one asks.
     if (outcome.kind === "answer" && outcome.body["code"] === "not-a-member") throw new NotAMemberError(last);
   }
-  throw new DeedError(last);
+  throw new ActionError(last);
 }
 
 /** There is no such member (any more). */
-class NotAMemberError extends DeedError {}
+class NotAMemberError extends ActionError {}
 
 /**
  * Takes a node out of its cluster, through another one. The others judge it: never one that costs the quorum.
  * @returns whether it was a member
- * @throws DeedError
+ * @throws ActionError
  */
 export async function removeNode(asker: NodeAsker, nodeId: string): Promise<boolean> {
   const others = asker.targets.filter((target) => target.nodeId !== nodeId && !target.gateway);
@@ -52,7 +52,7 @@ export async function removeNode(asker: NodeAsker, nodeId: string): Promise<bool
   }
 }
 
-/** @throws DeedError */
+/** @throws ActionError */
 export async function moveLeadership(asker: NodeAsker, to: string): Promise<void> {
   const targets = [...asker.targets].filter(({ gateway }) => !gateway);
   const question = { method: "POST", path: "/api/v1/cluster/transfer-leadership", body: { target_node: to } } as const;
@@ -62,7 +62,7 @@ export async function moveLeadership(asker: NodeAsker, to: string): Promise<void
 /**
  * Waits until this host's node is ready.
  * @param ended why its process is gone again
- * @throws DeedError with what it said last
+ * @throws ActionError with what it said last
  */
 export async function untilReady(
   asker: NodeAsker,
@@ -82,19 +82,19 @@ export async function untilReady(
       if (enough === "waiting" && outcome.body["waiting_for_members"] === true) return "waiting";
       last = ((outcome.body["reasons"] as unknown[] | undefined) ?? []).map(String).join("; ");
     } else last = outcome.detail;
-    if (over !== undefined) throw new DeedError(`the node ended again (${over}); its log says why`);
+    if (over !== undefined) throw new ActionError(`the node ended again (${over}); its log says why`);
     await delay(200);
   }
-  throw new DeedError(`the node was not ready within ${limitMilliseconds / 1000} s: ${last}`);
+  throw new ActionError(`the node was not ready within ${limitMilliseconds / 1000} s: ${last}`);
 }
 
 /**
  * Makes room in the databases of all members, as the cluster lists them, and takes the alarm back.
- * @throws DeedError
+ * @throws ActionError
  */
 export async function freeEngineSpace(config: NodeConfig, tell: (text: string) => void): Promise<void> {
   if (engineOfNode(config) !== "etcd" || config.consensus.mode === "external") {
-    throw new DeedError("the cluster has no etcd of its own: there is nothing to free here");
+    throw new ActionError("the cluster has no etcd of its own: there is nothing to free here");
   }
   const open = await clientsOf(config);
   const { localUrl } = planEtcd(config, { initialCluster: [], state: "existing" });
@@ -110,7 +110,7 @@ export async function freeEngineSpace(config: NodeConfig, tell: (text: string) =
     });
     await freeSpace(found, { tell });
   } catch (error) {
-    throw new DeedError(error instanceof Error ? error.message : String(error), { cause: error });
+    throw new ActionError(error instanceof Error ? error.message : String(error), { cause: error });
   } finally {
     for (const client of opened) client.close();
   }

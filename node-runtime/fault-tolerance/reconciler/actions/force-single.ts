@@ -1,6 +1,4 @@
 /** Makes the member of this host the whole cluster, while it is stopped. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { cp, mkdir, readdir, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -25,10 +23,11 @@ import { readOwnData } from "../../../cluster/formation/records.ts";
 import { locateEtcd } from "../../../etcd/binary.ts";
 import { commitWholeLog } from "../../../etcd/log/commit.ts";
 import { etcdConfigYaml, type EtcdPlan, logDirectory, planEtcd } from "../../../etcd/plan.ts";
+import { type ProcessEnd, startProcess } from "../../../process/child-process.ts";
 import { EtcdClient } from "../../../store/etcd/client.ts";
 import { everything } from "../../../store/etcd/convert.ts";
 import type { Store } from "../../../store/store.ts";
-import { DeedError } from "./cluster-calls.ts";
+import { ActionError } from "./cluster-calls.ts";
 
 /** What the member had. */
 interface Survived {
@@ -47,7 +46,7 @@ const endMilliseconds = 30_000;
  * Copies the data, has etcd give up all other members on the copy, and founds a new cluster of one on what it has: with
  * revisions far above those of the old one, so that none is given out twice. Then that takes the place of the old data,
  * which is moved aside as it was. The node must not run.
- * @throws BackupError while it runs or where it can't be made; DeedError with the reason. Nothing was changed then
+ * @throws BackupError while it runs or where it can't be made; ActionError with the reason. Nothing was changed then
  */
 export async function forceSingle(
   config: NodeConfig,
@@ -55,7 +54,7 @@ export async function forceSingle(
 ): Promise<SingleResult> {
   const own = await readOwnData(config.storage);
   if (own.kind !== "member" && own.kind !== "started") {
-    throw new DeedError(
+    throw new ActionError(
       `${config.storage.dataDir} has no data of a member: restore a backup (quorumkit-node restore-data) instead`,
     );
   }
@@ -123,7 +122,7 @@ async function copyData(plan: EtcdPlan, to: string): Promise<void> {
   const { bavail, bsize } = await statfs(to);
   // The copy, its snapshot, and what is made of it.
   if (bavail * bsize < bytes * 4) {
-    throw new DeedError(
+    throw new ActionError(
       `${plan.dataDirectory} has room for ${bavail * bsize} bytes, and this takes ${bytes * 4}: make space there`,
     );
   }
@@ -163,52 +162,39 @@ async function runAlone(
   };
   const file = join(folder, "etcd.yaml");
   await writeFile(file, writeYaml(config), { mode: 0o600 });
-  const child = spawn(program, ["--config-file", file], { cwd: folder, stdio: ["ignore", "ignore", "pipe"] });
-  let said = "";
-  child.stderr.on("data", (chunk: Buffer) => {
-    said = `${said}${chunk.toString()}`.slice(-4_000);
-  });
-  const ended = once(child, "close").then(([code, signal]: unknown[]) =>
-    typeof signal === "string" ? signal : `exit code ${String(code)}`,
-  );
-  let over: string | undefined;
-  void ended.then((how) => {
-    over = how;
+  const child = await startProcess([program, "--config-file", file], { cwd: folder, take: (line) => line });
+  let exit: ProcessEnd | undefined;
+  void child.ended.then((end) => {
+    exit = end;
   });
   const client = new EtcdClient({ endpoints: [url], timeoutMilliseconds: 2_000 });
   try {
     const deadline = performance.now() + limit;
     for (let last = "it does not answer"; ;) {
-      if (over !== undefined)
-        throw new DeedError(`etcd ended (${over}) before it was a cluster of its own: ${lastLine(said)}`);
+      if (exit !== undefined) throw new ActionError(describeExit(exit));
       if (performance.now() > deadline)
-        throw new DeedError(`etcd did not become a cluster of its own in time: ${last}`);
+        throw new ActionError(`etcd did not become a cluster of its own in time: ${last}`);
       try {
         const { members } = await client.memberList(true);
         const names = members.map(({ name }) => name).join(", ");
-        if (members.length !== 1) throw new DeedError(`etcd still names ${names} as members`);
+        if (members.length !== 1) throw new ActionError(`etcd still names ${names} as members`);
         const { header, count } = await client.range({ ...everything, count_only: true });
         await writeSnapshot(client, snapshot);
         return { revision: Number(header.revision), keys: Number(count) };
       } catch (error) {
-        if (error instanceof DeedError) throw error;
+        if (error instanceof ActionError) throw error;
         last = error instanceof Error ? error.message : String(error);
       }
       await delay(100);
     }
   } finally {
     client.close();
-    child.kill("SIGTERM");
-    const timer = setTimeout(() => {
-      child.kill("SIGKILL");
-    }, endMilliseconds);
-    await ended;
-    clearTimeout(timer);
+    await child.end(endMilliseconds);
   }
 }
 
-function lastLine(text: string): string {
-  const fatal = text.split("\n").filter((line) => /"level":"(?:fatal|panic|error)"|panic:/.test(line));
-  const line = fatal.at(-1) ?? text.trim().split("\n").at(-1) ?? "";
-  return line.slice(0, 400);
+function describeExit({ code, signal, lastLines }: ProcessEnd): string {
+  const fatal = lastLines.findLast((line) => /"level":"(?:fatal|panic|error)"|panic:/.test(line));
+  const status = signal ?? `exit code ${String(code)}`;
+  return `etcd ended (${status}) before it was a cluster of its own: ${fatal ?? lastLines.at(-1) ?? ""}`;
 }

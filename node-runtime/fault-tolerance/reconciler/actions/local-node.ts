@@ -1,4 +1,4 @@
-/** Deeds on the node of this host. */
+/** Actions on the node of this host. */
 import { spawn } from "node:child_process";
 import { appendFile, mkdir, open, readdir, realpath, rename } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
@@ -7,7 +7,7 @@ import { holderOf } from "../../../backup/restore/guard.ts";
 import { recoveryDirectory } from "../../../backup/settings.ts";
 import { formationPath, memberPath } from "../../../cluster/formation/records.ts";
 import { exists } from "../../../common/files.ts";
-import { identify, type ProcessIdentity, waitUntilGone } from "../../../process/process-identity.ts";
+import { identify, type ProcessIdentity, signalAndWait } from "../../../process/process-identity.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
 import type { NodeAsker } from "../../../cluster/ask.ts";
 import { removeNode, untilReady } from "./cluster-calls.ts";
@@ -36,12 +36,15 @@ export async function stopLocal(
   tell(`stops ${config.node.id} (process ${found.pid})`);
   // One that hangs doesn't drain either.
   const limit = hangs ? 5_000 : parseDuration(config.api.drainTimeout) + stopGraceMilliseconds;
-  const how = await endProcess(found, limit);
-  if (how === "killed") tell(`${config.node.id} did not end in time and was killed`);
-  return how;
+  if (await signalAndWait(found, "SIGTERM", limit)) return "stopped";
+  if (!(await signalAndWait(found, "SIGKILL", 10_000))) {
+    throw new Error(`process ${found.pid} does not end after SIGKILL; is its disk stuck?`);
+  }
+  tell(`${config.node.id} did not end in time and was killed`);
+  return "killed";
 }
 
-/** Starts it, unless it runs, and waits for it. @throws DeedError */
+/** Starts it, unless it runs, and waits for it. @throws ActionError */
 export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = "ready"): Promise<"ready" | "waiting"> {
   const { config, files, asker, tell } = node;
   const limit = parseDuration(config.faultTolerance.recoveryTimeout);
@@ -81,7 +84,7 @@ export async function chooseLogFile(
 /**
  * The node takes the state of the others: it leaves, its data is moved aside, and it joins empty.
  * @returns where its old data is
- * @throws DeedError: the others refuse, it can't be moved, it doesn't come back
+ * @throws ActionError: the others refuse, it can't be moved, it doesn't come back
  */
 export async function replaceLocalData(
   node: LocalNode,
@@ -138,25 +141,6 @@ async function isNode({ pid, command }: ProcessIdentity, wanted: readonly string
     given.map((file) => realpath(resolve(folder, file)).catch(() => resolve(folder, file))),
   );
   return paths.some((path) => wanted.includes(path));
-}
-
-/** Asks it to stop, and kills it only when the time is over. */
-async function endProcess(found: ProcessIdentity, limitMilliseconds: number): Promise<"stopped" | "killed"> {
-  signal(found, "SIGTERM");
-  if (await waitUntilGone(found, limitMilliseconds)) return "stopped";
-  signal(found, "SIGKILL");
-  if (!(await waitUntilGone(found, 10_000))) {
-    throw new Error(`process ${found.pid} does not end after SIGKILL; is its disk stuck?`);
-  }
-  return "killed";
-}
-
-function signal({ pid }: ProcessIdentity, name: NodeJS.Signals): void {
-  try {
-    process.kill(pid, name);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
 }
 
 /** Whether this is a container of the node: it ends with the node, and whoever runs it starts it again. */

@@ -1,4 +1,4 @@
-/** What each way of healing does. Each resolves with what came of it, and rejects with why it did not help. */
+/** The actions that run inside the node. Each resolves with a description of its effect, or rejects if it did not help. */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Cluster } from "../../../cluster/cluster.ts";
@@ -10,8 +10,8 @@ import { type BuiltInAction, type Candidate, isBuiltIn, restartAction } from "..
 let collect: (() => void) | undefined;
 
 /**
- * A full collection, which V8 otherwise puts off as long as it can.
- * @returns what it freed of the resident memory, in bytes; can be negative
+ * Runs a full collection, which V8 otherwise postpones as long as it can.
+ * @returns the bytes of resident memory that were freed; may be negative
  */
 function collectGarbage(): number {
   if (collect === undefined) {
@@ -24,27 +24,27 @@ function collectGarbage(): number {
   return before - process.memoryUsage.rss();
 }
 
-interface DeedSources {
+interface ActionSources {
   store: () => Store | undefined;
   cluster: () => Cluster | undefined;
-  care: () => EngineCare | undefined;
-  p2p: { restart: (signal: AbortSignal) => Promise<void> };
+  engine: () => { readonly care?: EngineCare | undefined } | undefined;
+  restartP2p: (signal: AbortSignal) => Promise<void>;
   engines: readonly SupervisedEngine[];
 }
 
-export type Deed = (candidate: Candidate, signal: AbortSignal) => Promise<string>;
+type Action = (candidate: Candidate, signal: AbortSignal) => Promise<string>;
 
-/** Revisions that a compaction before any trouble leaves for watches to go on from. */
+/** A preventive compaction keeps this many revisions, so that watches can resume. */
 const keptRevisions = 1_000;
 
-export class Deeds {
-  readonly #sources: DeedSources;
+export class RemediationActions {
+  readonly #sources: ActionSources;
 
-  constructor(sources: DeedSources) {
+  constructor(sources: ActionSources) {
     this.#sources = sources;
   }
 
-  readonly run: Deed = async (candidate, signal) => {
+  readonly run: Action = async (candidate, signal) => {
     const { action, reason } = candidate;
     if (isBuiltIn(action)) return this.#builtIn[action](candidate, signal);
     const engine = this.#sources.engines.find(({ name }) => restartAction(name) === action);
@@ -53,13 +53,13 @@ export class Deeds {
     return `the ${engine.name.replaceAll("_", " ")} answers again`;
   };
 
-  readonly #builtIn: Readonly<Record<BuiltInAction, Deed>> = {
+  readonly #builtIn: Readonly<Record<BuiltInAction, Action>> = {
     "restart-etcd": async ({ reason }, signal) => {
       await this.#care().restart(reason, signal);
       return "etcd answers again";
     },
     "restart-p2p": async (_candidate, signal) => {
-      await this.#sources.p2p.restart(signal);
+      await this.#sources.restartP2p(signal);
       return "the worker of peer-to-peer runs again";
     },
     "reclaim-space": (_candidate, signal) =>
@@ -85,7 +85,7 @@ export class Deeds {
     const { revision, compactRevision } = await store.status();
     const target = revision - kept;
     if (target <= compactRevision) return "there is no history to give up";
-    await (this.#sources.care() ?? store).compact(target);
+    await (this.#sources.engine()?.care ?? store).compact(target);
     return `history up to revision ${target} was given up`;
   }
 
@@ -98,7 +98,7 @@ export class Deeds {
   }
 
   #care(): EngineCare {
-    const care = this.#sources.care();
+    const care = this.#sources.engine()?.care;
     if (care === undefined) throw new Error("this node has no etcd of its own");
     return care;
   }

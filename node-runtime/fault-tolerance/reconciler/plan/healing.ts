@@ -1,6 +1,7 @@
 /** What could be done about what is unwell, and what of it is done, within the limits that a node has by itself. Pure. */
 import type { Strategy } from "../../settings.ts";
 import type { SignalName } from "../../types.ts";
+import { checkRetryLimits } from "../guards.ts";
 import {
   getActionKind,
   type ActionName,
@@ -18,10 +19,7 @@ import {
 interface PlanSettings {
   /** Between two attempts on one target, in ms. */
   readonly interval: number;
-  /**
-   * Failed attempts in a row after which a target is left alone for `recoveryTimeout`. So is one whose disruption helped
-   * only for a while: another one wouldn't last either.
-   */
+  /** After this many consecutive failures, a target is skipped for `recoveryTimeout`. At least 1. */
   readonly attempts: number;
   readonly recoveryTimeout: number;
   readonly strategies: Readonly<Record<Strategy, boolean>>;
@@ -71,10 +69,12 @@ function refusalOf(
   if (!strategies[strategy]) return "switched-off";
   const known = history.get(target);
   if (known === undefined) return undefined;
-  const since = now - known.endedAt;
-  if (since < interval) return "cooldown";
-  const often = known.failures === 0 ? disruptive : known.failures >= attempts;
-  return often && since < recoveryTimeout ? "attempts" : undefined;
+  // A disruption that helped only for a while counts as the last attempt, because another one would not last either.
+  const used = known.failures === 0 && disruptive ? attempts : known.failures;
+  const limits = { cooldown: interval, maxAttempts: attempts, resetAfter: recoveryTimeout };
+  const { exhausted, wait } = checkRetryLimits(used, now - known.endedAt, limits);
+  if (wait > 0) return "cooldown";
+  return exhausted ? "attempts" : undefined;
 }
 
 interface CandidateSettings {

@@ -45,14 +45,14 @@ function planOne(
 const crashed = clusterFacts(3, { "node-3": silent("nothing-listens") }, onHost("node-3"));
 
 test("a crashed node is started on its own host, within attempts and cooldown, unless something else does it", () => {
-  assert.deepEqual(planOne("process-crash", "node-3", crashed).deed, { kind: "restart-node", node: "node-3" });
+  assert.deepEqual(planOne("process-crash", "node-3", crashed).action, { kind: "restart-node", node: "node-3" });
   const tried = (ago: number): Attempt => ({ node: "node-3", kind: "restart-node", at: crashed.at - ago });
   const cool = planOne("process-crash", "node-3", crashed, {}, [tried(10_000)]);
-  assert.deepEqual([cool.deed, cool.reason], [null, "the next attempt comes in 50 s (recovery.restart_cooldown)"]);
+  assert.deepEqual([cool.action, cool.reason], [null, "the next attempt comes in 50 s (recovery.restart_cooldown)"]);
   const often = planOne("process-crash", "node-3", crashed, {}, [tried(900_000), tried(800_000), tried(700_000)]);
   assert.match(often.reason, /3 times in a row \(recovery\.max_restart_attempts\)/);
   assert.match(planOne("process-crash", "node-3", crashed, { autoRestart: false }).reason, /auto_restart is off/);
-  assert.equal(planOne("process-crash", "node-3", crashed, { supervised: true }).deed, null);
+  assert.equal(planOne("process-crash", "node-3", crashed, { supervised: true }).action, null);
   assert.match(planOne("process-crash", "node-2", crashed).reason, /on the host of node-2/);
 });
 
@@ -65,30 +65,30 @@ test("a hanging node that still votes is not ended where its vote is needed", ()
     /without node-3 1 of 3 voters would be well, and 2 have to agree/,
   );
   const enough = clusterFacts(3, { "node-3": silent("hangs") }, onHost("node-3", 7));
-  assert.equal(planOne("deadlock", "node-3", enough).deed?.kind, "restart-node");
+  assert.equal(planOne("deadlock", "node-3", enough).action?.kind, "restart-node");
 });
 
 test("a lost quorum: says how many have to come back, and does nothing", () => {
   const gone = { leader: null, ready: false, role: "candidate" } as const;
   const away = { "node-4": silent("no-way"), "node-5": silent("hangs"), "node-3": silent("nothing-listens") };
   const facts = clusterFacts(5, { "node-1": gone, "node-2": gone, ...away }, onHost("node-1", 7));
-  const { deed, guide } = planOne("quorum-lost", "node-1", facts);
-  assert.equal(deed, null);
+  const { action, guide } = planOne("quorum-lost", "node-1", facts);
+  assert.equal(action, null);
   assert.match(guide[0] ?? "", /^bring back 1 of node-3, node-4, node-5 with their data/);
 });
 
 test("a node that answers is not started again, however slow it is", () => {
   const facts = clusterFacts(3, { "node-3": { loopDelayMilliseconds: 9_000 } }, onHost("node-3", 7));
   for (const condition of ["deadlock", "slow-follower", "term-divergence", "resource-exhaustion"] as const) {
-    assert.equal(planOne(condition, "node-3", facts).deed?.kind === "restart-node", false, condition);
+    assert.equal(planOne(condition, "node-3", facts).action?.kind === "restart-node", false, condition);
   }
   const members = [memberSeen("node-1"), memberSeen("node-2"), memberSeen("node-3", { reachable: false })];
   const hangs = clusterFacts(3, { "node-3": { ready: false, members } }, onHost("node-3", 7));
-  assert.equal(planOne("deadlock", "node-3", hangs).deed?.kind, "restart-node", "its etcd answers nothing");
+  assert.equal(planOne("deadlock", "node-3", hangs).action?.kind, "restart-node", "its etcd answers nothing");
 });
 
 test("damaged data is given up only where every other copy is well, and is moved aside", () => {
-  assert.equal(planOne("log-corruption", "node-3", crashed).deed?.kind, "replace-data");
+  assert.equal(planOne("log-corruption", "node-3", crashed).action?.kind, "replace-data");
   const two = clusterFacts(3, { "node-2": silent("no-way"), "node-3": silent("nothing-listens") }, onHost("node-3"));
   assert.match(planOne("database-corruption", "node-3", two).reason, /node-2 must be well first/);
   assert.match(
@@ -102,16 +102,16 @@ test("damaged data is given up only where every other copy is well, and is moved
 test("a leader whose state differs gives its leadership away first; an alarm that no comparison confirms does nothing", () => {
   const integrity = { status: "divergent", differing: ["node-1"], revision: 9, reason: null } as const;
   const facts = clusterFacts(3, {}, { ...onHost("node-1", 7), integrity });
-  assert.deepEqual(planOne("state-divergence", "node-1", facts).deed, {
+  assert.deepEqual(planOne("state-divergence", "node-1", facts).action, {
     kind: "move-leadership",
     from: "node-1",
     to: "node-2",
   });
   const alone = planOne("state-divergence", "node-1", { ...facts, integrity: null });
-  assert.deepEqual([alone.deed, /could not be compared/.test(alone.reason)], [null, true]);
+  assert.deepEqual([alone.action, /could not be compared/.test(alone.reason)], [null, true]);
 });
 
-test("whatever is found: one deed at most, none that costs the quorum or data, and always a reason or a way", () => {
+test("whatever is found: one action at most, none that costs the quorum or data, and always a reason or a way", () => {
   const findings = fc.uniqueArray(
     fc.tuple(fc.constantFrom(...conditionNames), fc.constantFrom("node-1", "node-2", "node-3", null)),
     { maxLength: 8, selector: ([condition, node]) => `${condition}${node ?? ""}` },
@@ -124,16 +124,16 @@ test("whatever is found: one deed at most, none that costs the quorum or data, a
       const facts = clusterFacts(3, changes, onHost("node-3", running));
       const steps = planRecovery({ findings: found.map(([c, n]) => finding(c, n)), facts, limits, attempts: [] });
       assert.equal(steps.length, found.length);
-      const deeds = steps.flatMap(({ deed }) => (deed === null ? [] : [deed]));
-      assert.ok(deeds.length <= 1);
-      for (const { deed, reason, guide, finding: about } of steps) {
+      const actions = steps.flatMap(({ action }) => (action === null ? [] : [action]));
+      assert.ok(actions.length <= 1);
+      for (const { action, reason, guide, finding: about } of steps) {
         assert.notEqual(reason, "");
-        if (deed === null && !reason.startsWith("it waits for"))
+        if (action === null && !reason.startsWith("it waits for"))
           assert.ok(guide.length > 0, `${about.condition}: ${reason}`);
-        if (about.condition === "quorum-lost" || about.condition === "split-brain") assert.equal(deed, null);
-        if (deed?.kind === "replace-data")
-          assert.equal(healthyVoters(facts).filter((id) => id !== deed.node).length, 2);
-        if (deed?.kind === "restart-node" || deed?.kind === "replace-data") assert.equal(deed.node, "node-3");
+        if (about.condition === "quorum-lost" || about.condition === "split-brain") assert.equal(action, null);
+        if (action?.kind === "replace-data")
+          assert.equal(healthyVoters(facts).filter((id) => id !== action.node).length, 2);
+        if (action?.kind === "restart-node" || action?.kind === "replace-data") assert.equal(action.node, "node-3");
       }
     }),
     { numRuns: 500 },

@@ -1,10 +1,11 @@
 /** Decides what is to be done about what was found, within the limits of the config. Pure. */
-import { lackingOf, majorityOf } from "../../../cluster/membership/quorum.ts";
+import { lackingOf } from "../../../cluster/membership/quorum.ts";
 import { nameFinding } from "../diagnosis/conditions.ts";
 import { gravity, type Finding } from "../diagnosis/diagnosis.ts";
-import { answering, healthyVoters, votersOf, type ClusterFacts } from "../state/cluster-facts.ts";
+import { checkQuorum, checkRetryLimits, getRemainingVoters } from "../guards.ts";
+import { answering, votersOf, type ClusterFacts } from "../state/cluster-facts.ts";
 
-export type Deed =
+export type RecoveryAction =
   /** The node of this host is started; one that hangs is ended first. */
   | { readonly kind: "restart-node"; readonly node: string }
   /** The data of this host's node is moved aside, and the node comes back empty and takes the state of the others. */
@@ -16,8 +17,8 @@ export type Deed =
 export interface Step {
   readonly finding: Finding;
   /** What is done; null where nothing may be done from here by itself. */
-  readonly deed: Deed | null;
-  /** Why nothing is done, or for what the deed is. One sentence. */
+  readonly action: RecoveryAction | null;
+  /** Why nothing is done, or for what the action is. One sentence. */
   readonly reason: string;
   /** What a person can do, in this order. */
   readonly guide: readonly string[];
@@ -33,10 +34,10 @@ export interface Limits {
   readonly supervised: boolean;
 }
 
-/** A deed that was tried for a node, the latest last. */
+/** An action that was tried for a node, the latest last. */
 export interface Attempt {
   readonly node: string;
-  readonly kind: Deed["kind"];
+  readonly kind: RecoveryAction["kind"];
   readonly at: number;
 }
 
@@ -48,17 +49,17 @@ interface PlanInputs {
   readonly attempts: readonly Attempt[];
 }
 
-/** A step for each finding, in the order in which they matter. At most one has a deed: one node at a time. */
+/** A step for each finding, in the order in which they matter. At most one has an action: one node at a time. */
 export function planRecovery(inputs: PlanInputs): readonly Step[] {
   const ordered = [...inputs.findings].sort((left, right) => gravity(left) - gravity(right));
   let taken: Step | undefined;
   return ordered.map((finding) => {
     const step = stepFor(finding, inputs);
-    if (step.deed === null) return step;
+    if (step.action === null) return step;
     if (taken !== undefined) {
       return {
         ...step,
-        deed: null,
+        action: null,
         reason: `it waits for what is done about ${nameFinding(taken.finding)}: one at a time`,
       };
     }
@@ -166,21 +167,22 @@ function restart(finding: Finding, { facts, limits, attempts }: PlanInputs, why:
     const spared = spare(node, facts);
     if (spared !== undefined) return refuse(finding, spared, guide);
   }
-  return { finding, deed: { kind: "restart-node", node }, reason: `${node} is started again: ${why}`, guide };
+  return { finding, action: { kind: "restart-node", node }, reason: `${node} is started again: ${why}`, guide };
 }
 
 /** Attempts and cooldown. @returns why it may not be done now */
 function limitOf(
   node: string,
-  kind: Deed["kind"],
+  kind: RecoveryAction["kind"],
   { facts, limits, attempts }: Pick<PlanInputs, "facts" | "limits" | "attempts">,
 ): string | undefined {
   const own = attempts.filter((attempt) => attempt.node === node && attempt.kind === kind);
-  if (own.length >= limits.maxRestartAttempts) {
+  const { exhausted, wait } = checkRetryLimits(own.length, facts.at - (own.at(-1)?.at ?? -Infinity), {
+    cooldown: limits.restartCooldown,
+    maxAttempts: limits.maxRestartAttempts,
+  });
+  if (exhausted)
     return `it was tried ${own.length} times in a row (recovery.max_restart_attempts), and ${node} is not well`;
-  }
-  const latest = own.at(-1)?.at ?? Number.NEGATIVE_INFINITY;
-  const wait = latest + limits.restartCooldown - facts.at;
   return wait > 0 ? `the next attempt comes in ${Math.ceil(wait / 1000)} s (recovery.restart_cooldown)` : undefined;
 }
 
@@ -188,14 +190,13 @@ function limitOf(
 function spare(node: string, facts: ClusterFacts): string | undefined {
   const voters = votersOf(facts);
   if (!voters.includes(node) || voters.length === 1) return undefined;
-  const needed = majorityOf(voters.length);
-  const others = healthyVoters(facts).filter((id) => id !== node);
+  const remaining = getRemainingVoters(facts, node);
   // One whose etcd nobody reaches has no vote that could be lost.
   const votes = answering(facts).some(
     ({ nodeId, members }) => nodeId !== node && members.some((member) => member.nodeId === node && member.reachable),
   );
-  if (others.length >= needed || (!votes && others.length > 0)) return undefined;
-  return `without ${node} ${others.length} of ${voters.length} voters would be well, and ${needed} have to agree`;
+  const problem = !votes && remaining.healthy.length > 0 ? undefined : checkQuorum(remaining);
+  return problem === undefined ? undefined : `without ${node} ${problem}`;
 }
 
 function replaceData(finding: Finding, inputs: PlanInputs): Step {
@@ -216,19 +217,17 @@ function replaceData(finding: Finding, inputs: PlanInputs): Step {
       "quorumkit-node restore-data --config node.yaml --backup-id latest --force (the damaged data is moved aside)",
     ]);
   }
-  const others = voters.filter((id) => id !== node);
-  const well = healthyVoters(facts).filter((id) => id !== node);
-  if (well.length < others.length) {
-    const missing = others.filter((id) => !well.includes(id));
-    return refuse(finding, `${missing.join(", ")} must be well first: its copy may be the only other one`, guide);
+  const { healthy, unhealthy } = getRemainingVoters(facts, node);
+  if (unhealthy.length > 0) {
+    return refuse(finding, `${unhealthy.join(", ")} must be well first: its copy may be the only other one`, guide);
   }
   const late = limitOf(node, "replace-data", inputs);
   if (late !== undefined) return refuse(finding, late, guide);
   if (!inputs.limits.backupBeforeRecovery) {
     return refuse(finding, "recovery.backup_before_recovery is off, and data is never given up without a copy", guide);
   }
-  const reason = `the data of ${node} is moved aside, and it takes the state of ${well.join(", ")}`;
-  return { finding, deed: { kind: "replace-data", node }, reason, guide };
+  const reason = `the data of ${node} is moved aside, and it takes the state of ${healthy.join(", ")}`;
+  return { finding, action: { kind: "replace-data", node }, reason, guide };
 }
 
 /** A leader that is not well gives its leadership to another one; undefined where the node doesn't lead. */
@@ -236,13 +235,10 @@ function leadsOff(finding: Finding, { facts }: PlanInputs): Step | undefined {
   const { node } = finding;
   const leader = answering(facts).find(({ role }) => role === "leader")?.nodeId;
   if (node === null || leader !== node) return undefined;
-  const to = healthyVoters(facts)
-    .filter((id) => id !== node)
-    .sort()
-    .at(0);
+  const [to] = getRemainingVoters(facts, node).healthy.toSorted();
   if (to === undefined) return undefined;
   const reason = `${node} leads and is not well: ${to} leads in its place first`;
-  return { finding, deed: { kind: "move-leadership", from: node, to }, reason, guide: [] };
+  return { finding, action: { kind: "move-leadership", from: node, to }, reason, guide: [] };
 }
 
 function freeSpace(finding: Finding, { facts, attempts, limits }: PlanInputs): Step {
@@ -269,9 +265,9 @@ function freeSpace(finding: Finding, { facts, attempts, limits }: PlanInputs): S
   const late = limitOf("*", "free-space", { facts, limits, attempts });
   if (late !== undefined) return refuse(finding, late, guide);
   const reason = "old revisions go, every database is defragmented, one after the other, and the alarm is taken back";
-  return { finding, deed: { kind: "free-space" }, reason, guide };
+  return { finding, action: { kind: "free-space" }, reason, guide };
 }
 
 function refuse(finding: Finding, reason: string, guide: readonly string[]): Step {
-  return { finding, deed: null, reason, guide };
+  return { finding, action: null, reason, guide };
 }

@@ -10,9 +10,7 @@ test("commits that waited for a store that was away are no trouble once it is ba
       status: () =>
         Promise.resolve({ healthy: true, commitLatency: { count, meanMilliseconds: total / count } } as never),
     }),
-    care: () => undefined,
-    cluster: () => undefined,
-    call: () => undefined,
+    engine: () => undefined,
     p2p: { status: () => Promise.reject(new Error("off")) },
     loop: { delay: { meanMilliseconds: 0, maximumMilliseconds: 0 } },
     samples: () => [],

@@ -1,29 +1,23 @@
 /** Reads what healing looks at, and says how well the node is. */
-import type { Cluster } from "../../../cluster/cluster.ts";
 import type { EngineCare } from "../../../cluster/engine-care.ts";
-import type { RollCall } from "../../../cluster/membership/roll-call.ts";
-import type { LoopDelay } from "../../../common/event-loop.ts";
 import { within } from "../../../common/phases.ts";
 import type { P2pView } from "../../../p2p/view.ts";
 import type { Store, StoreStatus } from "../../../store/store.ts";
-import type { SupervisedEngine } from "../../../workloads/workload.ts";
-import { type DetectionView, type SignalName, signalNames, type SignalSample } from "../../types.ts";
+import {
+  type DetectionView,
+  type FaultToleranceSources,
+  type SignalName,
+  signalNames,
+  type SignalSample,
+} from "../../types.ts";
 import type { CheckName, CheckScore, HealthFacts, HealthScore, PartState } from "../types.ts";
 
-interface FactSources {
-  nodeId: string;
+interface FactSources extends Pick<FaultToleranceSources, "nodeId" | "engine" | "engines" | "loop" | "now"> {
   store: () => Pick<Store, "status"> | undefined;
-  care: () => EngineCare | undefined;
-  /** Undefined on a lone node. */
-  cluster: () => Pick<Cluster, "standing"> | undefined;
-  call: () => RollCall | undefined;
   p2p: Pick<P2pView, "status">;
-  loop: { readonly delay: LoopDelay };
   /** Oldest first. */
   samples: () => readonly SignalSample[];
   detection: () => DetectionView;
-  engines: readonly SupervisedEngine[];
-  now: () => number;
 }
 
 const limitMilliseconds = 2_000;
@@ -44,8 +38,8 @@ export class FactsReader {
   }
 
   async read(): Promise<HealthFacts> {
-    const { nodeId, care, cluster, call, loop, detection, engines, now } = this.#sources;
-    const own = care();
+    const { nodeId, loop, detection, engines, now } = this.#sources;
+    const { care: own, cluster } = this.#sources.engine() ?? {};
     const engine = own?.look() ?? { state: "ended" };
     const [{ storeProblem, commitMilliseconds }, p2p, database] = await Promise.all([
       this.#store(),
@@ -53,7 +47,7 @@ export class FactsReader {
       engine.state === "answers" ? this.#database(own) : unknownDatabase,
     ]);
     const view = detection();
-    const voters = call()?.reports.filter(({ member }) => !member.learner) ?? [];
+    const voters = cluster?.latestCall?.reports.filter(({ member }) => !member.learner) ?? [];
     return {
       at: now(),
       storeProblem,
@@ -70,7 +64,7 @@ export class FactsReader {
       signals: latestOf(this.#sources.samples().slice(-recentSamples)),
       noSpace: own?.noSpace === true,
       ...database,
-      leads: cluster()?.standing().role === "leader",
+      leads: cluster?.standing().role === "leader",
       otherVoters: voters.filter(({ member, healthy }) => healthy && member.nodeId !== nodeId).length,
       predictions: view.predictions,
       suspicions: view.suspicions,
