@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { extname, join } from "node:path";
+import { basename, extname, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { FastifyInstance } from "fastify";
 import type { AppDeps } from "./deps.ts";
@@ -22,7 +22,7 @@ const types: Readonly<Record<string, string>> = {
 export function statusPageRoutes(app: FastifyInstance, { config }: AppDeps): void {
   const route = (path: string, file: string, type: string): void => {
     app.get(path, { config: { always: true, access: "public" }, schema: { hide: true } }, async (request, reply) => {
-      // The command `ollama` knocks so before anything else.
+      // Some clients check with `HEAD /` that the server is up.
       if (!config.current.api.statusPage && request.method === "HEAD" && path === "/") return reply.send();
       if (!config.current.api.statusPage) throw new ApiProblem("not-found", "api.status_page is off");
       const content = await readFile(join(directory, file));
@@ -31,10 +31,10 @@ export function statusPageRoutes(app: FastifyInstance, { config }: AppDeps): voi
       return request.headers["if-none-match"]?.includes(etag) ? reply.code(304).send() : reply.type(type).send(content);
     });
   };
-  for (const file of readdirSync(directory)) {
+  for (const file of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
     const type = types[extname(file)];
-    if (type === undefined || file.startsWith(".")) continue;
+    if (type === undefined || basename(file).startsWith(".")) continue;
     if (file === "index.html") route("/", file, type);
-    route(`/${file}`, file, type);
+    route(`/${file.replaceAll(sep, "/")}`, file, type);
   }
 }

@@ -5,8 +5,8 @@ import { checkPlace } from "../backup/repository/check.ts";
 import { readBackupPassword } from "../backup/repository/password.ts";
 import { storageDefaults } from "../backup/repository/location.ts";
 import { type BackupsCommand, describeStored } from "./backups.ts";
-import { configOfNode } from "./node-client.ts";
-import { count, type Output, printResult } from "./output.ts";
+import { configOfNode } from "../command/node-client.ts";
+import { count, type Output, printResult } from "../command/output.ts";
 import { openFlaggedSource, tellingCodes } from "./restore.ts";
 
 /** @throws ConfigError, CommandError that says which option or right is missing */

@@ -6,8 +6,8 @@ import { formatSize } from "../common/format-size.ts";
 import { backupAnswer, backupsAnswer } from "../api/backups.ts";
 import { isInFuture } from "../backup/repository/timelines.ts";
 import { Loop } from "../common/loop.ts";
-import { configOfNode, readFromNode } from "./node-client.ts";
-import { CommandError, count, formatTable, type Output, printResult } from "./output.ts";
+import { configOfNode, readFromNode } from "../command/node-client.ts";
+import { CommandError, count, formatTable, type Output, printResult } from "../command/output.ts";
 
 export type ListedBackup = z.output<typeof backupAnswer>;
 export type BackupList = z.output<typeof backupsAnswer>;

@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { Balancer } from "../balancer/balancer.ts";
 import { ConfigWatch } from "../config/watch.ts";
-import { CommandError, exitCode } from "./output.ts";
+import { CommandError, exitCode } from "../command/output.ts";
 import { waitForStop } from "./stop.ts";
 
 /** Resolves when it has stopped. @throws ConfigError, CommandError */

@@ -6,8 +6,8 @@ import { surveyLocation } from "../backup/repository/survey.ts";
 import { planBootstrap } from "../backup/restore/bootstrap.ts";
 import { namesOf } from "../backup/restore/restore-data.ts";
 import { describeAge } from "./backups.ts";
-import { configOfNode } from "./node-client.ts";
-import { CommandError, exitCode, type Output, printResult } from "./output.ts";
+import { configOfNode } from "../command/node-client.ts";
+import { CommandError, exitCode, type Output, printResult } from "../command/output.ts";
 import { tellingCodes } from "./restore.ts";
 
 /** Changes nothing. @throws ConfigError; CommandError if the restore would fail, or backups would be refused */

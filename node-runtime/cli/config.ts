@@ -12,8 +12,15 @@ import {
 import { checkConfig, type ConfigFiles, listOf, namedFiles } from "../config/load.ts";
 import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
-import { configOfNode, requireFromNode } from "./node-client.ts";
-import { CommandError, exitCode, type Output, printResult, problemDocumentOf, problemLines } from "./output.ts";
+import { configOfNode, requireFromNode } from "../command/node-client.ts";
+import {
+  CommandError,
+  exitCode,
+  type Output,
+  printResult,
+  problemDocumentOf,
+  problemLines,
+} from "../command/output.ts";
 
 /** `validate-config`: every problem of the files and the environment at once. @throws ConfigError */
 export async function validateCommand(

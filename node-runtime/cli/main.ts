@@ -1,7 +1,14 @@
 /** Runs the command line. */
 import { CommanderError } from "commander";
 import { ConfigError } from "../config/problems.ts";
-import { CommandError, exitCode, type Output, problemDocumentOf, problemLines, processOutput } from "./output.ts";
+import {
+  CommandError,
+  exitCode,
+  type Output,
+  problemDocumentOf,
+  problemLines,
+  processOutput,
+} from "../command/output.ts";
 import { buildProgram } from "./program.ts";
 
 /** @returns the exit code */

@@ -4,7 +4,7 @@ import { z } from "zod";
 import type { BackupsCommand } from "./backups.ts";
 import type { MonitorOptions } from "./monitor/monitor.ts";
 import { addCommand, anyNode, configOption, duration, examples, further, httpOrigin, layered } from "./options.ts";
-import { CommandError, exitCode, type Output } from "./output.ts";
+import { CommandError, exitCode, type Output } from "../command/output.ts";
 import type { CommonOptions } from "./recovery/context.ts";
 import type { ForceSingleOptions, RestartOptions } from "./recovery/emergency.ts";
 import type { LookOptions } from "./recovery/look.ts";

@@ -5,8 +5,8 @@ import { z } from "zod";
 import { majorityOf } from "../cluster/membership/quorum.ts";
 import { checkConfig } from "../config/load.ts";
 import { detailOf, NodeAsker, type Question } from "../cluster/ask.ts";
-import { askSelf, type NodeAnswer } from "./node-client.ts";
-import { byNumber, CommandError, exitCode, type Output } from "./output.ts";
+import { askSelf, type NodeAnswer } from "../command/node-client.ts";
+import { byNumber, CommandError, exitCode, type Output } from "../command/output.ts";
 
 /** A member of the consensus, as the node's API lists it. */
 export interface ListedMember {

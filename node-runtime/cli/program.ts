@@ -20,7 +20,7 @@ import {
   programName as name,
   wholeNumber,
 } from "./options.ts";
-import { CommandError, exitCode, type Output } from "./output.ts";
+import { CommandError, exitCode, type Output } from "../command/output.ts";
 import type { PreStopOptions } from "./pre-stop.ts";
 import { addRegionsCommands } from "./regions-commands.ts";
 import type { StartCommandOptions } from "./start.ts";
@@ -170,11 +170,15 @@ function addInferenceCommands(program: Command, output: Output): void {
   add("models", "List the models of the cluster, and on which model servers they are.", [
     "models --config node.yaml",
     "models --config node.yaml --json",
-  ]).action(async (options: { config: string[] }) => (await import("./inference.ts")).modelsCommand(options, output));
+  ]).action(async (options: { config: string[] }) =>
+    (await import("../workloads/inference/commands.ts")).modelsCommand(options, output),
+  );
 
   add("backends", "List the model servers of the cluster: health, breaker, load, latency, models.", [
     "backends --config node.yaml",
-  ]).action(async (options: { config: string[] }) => (await import("./inference.ts")).backendsCommand(options, output));
+  ]).action(async (options: { config: string[] }) =>
+    (await import("../workloads/inference/commands.ts")).backendsCommand(options, output),
+  );
 
   for (const draining of [true, false]) {
     const command = draining ? "drain" : "undrain";
@@ -184,7 +188,7 @@ function addInferenceCommands(program: Command, output: Output): void {
     add(command, description, [`${command} models-1/local --config node.yaml`, `${command} models-1 -c node.yaml`])
       .argument("<name>", "`<node>/<name>` of a model server, or a node: all of its model servers")
       .action(async (name: string, { config }: { config: string[] }) =>
-        (await import("./inference.ts")).drainCommand({ config, name, draining }, output),
+        (await import("../workloads/inference/commands.ts")).drainCommand({ config, name, draining }, output),
       );
   }
 }

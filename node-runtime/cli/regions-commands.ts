@@ -1,7 +1,7 @@
 /** The commands of `regions`. What they are made of is loaded when one runs. */
 import { type Command, InvalidArgumentError } from "commander";
 import { examples, wholeNumber } from "./options.ts";
-import type { Output } from "./output.ts";
+import type { Output } from "../command/output.ts";
 import type { RegionsCommand, RegionsOptions } from "./regions.ts";
 
 export function addRegionsCommands(program: Command, output: Output): void {

@@ -13,7 +13,7 @@ import {
   setAsideForm,
 } from "../regions/forms.ts";
 import { runProcedure } from "../regions/others.ts";
-import { CommandError, count, exitCode, formatTable, type Output, plain, printResult } from "./output.ts";
+import { CommandError, count, exitCode, formatTable, type Output, plain, printResult } from "../command/output.ts";
 
 export interface RegionsOptions {
   url: string[];

@@ -11,9 +11,9 @@ import type { BackupRepository, RestoreRequest } from "../backup/types.ts";
 import { loadConfig } from "../config/load.ts";
 import { detailOf } from "../cluster/ask.ts";
 import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
-import { askNode } from "./node-client.ts";
+import { askNode } from "../command/node-client.ts";
 import { programName } from "./options.ts";
-import { CommandError, count, exitCode, type Output, printResult } from "./output.ts";
+import { CommandError, count, exitCode, type Output, printResult } from "../command/output.ts";
 import { claimPrefix } from "../workloads/tasks/layout.ts";
 
 /** @throws CommandError in place of a BackupError */

@@ -9,7 +9,7 @@ import { ConfigWatch, contentOf, filesNamedIn } from "../config/watch.ts";
 import { startLoaded, type RunningNode } from "../node/start.ts";
 import { guardEventLoop } from "../common/loop-guard.ts";
 import { StartError } from "../common/phases.ts";
-import { CommandError, exitCode, type Output, problemLines } from "./output.ts";
+import { CommandError, exitCode, type Output, problemLines } from "../command/output.ts";
 import { waitForStop } from "./stop.ts";
 
 /** Time for a load balancer to see that readiness says no before the doors close. */

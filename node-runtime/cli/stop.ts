@@ -1,5 +1,5 @@
 /** How a command that runs for long is told to stop. */
-import { exitCode } from "./output.ts";
+import { exitCode } from "../command/output.ts";
 
 /** Resolves at the first SIGTERM or SIGINT. A second one ends the process at once. */
 export function waitForStop(onStop?: () => void): Promise<undefined> {

@@ -4,11 +4,11 @@ import { ClusterPanel } from "./cluster-panel.js";
 import { showConfig, startSearch } from "./config-panel.js";
 import { byId, setText, updateAges } from "./dom.js";
 import { showConnection, showHeader } from "./header.js";
-import { showInference } from "./inference-panel.js";
+import { showInference } from "./workloads/inference/panel.js";
 import { showLoad } from "./load-panel.js";
 import { showFacts, showHealth } from "./node-panel.js";
 import { Poller } from "./poller.js";
-import { operationsPath, showCounts, showOperations, showTasks, tasksPath } from "./tasks-panel.js";
+import { operationsPath, showCounts, showOperations, showTasks, tasksPath } from "./workloads/tasks/panel.js";
 
 /**
  * @import { Answer } from "./client.js"

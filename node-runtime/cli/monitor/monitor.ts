@@ -9,7 +9,7 @@ import { checkConfig } from "../../config/load.ts";
 import { diagnose, type Memory, noMemory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { answering, ledNode } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { NodeAsker } from "../../cluster/ask.ts";
-import { CommandError, exitCode, type Output } from "../output.ts";
+import { CommandError, exitCode, type Output } from "../../command/output.ts";
 import { type Observation, Observer } from "./observe.ts";
 import { Screen } from "./screen.ts";
 import { lagsOf, render, stateCell } from "./view.ts";

@@ -7,7 +7,7 @@ import {
   membersSeen,
   type NodeFacts,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { byNumber, formatTable, plain } from "../output.ts";
+import { byNumber, formatTable, plain } from "../../command/output.ts";
 import type { Observation } from "./observe.ts";
 import { age, fit, painterFor, width, wrap, type Colour, type Paint } from "./screen.ts";
 

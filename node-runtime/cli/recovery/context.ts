@@ -8,7 +8,7 @@ import type { LocalNode } from "../../fault-tolerance/reconciler/actions/local-n
 import type { ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { NodeAsker } from "../../cluster/ask.ts";
 import { lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
-import { CommandError, exitCode, type Output } from "../output.ts";
+import { CommandError, exitCode, type Output } from "../../command/output.ts";
 
 /** What every command of recovery is told. */
 export interface CommonOptions {

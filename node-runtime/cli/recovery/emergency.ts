@@ -16,7 +16,7 @@ import {
   sidesOf,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
-import { byNumber, CommandError, exitCode, type Output, printResult } from "../output.ts";
+import { byNumber, CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
 import { type CommonOptions, confirm, lookUntil, requireCluster, withLocalNode } from "./context.ts";
 
 export interface RestartOptions extends CommonOptions {

@@ -1,6 +1,6 @@
 /** `free-space`: room in etcd's databases, by the cluster's own addresses and certificates. */
 import { freeEngineSpace } from "../../fault-tolerance/reconciler/actions/cluster-calls.ts";
-import { type Output, printResult } from "../output.ts";
+import { type Output, printResult } from "../../command/output.ts";
 import { type CommonOptions, withLocalNode } from "./context.ts";
 
 /** @throws ConfigError; ActionError with what is to be done first */

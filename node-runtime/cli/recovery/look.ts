@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 import { answering, ledNode } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { RecoverySession, type Outcome, type Result } from "../../fault-tolerance/reconciler/recovery-session.ts";
-import { CommandError, count, exitCode, type Output, painter, printResult } from "../output.ts";
+import { CommandError, count, exitCode, type Output, painter, printResult } from "../../command/output.ts";
 import { withLocalNode, type CommonOptions } from "./context.ts";
 
 export interface LookOptions extends CommonOptions {

@@ -5,7 +5,7 @@ import { replaceLocalData, type LocalNode } from "../../fault-tolerance/reconcil
 import { diagnose, noMemory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { getRemainingVoters } from "../../fault-tolerance/reconciler/guards.ts";
 import { answering, votersOf, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { CommandError, exitCode, type Output, printResult } from "../output.ts";
+import { CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
 import { type CommonOptions, confirm, lookUntil, requireCluster, requireNode, withLocalNode } from "./context.ts";
 
 export interface ReplaceOptions extends CommonOptions {

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
 import { temporaryDirectory } from "../node/testing/in-process-node.ts";
-import type { ListedBackend } from "./inference.ts";
+import type { ListedBackend } from "../workloads/inference/commands.ts";
 import { main } from "./main.ts";
 
 const token = "admin-token-4f1d0c7be2a95836";

@@ -1,9 +1,9 @@
 /** `backends`, `models`, `drain` and `undrain`: the model servers of the cluster, as the running node sees them. */
 import { nearest, type NodeConfig, show, systems } from "@quorumkit/schema";
 import { z } from "zod";
-import { formatSize } from "../common/format-size.ts";
-import { checkConfig } from "../config/load.ts";
-import { askNode, type NodeRequest } from "./node-client.ts";
+import { formatSize } from "../../common/format-size.ts";
+import { checkConfig } from "../../config/load.ts";
+import { askNode, type NodeRequest } from "../../command/node-client.ts";
 import {
   type Cell,
   CommandError,
@@ -13,7 +13,7 @@ import {
   type Output,
   printResult,
   problemLines,
-} from "./output.ts";
+} from "../../command/output.ts";
 
 const model = z.looseObject({
   name: z.string(),

@@ -1,7 +1,7 @@
 /** Where each model is: a row for each model, a column for each node. Pure. */
 
 /**
- * @import { Backend, Model } from "./answers.d.ts"
+ * @import { Backend, Model } from "../../answers.d.ts"
  */
 
 /**

@@ -1,11 +1,11 @@
 /** The model servers, the models on them, and how requests fare, of the workload `inference`. */
-import { byId, drawing, element, fill, setText, table } from "./dom.js";
-import { formatBytes, formatNumber } from "./format.js";
+import { byId, drawing, element, fill, setText, table } from "../../dom.js";
+import { formatBytes, formatNumber } from "../../format.js";
 import { modelGrid, shortNames } from "./model-grid.js";
 
 /**
- * @import { Backend, Backends, InferenceStats, Models } from "./answers.d.ts"
- * @import { Child } from "./dom.js"
+ * @import { Backend, Backends, InferenceStats, Models } from "../../answers.d.ts"
+ * @import { Child } from "../../dom.js"
  * @import { Cell, Grid, Row } from "./model-grid.js"
  */
 

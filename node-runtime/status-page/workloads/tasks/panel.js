@@ -1,8 +1,8 @@
 /** The tasks, maintenance mode and the latest operations of the workload `tasks`. */
-import { age, byId, element, fill, setText, table } from "./dom.js";
-import { formatClock, formatName, formatNumber, formatSpan, shortId } from "./format.js";
+import { age, byId, element, fill, setText, table } from "../../dom.js";
+import { formatClock, formatName, formatNumber, formatSpan, shortId } from "../../format.js";
 
-/** @import { Operations, Task, TasksActivity } from "./answers.d.ts" */
+/** @import { Operations, Task, TasksActivity } from "../../answers.d.ts" */
 
 const rows = 12;
 
