@@ -64,6 +64,8 @@ export interface AppDeps {
   term: () => number;
   store: LateStore;
   slot: WorkloadSlot;
+  /** The OpenAPI tags of all workloads. */
+  workloadTags: readonly { name: string; description: string }[];
   meter: RequestMeter;
   load: LoadSampler;
   guard: Guard;

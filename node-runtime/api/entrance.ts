@@ -161,7 +161,7 @@ function isRefusal({ code, statusCode }: ApiProblem): boolean {
   return statusCode === 401 || statusCode === 403 || statusCode === 429 || foreignNodes.has(code);
 }
 
-const foreignNodes: ReadonlySet<ProblemCode> = new Set<ProblemCode>(["clock-skew", "foreign-data", "node-id-taken"]);
+const foreignNodes: ReadonlySet<string> = new Set<ProblemCode>(["clock-skew", "foreign-data", "node-id-taken"]);
 
 function notServing({ state }: AppDeps): ApiProblem {
   return new ApiProblem("not-ready", `the node is ${state.phase}: ${state.reasons.join("; ")}`, {

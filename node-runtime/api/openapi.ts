@@ -45,7 +45,10 @@ function securityOf({ url, method, config, preValidation }: RouteOptions, gate: 
 }
 
 /** Registers the plug-in, before the routes that it describes, and the route of the document. */
-export async function registerOpenApi(app: FastifyInstance, { identity, config, formation }: AppDeps): Promise<void> {
+export async function registerOpenApi(
+  app: FastifyInstance,
+  { identity, config, formation, workloadTags }: AppDeps,
+): Promise<void> {
   await app.register(swagger, {
     openapi: {
       openapi: "3.1.0",
@@ -80,10 +83,7 @@ export async function registerOpenApi(app: FastifyInstance, { identity, config, 
         { name: "cluster", description: "Members, leadership, replication, events and integrity" },
         { name: "admin", description: "The cluster and this node for their operators" },
         { name: "key-value", description: "JSON values with compare-and-set and watch" },
-        { name: "tasks", description: "Tasks that workers claim, run and complete" },
-        { name: "ollama", description: "Ollama's API over every model server of the cluster" },
-        { name: "openai", description: "OpenAI's API over every model server of the cluster" },
-        { name: "inference", description: "Model servers, where models are, and why requests went where they went" },
+        ...workloadTags,
         { name: "auth", description: "Logging in" },
         { name: "config", description: "The node's config" },
         { name: "debug", description: "For troubleshooting" },

@@ -3,6 +3,7 @@ import { defineImportCommand } from "@quorumkit/schema/import-command";
 import { Command, Option } from "commander";
 import { maximumFileBytes, readText } from "../config/file.ts";
 import { version } from "../node/version.ts";
+import { workloadModules } from "../node/workloads.ts";
 import {
   addBackupCommands,
   addMonitorCommand,
@@ -152,7 +153,7 @@ export function buildProgram(output: Output): Command {
     },
   });
 
-  addInferenceCommands(program, output);
+  addWorkloadCommands(program, output);
   addBackupCommands(program, output);
   addRestoreCommands(program, output);
   addRecoveryCommands(program, output);
@@ -162,33 +163,12 @@ export function buildProgram(output: Output): Command {
   return program;
 }
 
-/** Those of nodes of system ollamamax. */
-function addInferenceCommands(program: Command, output: Output): void {
-  const add = (command: string, description: string, lines: readonly string[]): Command =>
-    addCommand(program, command, { description, config: anyNode, lines });
-
-  add("models", "List the models of the cluster, and on which model servers they are.", [
-    "models --config node.yaml",
-    "models --config node.yaml --json",
-  ]).action(async (options: { config: string[] }) =>
-    (await import("../workloads/inference/commands.ts")).modelsCommand(options, output),
-  );
-
-  add("backends", "List the model servers of the cluster: health, breaker, load, latency, models.", [
-    "backends --config node.yaml",
-  ]).action(async (options: { config: string[] }) =>
-    (await import("../workloads/inference/commands.ts")).backendsCommand(options, output),
-  );
-
-  for (const draining of [true, false]) {
-    const command = draining ? "drain" : "undrain";
-    const description = draining
-      ? "Send no further requests to a model server. What it works on goes on; the drain outlives restarts."
-      : "Send requests to a drained model server again.";
-    add(command, description, [`${command} models-1/local --config node.yaml`, `${command} models-1 -c node.yaml`])
-      .argument("<name>", "`<node>/<name>` of a model server, or a node: all of its model servers")
-      .action(async (name: string, { config }: { config: string[] }) =>
-        (await import("../workloads/inference/commands.ts")).drainCommand({ config, name, draining }, output),
-      );
+function addWorkloadCommands(program: Command, output: Output): void {
+  for (const { name, description, examples: lines, argument, run } of workloadModules.flatMap(
+    ({ commands = [] }) => commands,
+  )) {
+    const command = addCommand(program, name, { description, config: anyNode, lines });
+    if (argument !== undefined) command.argument(argument.name, argument.description);
+    command.action(() => run({ config: command.opts<{ config: string[] }>().config, args: command.args }, output));
   }
 }

@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import { enableCompileCache } from "node:module";
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { workloadModules } from "../node/workloads.ts";
 
 /**
  * Where compiled code is kept between starts, which then take half the time and load no compiler of TypeScript;
@@ -82,9 +83,13 @@ const gatewayMalloc = { MALLOC_ARENA_MAX: "2" };
 /** Said, the threshold stays: glibc would raise it with the first large block, and keep all later ones when they are freed. */
 const tightMalloc = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: String(128 * 1024) };
 
+/** Finds the system in YAML or JSON. A parser would slow down every start, because the process is replaced afterwards. */
+const systemLine = /^[\s{]*["']?system["']?\s*:\s*["']?([\w-]+)/gm;
+
 /** The settings for a node whose config files begin as these texts do. */
 export function settingsFor(configs: readonly string[]): { flags: string[]; environment: Record<string, string> } {
-  const isGateway = configs.some((text) => /^[\s{]*["']?system["']?\s*:\s*["']?ollamamax\b/m.test(text));
+  const systems = configs.flatMap((text) => [...text.matchAll(systemLine)].map(([, system]) => system));
+  const isGateway = workloadModules.some(({ system, largeBodies }) => largeBodies === true && systems.includes(system));
   const own = isGateway ? [...gatewayFlags, ...pictureFlags] : [...growthFlags, ...compilerFlags, ...tightFlags];
   return {
     flags: [...youngFlags, ...own, ...guardFlags, ...agingFlags, ...shapeFlags],

@@ -185,7 +185,7 @@ function instanceOf(request: FastifyRequest): string {
 }
 
 /** States of the node, which it has logged once, and no failures of a request. */
-const unlogged: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
+const unlogged: ReadonlySet<string> = new Set<ProblemCode>([
   "workload-unavailable",
   "not-ready",
   "shutting-down",

@@ -1,7 +1,12 @@
-/** Errors of the API: RFC 9457 problem documents with a stable code, one place for all of them. */
+/** Errors of the API: RFC 9457 problem documents with a stable code. */
 import { z } from "zod";
 
-/** Every code that the API can answer with: its HTTP status and its title. Codes are stable; clients may switch on them. */
+interface ProblemType {
+  status: number;
+  title: string;
+}
+
+/** The codes that all nodes share; a workload has its own in `problems.ts`. Codes are stable, and clients may switch on them. */
 export const problemCodes = {
   "invalid-request": { status: 400, title: "The request is not valid" },
   unauthorized: { status: 401, title: "A credential is needed" },
@@ -11,10 +16,7 @@ export const problemCodes = {
   forbidden: { status: 403, title: "The credential does not allow this" },
   "admin-closed": { status: 403, title: "The admin API is closed" },
   "unknown-node": { status: 403, title: "The node is not one of this cluster" },
-  "model-not-allowed": { status: 403, title: "The key may not use this model" },
-  "registry-not-allowed": { status: 403, title: "Models may not come from or go to that registry" },
   "not-found": { status: 404, title: "There is no such thing" },
-  "unknown-model": { status: 404, title: "No model server has that model" },
   "method-not-allowed": { status: 405, title: "The path does not take this method" },
   "request-timeout": { status: 408, title: "The request took too long to arrive" },
   conflict: { status: 409, title: "The state does not allow this" },
@@ -29,7 +31,6 @@ export const problemCodes = {
   "no-standbys": { status: 409, title: "The cluster has no standbys in other regions" },
   "backups-off": { status: 409, title: "The cluster makes no backups" },
   "compare-failed": { status: 409, title: "The compared revision is not the current one" },
-  "fencing-token-stale": { status: 409, title: "The claim is no longer held" },
   "revision-compacted": { status: 410, title: "The revision is no longer kept" },
   "body-too-large": { status: 413, title: "The body is too large" },
   "unsupported-media-type": { status: 415, title: "The content type is not accepted" },
@@ -40,19 +41,11 @@ export const problemCodes = {
   "config-not-hot": { status: 409, title: "The change needs a restart" },
   "too-many-requests": { status: 429, title: "Too many requests" },
   "quota-exceeded": { status: 429, title: "The quota of the day is used up" },
-  "queue-full": { status: 429, title: "The queue is full" },
   "internal-error": { status: 500, title: "The node failed" },
   "workload-unavailable": { status: 501, title: "The node does not serve this workload" },
   "peer-unreachable": { status: 502, title: "Another node of the cluster did not answer" },
-  "backend-unreachable": { status: 502, title: "The model server can't be reached" },
-  "backend-failed": { status: 502, title: "The model server failed" },
   "backup-failed": { status: 502, title: "The backup storage can't be used" },
   "provider-unavailable": { status: 503, title: "The identity provider can't be asked" },
-  "no-backend": { status: 503, title: "No model server can take the request" },
-  "backend-busy": { status: 503, title: "The model server has as much as it can do" },
-  "model-queue-full": { status: 503, title: "Too many requests wait for a model server" },
-  "queue-timeout": { status: 503, title: "The request waited too long for a model server" },
-  maintenance: { status: 503, title: "The node is in maintenance" },
   "not-ready": { status: 503, title: "The node is not ready" },
   "shutting-down": { status: 503, title: "The node is shutting down" },
   "no-quorum": { status: 503, title: "The node can't reach a majority of the members" },
@@ -60,7 +53,7 @@ export const problemCodes = {
   "store-unavailable": { status: 503, title: "The store can't take writes" },
   overloaded: { status: 503, title: "The node is overloaded" },
   "deadline-exceeded": { status: 504, title: "The operation took too long" },
-} as const satisfies Record<string, { status: number; title: string }>;
+} as const satisfies Record<string, ProblemType>;
 
 /** A stable error code. */
 export type ProblemCode = keyof typeof problemCodes;
@@ -77,25 +70,35 @@ interface ProblemExtras {
 /** An error that becomes a problem document. `detail` is shown to the client: it names the field, the value and the fix. */
 export class ApiProblem extends Error {
   override readonly name = "ApiProblem";
-  readonly code: ProblemCode;
+  readonly code: string;
+  readonly title: string;
   readonly statusCode: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly members: Readonly<Record<string, unknown>>;
 
-  constructor(code: ProblemCode, detail: string, extras: ProblemExtras = {}) {
+  constructor(type: ProblemCode | (ProblemType & { code: string }), detail: string, extras: ProblemExtras = {}) {
     super(detail, extras.cause === undefined ? undefined : { cause: extras.cause });
+    const { code, status, title } = typeof type === "string" ? { code: type, ...problemCodes[type] } : type;
     this.code = code;
-    this.statusCode = problemCodes[code].status;
+    this.title = title;
+    this.statusCode = status;
     this.headers = extras.headers ?? {};
     this.members = extras.members ?? {};
   }
+}
+
+/** Returns a function that creates problems with a workload's own codes. */
+export function createProblemFactory<Code extends string>(
+  types: Readonly<Record<Code, ProblemType>>,
+): (code: Code, detail: string, extras?: ProblemExtras) => ApiProblem {
+  return (code, detail, extras) => new ApiProblem({ code, ...types[code] }, detail, extras);
 }
 
 /** The document of RFC 9457 for a problem. */
 export function problemDocument(problem: ApiProblem, instance: string): Record<string, unknown> {
   return {
     type: `urn:quorumkit:problem:${problem.code}`,
-    title: problemCodes[problem.code].title,
+    title: problem.title,
     status: problem.statusCode,
     code: problem.code,
     detail: problem.message,

@@ -6,7 +6,6 @@ import type { Bindings, ChildLoggerOptions } from "pino";
 import type { HolderLimits } from "./access/holder-limits.ts";
 import type { CredentialKind, QuotaKind } from "./access/keyring.ts";
 import type { Access } from "./access/permissions.ts";
-import type { ProblemCode } from "./problem.ts";
 
 declare module "fastify" {
   interface FastifyContextConfig {
@@ -47,7 +46,7 @@ declare module "fastify" {
     /** Kind of that credential. */
     credential: CredentialKind | null;
     /** Code of the problem that it was refused with; null where it was not. */
-    refusal: ProblemCode | null;
+    refusal: string | null;
     /** Whether the audit log has it already. */
     audited: boolean;
     /** What that credential may ask of models; null where none was needed. */

@@ -48,9 +48,10 @@ import { CertificateSet } from "../tls/certificates.ts";
 import type { RunningApi } from "./api.ts";
 import type { Engine } from "./engine/engine.ts";
 import { registerNodeGauges } from "./gauges.ts";
+import { loadWorkload } from "./load-workload.ts";
 import { makeLogger } from "./logger.ts";
 import { version } from "./version.ts";
-import { loadWorkload } from "./workloads.ts";
+import { workloadModules } from "./workloads.ts";
 
 /** What differs from the config, for tests and for the command. */
 export interface StartOptions {
@@ -218,6 +219,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const deps: AppDeps = {
     ...{ identity, config: live, configFile: options.configFile, log, state, loop, pressure: options.pressure, now },
     ...{ store, slot, meter, load, guard, quotas, certificates, keys, faultTolerance, recovery, backups, regions, p2p },
+    workloadTags: workloadModules.flatMap(({ apiTags = [] }) => apiTags),
     login: new Login({
       security: () => live.current.security,
       store,

@@ -180,9 +180,10 @@ async function openEtcd(node: NodeParts): Promise<Engine> {
   return openEtcdEngine(node);
 }
 
-async function openEmbedded({ deps: { log, config, now } }: NodeParts): Promise<Engine> {
+async function openEmbedded({ deps: { log, config, now, slot } }: NodeParts): Promise<Engine> {
   const { openEmbeddedEngine } = await import("./engine/embedded-engine.ts");
-  return openEmbeddedEngine({ config, log, now });
+  const quotaPrefixes = slot.available ? (slot.workload.quotaPrefixes ?? []) : [];
+  return openEmbeddedEngine({ config, log, now, quotaPrefixes });
 }
 
 function workloadPhase(node: NodeParts): StartPhase {

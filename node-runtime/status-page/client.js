@@ -1,7 +1,7 @@
 /** Asks the node. A credential stays in this object: never in an address, a cookie or a store. */
 
 /**
- * @import { Backends, ClusterEvents, Conditions, Config, Health, InferenceStats, Integrity, Load, Models, Nodes, Operations, Ready, Replication, Status, Tasks, Version } from "./answers.d.ts"
+ * @import { ClusterEvents, Conditions, Config, Health, Integrity, Load, Nodes, Ready, Replication, Status, Version } from "./answers.d.ts"
  */
 
 /** The node didn't answer, or what answered wasn't the node. */
@@ -30,82 +30,57 @@ export class Client {
 
   /** Needs no credential. A node that isn't ready says so with the same body. @returns {Promise<Answer<Ready>>} */
   ready() {
-    return this.#get("/api/v1/ready", [503]);
+    return this.get("/api/v1/ready", [503]);
   }
 
   /** @returns {Promise<Answer<Health>>} */
   health() {
-    return this.#get("/api/v1/health/detailed");
+    return this.get("/api/v1/health/detailed");
   }
 
   /** @returns {Promise<Answer<Load>>} */
   load() {
-    return this.#get("/api/v1/load");
+    return this.get("/api/v1/load");
   }
 
   /** @returns {Promise<Answer<Status>>} */
   status() {
-    return this.#get("/api/status");
+    return this.get("/api/status");
   }
 
   /** @returns {Promise<Answer<Nodes>>} */
   nodes() {
-    return this.#get("/api/v1/nodes");
+    return this.get("/api/v1/nodes");
   }
 
   /** @returns {Promise<Answer<Version>>} */
   version() {
-    return this.#get("/api/v1/version");
+    return this.get("/api/v1/version");
   }
 
   /** @returns {Promise<Answer<Config>>} */
   config() {
-    return this.#get("/api/v1/config");
-  }
-
-  /** @param {string} path @returns {Promise<Answer<Tasks>>} */
-  tasks(path) {
-    return this.#get(path);
-  }
-
-  /** @param {string} path @returns {Promise<Answer<Operations>>} */
-  operations(path) {
-    return this.#get(path);
-  }
-
-  /** @returns {Promise<Answer<Backends>>} */
-  backends() {
-    return this.#get("/api/v1/inference/backends");
-  }
-
-  /** @returns {Promise<Answer<Models>>} */
-  models() {
-    return this.#get("/api/v1/inference/models");
-  }
-
-  /** @returns {Promise<Answer<InferenceStats>>} */
-  inferenceStats() {
-    return this.#get("/api/v1/inference/stats");
+    return this.get("/api/v1/config");
   }
 
   /** @returns {Promise<Answer<Replication>>} */
   replication() {
-    return this.#get("/api/v1/cluster/replication");
+    return this.get("/api/v1/cluster/replication");
   }
 
   /** @returns {Promise<Answer<Conditions>>} */
   conditions() {
-    return this.#get("/api/v1/cluster/conditions");
+    return this.get("/api/v1/cluster/conditions");
   }
 
   /** Reads the whole state of every member: not to be asked often. @returns {Promise<Answer<Integrity>>} */
   integrity() {
-    return this.#get("/api/v1/cluster/integrity");
+    return this.get("/api/v1/cluster/integrity");
   }
 
   /** @returns {Promise<Answer<ClusterEvents>>} */
   clusterEvents() {
-    return this.#get("/api/v1/cluster/events?limit=20");
+    return this.get("/api/v1/cluster/events?limit=20");
   }
 
   /**
@@ -114,7 +89,7 @@ export class Client {
    * @returns {Promise<Answer<Body>>}
    * @throws {NoAnswerError}
    */
-  async #get(path, also = []) {
+  async get(path, also = []) {
     const credential = this.#credential;
     /** @type {Record<string, string>} */
     const headers = credential === undefined ? {} : { authorization: `Bearer ${credential}` };

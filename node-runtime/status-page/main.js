@@ -4,15 +4,14 @@ import { ClusterPanel } from "./cluster-panel.js";
 import { showConfig, startSearch } from "./config-panel.js";
 import { byId, setText, updateAges } from "./dom.js";
 import { showConnection, showHeader } from "./header.js";
-import { showInference } from "./workloads/inference/panel.js";
 import { showLoad } from "./load-panel.js";
 import { showFacts, showHealth } from "./node-panel.js";
 import { Poller } from "./poller.js";
-import { operationsPath, showCounts, showOperations, showTasks, tasksPath } from "./workloads/tasks/panel.js";
+import { workloadPanels } from "./workloads/index.js";
 
 /**
  * @import { Answer } from "./client.js"
- * @import { Backends, Config, Health, InferenceStats, Models, Nodes, Ready, Status, TasksActivity, Version } from "./answers.d.ts"
+ * @import { Config, Health, Nodes, Ready, Status, Version } from "./answers.d.ts"
  */
 
 const client = new Client();
@@ -33,8 +32,6 @@ const known = {
   version: undefined,
   /** @type {Config | undefined} */
   config: undefined,
-  /** Of the workload `inference`. @type {{ backends: Backends | undefined, models: Models | undefined, stats: InferenceStats | undefined } | undefined} */
-  inference: undefined,
   /** Which process and which config `nodes`, `version` and `config` are of. */
   origin: "",
 };
@@ -74,14 +71,13 @@ async function refreshDetails(ready) {
   known.health = take("health", health);
   if (known.health === undefined) return;
   const serving = known.health.phase === "ready" || known.health.phase === "draining";
-  const activity = tasksActivity();
+  const context = { client, ready, health: known.health, take };
   const [load, status] = await Promise.all([
     client.load(),
     serving ? client.status() : undefined,
     serving ? refreshOrigin(ready) : undefined,
     serving ? cluster.refresh() : undefined,
-    serving && activity !== undefined ? refreshTasks() : undefined,
-    serving && ready.system === "ollamamax" ? refreshInference() : undefined,
+    ...(serving ? workloadPanels.map((panel) => panel.refresh(context)) : []),
   ]);
   const figures = take("load", load);
   if (figures !== undefined) showLoad(figures);
@@ -99,25 +95,6 @@ async function refreshOrigin({ started_at: started, config }) {
   if (known.config !== undefined) known.origin = origin;
 }
 
-async function refreshTasks() {
-  const [tasks, operations] = await Promise.all([client.tasks(tasksPath()), client.operations(operationsPath)]);
-  const list = take("tasks", tasks);
-  if (list !== undefined) showTasks(list.tasks);
-  const log = take("operations", operations);
-  if (log !== undefined) showOperations(log.operations);
-}
-
-async function refreshInference() {
-  const [backends, models, stats] = await Promise.all([client.backends(), client.models(), client.inferenceStats()]);
-  // A node without the workload has no such routes.
-  if (!backends.ok && backends.status === 404) return;
-  known.inference = {
-    backends: take("backends", backends),
-    models: take("models", models),
-    stats: take("inference", stats),
-  };
-}
-
 /**
  * The body of an answer; for a refusal undefined, and the reason is kept.
  *
@@ -131,25 +108,17 @@ function take(what, answer) {
   return undefined;
 }
 
-/** The activity of the workload `tasks`; undefined for any other one. @returns {TasksActivity | undefined} */
-function tasksActivity() {
-  const { counts, queue, maintenance } = known.health?.activity ?? {};
-  return counts === undefined || queue === undefined || maintenance === undefined
-    ? undefined
-    : { counts, queue, maintenance };
-}
-
 /** @param {Ready} ready */
 function showAll(ready) {
   if (refused !== "") forget();
   const { health, status, nodes, version, config } = known;
   showFacts(ready, { status, nodes, version, config });
   showHealth(ready, health);
-  showCounts(tasksActivity(), () => {
-    showCounts(tasksActivity(), () => undefined);
-    poller.now();
-  });
-  showInference(known.inference);
+  for (const panel of workloadPanels) {
+    panel.show(health, () => {
+      poller.now();
+    });
+  }
   if (config !== undefined) showConfig(config);
   const trouble = byId("trouble");
   trouble.hidden = troubles.length === 0;
@@ -160,7 +129,8 @@ function showAll(ready) {
 /** Nothing that a credential opened stays on the page. */
 function forget() {
   const nothing = { health: undefined, status: undefined, nodes: undefined, version: undefined, config: undefined };
-  Object.assign(known, nothing, { inference: undefined, origin: "" });
+  Object.assign(known, nothing, { origin: "" });
+  for (const panel of workloadPanels) panel.clear?.();
   for (const id of ["load", "config", "cluster"]) byId(id).hidden = true;
 }
 

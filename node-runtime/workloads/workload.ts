@@ -69,6 +69,8 @@ export interface Workload {
   stop(): Promise<void>;
   /** Adds the routes of the workload. Called once, before the server listens. */
   routes(app: FastifyInstance): void;
+  /** Key prefixes under which a nearly full embedded store rejects new keys, but still accepts updates. */
+  readonly quotaPrefixes?: readonly string[];
   /** Self-healing restarts an engine that runs but does not respond. */
   readonly engines?: readonly SupervisedEngine[];
   /** The workload's part of `/api/v1/health/detailed`. */

@@ -20,7 +20,7 @@ export const answerSignatureHeader = "x-quorumkit-signature";
 const refusalLimits = { perSecond: 2, burst: 20 };
 
 /** Refusals that don't pass by themselves: whoever gets many of them is misconfigured, or tries its luck. */
-const limited: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
+const limited: ReadonlySet<string> = new Set<ProblemCode>([
   "join-token-wrong",
   "request-replayed",
   "unknown-node",

@@ -124,7 +124,7 @@ export class Guard {
     const needed = permissionFor(access, request.method, settings.security.auth.enabled);
     if (needed === undefined) {
       const { origin } = request.headers;
-      // Routes with a permission of their own are those of models, which look at pages by Ollama's rules.
+      // A route with its own permission skips this check, so that its workload can apply different origin rules.
       if (origin !== undefined && permission === undefined) this.#requireOwnPage(origin, request.method);
       return undefined;
     }

@@ -9,7 +9,6 @@ import { refuseOtherEngine } from "../../cluster/formation/records.ts";
 import { embeddedSource } from "../../backup/making/embedded-source.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import type { Store } from "../../store/store.ts";
-import { taskPrefix } from "../../workloads/tasks/layout.ts";
 import { claimData } from "../../cluster/claim.ts";
 import type { Engine } from "./engine.ts";
 
@@ -18,10 +17,17 @@ interface EmbeddedEngineOptions {
   log: Logger;
   /** Milliseconds since the epoch. */
   now: () => number;
+  /** See `Workload.quotaPrefixes`. */
+  quotaPrefixes: readonly string[];
 }
 
 /** @throws ForeignDataError, and what opening the store throws */
-export async function openEmbeddedEngine({ config: live, log, now }: EmbeddedEngineOptions): Promise<Engine> {
+export async function openEmbeddedEngine({
+  config: live,
+  log,
+  now,
+  quotaPrefixes,
+}: EmbeddedEngineOptions): Promise<Engine> {
   const config = live.current;
   const directory = join(config.storage.dataDir, "store");
   await refuseOtherEngine(config);
@@ -29,8 +35,10 @@ export async function openEmbeddedEngine({ config: live, log, now }: EmbeddedEng
     directory,
     historyLimit: config.consensus.maxLogSize,
     maximumBytes: parseSize(config.storage.maxSize),
-    // What clients bring. Tasks that are there still grow by their results: they have to end before they can go.
-    additions: { keys: [spacePrefix, taskPrefix], values: [spacePrefix] },
+    additions: {
+      keys: [spacePrefix, ...quotaPrefixes],
+      values: [spacePrefix],
+    },
     onHealthChange: (healthy, error) => {
       if (healthy) log.info("the store takes writes again");
       else log.error({ reason: error?.message }, "the store takes no writes");

@@ -5,6 +5,7 @@ import type { HolderLimits } from "../../http/access/holder-limits.ts";
 import { withTag } from "./model-name.ts";
 import type { InferenceSettings } from "./settings.ts";
 import type { Fleet, ModelCopy, Priority } from "./types.ts";
+import { inferenceProblem } from "./problems.ts";
 
 export type MayUse = (model: string) => boolean;
 
@@ -44,7 +45,7 @@ export function visibleModels(fleet: Pick<Fleet, "models" | "served">, mayUse: M
 /** @throws ApiProblem model-not-allowed */
 export function requireAllowed(model: string, mayUse: MayUse): void {
   if (mayUse(model)) return;
-  throw new ApiProblem("model-not-allowed", `the API key may not use the model '${model}'; its models are listed`, {
+  throw inferenceProblem("model-not-allowed", `the API key may not use the model '${model}'; its models are listed`, {
     members: { field: "model" },
   });
 }

@@ -5,6 +5,7 @@ import type { Workload, WorkloadContext } from "../workload.ts";
 import { ClaimDispatcher } from "./claim-dispatcher.ts";
 import { Committer } from "./committer.ts";
 import { checkTasks, describeActivity } from "./health.ts";
+import { taskPrefix } from "./layout.ts";
 import { LedgerReader } from "./ledger.ts";
 import { LogTrimmer, OperationsLog } from "./operations-log.ts";
 import { Maintenance } from "./maintenance.ts";
@@ -96,6 +97,8 @@ export function createTasksWorkload(
   const parts = { ...own, health, activity };
   return {
     name: "tasks",
+    // Existing tasks grow by their results, and must finish before they can be deleted.
+    quotaPrefixes: [taskPrefix],
     ...{ service, dispatcher, reader, ledgers, maintenance, operations, sweeper, uptime },
     start: async () => {
       await committer.open();

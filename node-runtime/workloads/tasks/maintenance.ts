@@ -10,6 +10,7 @@ import type { Entry, Store } from "../../store/store.ts";
 import type { Committer, Guard } from "./committer.ts";
 import { maintenanceKey } from "./layout.ts";
 import type { LogRecord } from "./ledger.ts";
+import { taskProblem } from "./problems.ts";
 
 export interface MaintenanceState {
   readonly since: number;
@@ -80,7 +81,7 @@ export class Maintenance {
 export function maintenanceProblem(what: string, state: MaintenanceState | null, retryAfter: number): ApiProblem {
   const since = state === null ? "" : ` since ${new Date(state.since).toISOString()}`;
   const why = state?.reason === null || state === null ? "" : ` (${state.reason})`;
-  return new ApiProblem("maintenance", `no ${what} in maintenance mode${since}${why}; try again later`, {
+  return taskProblem("maintenance", `no ${what} in maintenance mode${since}${why}; try again later`, {
     headers: { "retry-after": String(Math.ceil(retryAfter / 1000)) },
   });
 }

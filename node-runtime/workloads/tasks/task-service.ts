@@ -14,6 +14,7 @@ import { identifiers } from "./task.ts";
 import type { TransitionWriter } from "./transition-writer.ts";
 import * as transitions from "./transitions.ts";
 import type { Submission, Transition } from "./transitions.ts";
+import { taskProblem } from "./problems.ts";
 
 // Reads what a client wants to submit, fills in the defaults, and says what is wrong with it. Pure.
 
@@ -250,7 +251,7 @@ export class TaskService {
     const { maxQueued } = settings();
     if (ledgers.waiting() < maxQueued) return;
     metrics.reject("queue-full");
-    throw new ApiProblem("queue-full", `${maxQueued} tasks wait already (tasks.max_queued); try again later`, {
+    throw taskProblem("queue-full", `${maxQueued} tasks wait already (tasks.max_queued); try again later`, {
       headers: { "retry-after": "1" },
     });
   }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { jsonNull, jsonOf } from "../../common/json-text.ts";
-import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
+import { ApiProblem } from "../../http/problem.ts";
 import type { RetrySettings } from "./settings.ts";
 import type { Claim, TaskState } from "./task.ts";
 import * as transitions from "./transitions.ts";
@@ -40,7 +40,7 @@ function after(transition: Transition | null): TaskState {
   return transition.after;
 }
 
-function refuses(code: ProblemCode, work: () => unknown): void {
+function refuses(code: string, work: () => unknown): void {
   assert.throws(work, (error: unknown) => error instanceof ApiProblem && error.code === code);
 }
 

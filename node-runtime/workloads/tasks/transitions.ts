@@ -19,6 +19,7 @@ import {
   type TaskError,
   type TaskState,
 } from "./task.ts";
+import { taskProblem } from "./problems.ts";
 
 /** What an action makes of a task. `reason` goes to the operations log. */
 export interface Transition {
@@ -208,7 +209,7 @@ function requireClaim(state: TaskState, token: number): Claim {
 }
 
 function staleToken(state: TaskState, token: number, why: string): ApiProblem {
-  return new ApiProblem(
+  return taskProblem(
     "fencing-token-stale",
     `fencing_token ${token} no longer holds task ${state.task.id}: ${why}; stop working on it and claim anew`,
     { members: { task_status: state.task.status } },

@@ -5,6 +5,7 @@ import { modelGrid, shortNames } from "./model-grid.js";
 
 /**
  * @import { Backend, Backends, InferenceStats, Models } from "../../answers.d.ts"
+ * @import { Answer } from "../../client.js"
  * @import { Child } from "../../dom.js"
  * @import { Cell, Grid, Row } from "./model-grid.js"
  */
@@ -12,15 +13,35 @@ import { modelGrid, shortNames } from "./model-grid.js";
 /** With more nodes than these the columns are narrow. */
 const wideColumns = 6;
 
-/** @param {{ backends: Backends | undefined, models: Models | undefined, stats: InferenceStats | undefined } | undefined} known undefined where the workload isn't inference */
-export function showInference(known) {
-  byId("inference").hidden = known?.backends === undefined;
-  if (known?.backends === undefined) return;
-  const { backends } = known.backends;
-  if (known.stats !== undefined) showStats(known.stats);
-  showBackends(backends);
-  if (known.models !== undefined) showModels(modelGrid(backends, known.models.models));
-}
+/** @type {{ backends?: Backends | undefined, models?: Models | undefined, stats?: InferenceStats | undefined }} */
+let known = {};
+
+/** @type {import("../index.js").WorkloadPanel} */
+export const inferencePanel = {
+  async refresh({ client, ready, take }) {
+    if (ready.system !== "ollamamax") return;
+    /** @type {[Answer<Backends>, Answer<Models>, Answer<InferenceStats>]} */
+    const [backends, models, stats] = await Promise.all([
+      client.get("/api/v1/inference/backends"),
+      client.get("/api/v1/inference/models"),
+      client.get("/api/v1/inference/stats"),
+    ]);
+    // A node without the workload has no such routes.
+    if (!backends.ok && backends.status === 404) return;
+    known = { backends: take("backends", backends), models: take("models", models), stats: take("inference", stats) };
+  },
+  show() {
+    byId("inference").hidden = known.backends === undefined;
+    if (known.backends === undefined) return;
+    const { backends } = known.backends;
+    if (known.stats !== undefined) showStats(known.stats);
+    showBackends(backends);
+    if (known.models !== undefined) showModels(modelGrid(backends, known.models.models));
+  },
+  clear() {
+    known = {};
+  },
+};
 
 /** @param {InferenceStats} stats */
 function showStats(stats) {

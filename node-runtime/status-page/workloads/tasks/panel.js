@@ -2,24 +2,54 @@
 import { age, byId, element, fill, setText, table } from "../../dom.js";
 import { formatClock, formatName, formatNumber, formatSpan, shortId } from "../../format.js";
 
-/** @import { Operations, Task, TasksActivity } from "../../answers.d.ts" */
+/** @import { Health, Operations, Task, Tasks, TasksActivity } from "../../answers.d.ts" */
+/** @import { Answer } from "../../client.js" */
 
 const rows = 12;
 
 /** @type {string | undefined} */
 let chosen;
+/** @type {TasksActivity | undefined} */
+let latest;
+
+/** @type {import("../index.js").WorkloadPanel} */
+export const tasksPanel = {
+  async refresh({ client, health, take }) {
+    if (getActivity(health) === undefined) return;
+    /** @type {[Answer<Tasks>, Answer<Operations>]} */
+    const [tasks, operations] = await Promise.all([client.get(tasksPath()), client.get(operationsPath)]);
+    const list = take("tasks", tasks);
+    if (list !== undefined) showTasks(list.tasks);
+    const log = take("operations", operations);
+    if (log !== undefined) showOperations(log.operations);
+  },
+  show(health, poll) {
+    latest = getActivity(health);
+    showCounts(latest, () => {
+      showCounts(latest, () => undefined);
+      poll();
+    });
+  },
+};
+
+/** @param {Health | undefined} health @returns {TasksActivity | undefined} undefined on nodes of other workloads */
+function getActivity(health) {
+  const { counts, queue, maintenance } = health?.activity ?? {};
+  if (counts === undefined || queue === undefined || maintenance === undefined) return undefined;
+  return { counts, queue, maintenance };
+}
 
 /** The tasks to ask for: the newest ones, or those of the chosen state in the order in which they matter. */
-export function tasksPath() {
+function tasksPath() {
   if (chosen === undefined) return `/api/v1/tasks?limit=${rows}&order=descending`;
   const waiting = chosen === "pending" || chosen === "scheduled";
   return `/api/v1/tasks?limit=${rows}&status=${encodeURIComponent(chosen)}&order=${waiting ? "ascending" : "descending"}`;
 }
 
-export const operationsPath = `/api/v1/operations?limit=${rows}&order=descending`;
+const operationsPath = `/api/v1/operations?limit=${rows}&order=descending`;
 
 /** @param {TasksActivity | undefined} activity undefined where the workload isn't tasks @param {() => void} choose asks for the tasks anew */
-export function showCounts(activity, choose) {
+function showCounts(activity, choose) {
   byId("tasks").hidden = activity === undefined;
   byId("operations").hidden = activity === undefined;
   showMaintenance(activity);
@@ -62,7 +92,7 @@ function showMaintenance(activity) {
 }
 
 /** @param {readonly Task[]} tasks */
-export function showTasks(tasks) {
+function showTasks(tasks) {
   fill(byId("task-list"), [chosen, tasks], () => {
     if (tasks.length === 0)
       return [element("p", { class: "hint" }, chosen === undefined ? "No tasks yet." : `No task is ${chosen}.`)];
@@ -84,7 +114,7 @@ function taskCells(task) {
 }
 
 /** @param {Operations["operations"]} operations */
-export function showOperations(operations) {
+function showOperations(operations) {
   fill(byId("operation-list"), operations, () => {
     if (operations.length === 0) return [element("p", { class: "hint" }, "Nothing has been done yet.")];
     const cells = operations.map((operation) => [

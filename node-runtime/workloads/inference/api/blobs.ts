@@ -12,6 +12,7 @@ import { passChange } from "./pass-change.ts";
 import type { ApiParts } from "./index.ts";
 import { backendForUpload, requirePulls } from "./targets.ts";
 import { routeOptions } from "./route-options.ts";
+import { inferenceProblem } from "../problems.ts";
 
 const path = "/api/blobs/:digest";
 
@@ -46,7 +47,9 @@ async function head(parts: ApiParts, request: FastifyRequest, reply: FastifyRepl
 async function isThere(parts: ApiParts, backend: Backend, request: FastifyRequest): Promise<boolean> {
   const found = await hasBlob(parts, backend, digestOf(request), request.id);
   if (found !== undefined) return found;
-  throw new ApiProblem("no-backend", "the model server doesn't answer; try again", { headers: { "retry-after": "5" } });
+  throw inferenceProblem("no-backend", "the model server doesn't answer; try again", {
+    headers: { "retry-after": "5" },
+  });
 }
 
 async function post(parts: ApiParts, request: FastifyRequest, reply: FastifyReply): Promise<void> {

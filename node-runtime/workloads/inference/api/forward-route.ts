@@ -16,6 +16,7 @@ import { loadHeader } from "../proxy/failure.ts";
 import { Passage } from "../proxy/passage.ts";
 import { ReceivedBody, takeBytes, takeStreams } from "./body.ts";
 import type { ApiParts } from "./index.ts";
+import { inferenceProblem } from "../problems.ts";
 
 /** What other nodes may ask of a model server: whether a model works on it, and whether it changes models. */
 const forwarded: Readonly<Record<string, { method: BackendRequest["method"]; works?: true; changes?: true }>> = {
@@ -84,7 +85,7 @@ function forward(parts: ApiParts, request: FastifyRequest, reply: FastifyReply):
   const runner = { model: modelKey(String(model ?? "")), loadOptions: String(options) };
   const place = works ? parts.enter(name, runner) : undefined;
   if (works && place === undefined) {
-    throw new ApiProblem("backend-busy", `${backend.id} works on as many requests as it can`, {
+    throw inferenceProblem("backend-busy", `${backend.id} works on as many requests as it can`, {
       headers: { "retry-after": "1" },
     });
   }
@@ -103,7 +104,7 @@ function forward(parts: ApiParts, request: FastifyRequest, reply: FastifyReply):
       parts.log.warn({ backend: backend.id, request: id, cause }, "a request to a model server failed");
       // By the code the node that asked knows whether a model may have worked on it.
       const code = outcome.kind === "dropped" ? "backend-failed" : "backend-unreachable";
-      reply.send(new ApiProblem(code, `the model server ${backend.id} gave no answer`));
+      reply.send(inferenceProblem(code, `the model server ${backend.id} gave no answer`));
     },
     // The node that asked writes what its client is told.
     onCut: (raw) => raw.destroy(),

@@ -23,6 +23,7 @@ import { requireModel } from "./model-requests.ts";
 import type { ApiParts } from "./index.ts";
 import { passChange, remember } from "./pass-change.ts";
 import { unknownModel } from "./route-options.ts";
+import { inferenceProblem } from "../problems.ts";
 
 /** What is passed on. */
 interface Change {
@@ -141,7 +142,7 @@ export class ModelChanges {
     const failed = outcomes.filter(({ answer }) => answer === undefined).map(({ id }) => id);
     if (failed.length > 0) {
       const detail = `it was not done on ${failed.join(", ")}; ask again when ${failed.length === 1 ? "it answers" : "they answer"}`;
-      throw new ApiProblem("backend-failed", detail);
+      throw inferenceProblem("backend-failed", detail);
     }
     // One that doesn't have it any more is as it should be; a refusal by all of them is about the request.
     const answers = outcomes.flatMap(({ answer }) => answer ?? []);
@@ -171,7 +172,9 @@ function nameIn(fields: Fields): string {
 
 function noneAnswered(model: string): ApiProblem {
   const headers = { "retry-after": "5" };
-  return new ApiProblem("no-backend", `none of the model servers that have '${model}' answers; try again`, { headers });
+  return inferenceProblem("no-backend", `none of the model servers that have '${model}' answers; try again`, {
+    headers,
+  });
 }
 
 /** A 4xx of Ollama is about the request, so its text is for the client. */

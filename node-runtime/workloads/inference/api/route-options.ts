@@ -1,7 +1,7 @@
 /** What the routes of the two APIs have in common. */
 import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from "fastify";
 import { toProblem } from "../../../http/error-handlers.ts";
-import { ApiProblem, type ProblemCode } from "../../../http/problem.ts";
+import { ApiProblem } from "../../../http/problem.ts";
 import { requestIdHeader } from "../../../http/request.ts";
 import type { RefusalReason } from "../metrics.ts";
 import { noRetry } from "../proxy/failure.ts";
@@ -10,6 +10,7 @@ import { nearestModels, NoBackendError, SchedulingError, UnknownModelError } fro
 import type { Fleet } from "../types.ts";
 import type { ApiParts } from "./index.ts";
 import { answerPreflight, requireOrigin, shareAnswer } from "./origins.ts";
+import { inferenceProblem } from "../problems.ts";
 
 type ModelPermission = "data:inference" | "data:read" | "cluster:models";
 
@@ -25,7 +26,7 @@ export function routeOptions(
   };
 }
 
-const reasons: Readonly<Partial<Record<ProblemCode, RefusalReason>>> = {
+const reasons: Readonly<Partial<Record<string, RefusalReason>>> = {
   "model-queue-full": "queue-full",
   "queue-timeout": "queue-timeout",
   "no-backend": "no-backend",
@@ -100,10 +101,10 @@ export function placementProblem(error: unknown, asked: AskedModel, fleet: Pick<
   if (error instanceof UnknownModelError) return unknownModel(asked, fleet);
   if (error instanceof NoBackendError) {
     const detail = `none of the model servers that have '${asked.model}' can be used now; try again`;
-    return new ApiProblem("no-backend", detail, { headers: retryAfter(error), cause: error });
+    return inferenceProblem("no-backend", detail, { headers: retryAfter(error), cause: error });
   }
   if (error instanceof SchedulingError) {
-    return new ApiProblem(error.code, error.message, { headers: retryAfter(error), cause: error });
+    return inferenceProblem(error.code, error.message, { headers: retryAfter(error), cause: error });
   }
   return error;
 }
@@ -121,7 +122,7 @@ export function unknownModel({ model, mayUse }: AskedModel, fleet: Pick<Fleet, "
       : known.length > 0
         ? "GET /api/tags lists those that are there"
         : "no model server has any model";
-  return new ApiProblem("unknown-model", `model '${shown(model)}' not found, try pulling it first; ${hint}`, {
+  return inferenceProblem("unknown-model", `model '${shown(model)}' not found, try pulling it first; ${hint}`, {
     members: { field: "model" },
   });
 }

@@ -13,6 +13,7 @@ import type { ApiParts } from "./index.ts";
 import { ModelChanges } from "./model-changes.ts";
 import { modelHandler, ollamaModelRoutes, openAiModelRoutes } from "./model-requests.ts";
 import { answerInStyle, otherMethods, routeOptions, unknownModel } from "./route-options.ts";
+import { inferenceProblem } from "../problems.ts";
 
 // Models of the whole cluster, in the shapes of the two APIs.
 
@@ -125,7 +126,7 @@ function listRoutes(app: FastifyInstance, parts: ApiParts): void {
     (_request, reply) => {
       const version = lowestVersion(fleet);
       if (version !== undefined) return sendJson(reply, { version });
-      throw new ApiProblem("no-backend", "no model server answers", { headers: { "retry-after": "5" } });
+      throw inferenceProblem("no-backend", "no model server answers", { headers: { "retry-after": "5" } });
     },
   );
   for (const path of ["/api/tags", "/api/ps", "/api/version"]) otherMethods(app, path, ["GET"]);

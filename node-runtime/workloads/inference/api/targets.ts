@@ -9,6 +9,7 @@ import type { Backend, Fleet } from "../types.ts";
 import { type AskingParts, hasBlob } from "./answers.ts";
 import type { Fields } from "./body.ts";
 import { invalid } from "./fields.ts";
+import { inferenceProblem } from "../problems.ts";
 
 const retryAfter = { "retry-after": "5" };
 
@@ -60,7 +61,7 @@ function usableBackends(fleet: Pick<Fleet, "list">, subject = ""): Backend[] {
 
 function requireOne(backend: Backend | undefined): Backend {
   if (backend !== undefined) return backend;
-  throw new ApiProblem("no-backend", "no model server can be used now; try again", { headers: retryAfter });
+  throw inferenceProblem("no-backend", "no model server can be used now; try again", { headers: retryAfter });
 }
 
 // On which backend a model is made: one that has what it is made of, wherever its parts were uploaded.
@@ -116,7 +117,7 @@ export function requireRegistry(field: string, name: string, { registries }: Pul
   const host = plainName.test(name) && !name.includes("//") ? parseModelName(name)?.host.toLowerCase() : undefined;
   if (host !== undefined && registries.some((registry) => registry.toLowerCase() === host)) return;
   if (host === undefined && plainName.test(name) && !name.includes("//")) requireName(field, name);
-  throw new ApiProblem(
+  throw inferenceProblem(
     "registry-not-allowed",
     `body ${field}: models come from and go to ${registries.join(", ") || "no registry"}, not ${host ?? `'${name.slice(0, 300)}'`}; ` +
       "inference.pulls.registries has the list",

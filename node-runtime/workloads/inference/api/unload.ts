@@ -1,11 +1,11 @@
 /** `ollama stop`: a request without a prompt and with `keep_alive: 0` is for every backend that has the model in memory. */
-import { ApiProblem } from "../../../http/problem.ts";
 import { modelKey } from "../model-name.ts";
 import type { WholeAnswer } from "../proxy/attempt.ts";
 import type { ModelRequest } from "../proxy/request.ts";
 import type { Backend, Fleet } from "../types.ts";
 import { type AskingParts, changeAll } from "./answers.ts";
 import type { Fields } from "./body.ts";
+import { inferenceProblem } from "../problems.ts";
 
 export function asksToUnload({ keep_alive: keepAlive, prompt, messages }: Fields): boolean {
   if (keepAlive !== 0 && !(typeof keepAlive === "string" && /^0[a-z]*$/.test(keepAlive))) return false;
@@ -31,5 +31,5 @@ export async function unload(
   const failed = outcomes.filter(({ answer }) => answer?.status !== 200).map(({ id }) => id);
   const answer = outcomes[0]?.answer;
   if (answer !== undefined && failed.length === 0) return answer;
-  throw new ApiProblem("backend-failed", `the model is still loaded on ${failed.join(", ")}; ask again`);
+  throw inferenceProblem("backend-failed", `the model is still loaded on ${failed.join(", ")}; ask again`);
 }

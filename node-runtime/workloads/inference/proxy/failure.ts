@@ -2,9 +2,10 @@
  * What a failed attempt means for the backend, whether another one may be made, and what the client is told. Nothing that
  * a backend said is in that.
  */
-import { ApiProblem, type ProblemCode } from "../../../http/problem.ts";
+import { ApiProblem } from "../../../http/problem.ts";
 import type { RetryReason } from "../metrics.ts";
 import type { Backend, Outcome } from "../types.ts";
+import { inferenceProblem } from "../problems.ts";
 
 /** The load of the backend as its node has it: only answers of the backend itself carry it, none of its node's refusals. */
 export const loadHeader = "x-quorumkit-backend-load";
@@ -48,7 +49,10 @@ export function answerFailure(status: number, body: string): Failure | undefined
   // Ollama's word for a full queue.
   if (status === 503) return { outcome: { kind: "overloaded" }, retry: "busy", cause };
   if (status === 404) {
-    const problem = new ApiProblem("unknown-model", "the model is no longer on its model server, try pulling it first");
+    const problem = inferenceProblem(
+      "unknown-model",
+      "the model is no longer on its model server, try pulling it first",
+    );
     return { outcome: { kind: "doubtful" }, retry: "error-answer", problem, cause };
   }
   // Ollama has no other status: this is a proxy in front of it.
@@ -57,7 +61,7 @@ export function answerFailure(status: number, body: string): Failure | undefined
 }
 
 /** Mistakes of a request for which Ollama says 500 (api/types.go, llm/server.go, server/routes.go), in our words. */
-const mistakes: readonly (readonly [pattern: RegExp, message: string, code?: ProblemCode])[] = [
+const mistakes: readonly (readonly [pattern: RegExp, message: string, code?: "unknown-model"])[] = [
   [/pull model manifest: file does not exist/, "the registry has no model of that name", "unknown-model"],
   [/"option .* must be of/, "body options: one of them has the wrong type"],
   [/"invalid format: |"invalid JSON schema in format/, 'body format: must be "json" or a valid JSON Schema'],
@@ -74,8 +78,9 @@ const stoppedRunner =
 export function saidFailure(cause: string): Failure {
   const mistake = mistakes.find(([pattern]) => pattern.test(cause));
   if (mistake !== undefined) {
-    const [, message, code = "invalid-request"] = mistake;
-    return { outcome: { kind: "neutral" }, problem: new ApiProblem(code, message), cause };
+    const [, message, code] = mistake;
+    const problem = code === undefined ? new ApiProblem("invalid-request", message) : inferenceProblem(code, message);
+    return { outcome: { kind: "neutral" }, problem, cause };
   }
   return { outcome: { kind: stoppedRunner.test(cause) ? "model-failed" : "doubtful" }, cause };
 }
@@ -87,14 +92,14 @@ export function saidFailure(cause: string): Failure {
 export function finalProblem({ outcome, retry, problem }: Failure, { id }: Backend, worked: number): ApiProblem {
   if (problem !== undefined) return problem;
   if (retry === "busy") {
-    return new ApiProblem("backend-busy", "the model servers have as much as they can do", { headers: retryAfter });
+    return inferenceProblem("backend-busy", "the model servers have as much as they can do", { headers: retryAfter });
   }
   if (worked > 1) {
     const detail = `the request failed twice, last at the model server ${id}; the log of the node has the causes`;
-    return new ApiProblem("backend-failed", detail, { headers: noRetry });
+    return inferenceProblem("backend-failed", detail, { headers: noRetry });
   }
   if (outcome.kind === "unreachable" || outcome.kind === "dropped") {
-    return new ApiProblem("no-backend", `the model server ${id} can't be reached`, { headers: retryAfter });
+    return inferenceProblem("no-backend", `the model server ${id} can't be reached`, { headers: retryAfter });
   }
-  return new ApiProblem("backend-failed", `the model server ${id} failed; the log of the node has the cause`);
+  return inferenceProblem("backend-failed", `the model server ${id} failed; the log of the node has the cause`);
 }

@@ -1,0 +1,30 @@
+import { getWorkload, type NodeConfig } from "@quorumkit/schema";
+import type { WorkloadSlot } from "../api/deps.ts";
+import { EngineSupervisor } from "../process/engine-supervisor.ts";
+import type { WorkloadContext } from "../workloads/workload.ts";
+import { workloadModules } from "./workloads.ts";
+
+/** Loads the workload of the config's system. @returns a function that creates it */
+export async function loadWorkload(
+  config: NodeConfig,
+): Promise<(context: () => Omit<WorkloadContext, "engine">) => WorkloadSlot> {
+  const { name, routes, engine: declared } = getWorkload(config.system);
+  const factory = await workloadModules.find(({ system }) => system === config.system)?.load();
+  if (factory !== undefined) {
+    return (createContext) => {
+      const context = createContext();
+      const engine =
+        declared?.settings(config).managed === true
+          ? new EngineSupervisor({
+              engine: declared,
+              config: context.config,
+              log: context.log,
+              environment: process.env,
+            })
+          : undefined;
+      return { available: true, engine, workload: factory({ ...context, engine }) };
+    };
+  }
+  const reason = `workload ${name} is not available in this release; the node serves everything else`;
+  return () => ({ available: false, name, prefixes: routes?.plannedPrefixes ?? [], reason });
+}

@@ -1,0 +1,26 @@
+/** The panels of the workloads. To add one, create its folder, list it here, and add its section to index.html. */
+import { inferencePanel } from "./inference/panel.js";
+import { tasksPanel } from "./tasks/panel.js";
+
+/**
+ * @import { Health, Ready } from "../answers.d.ts"
+ * @import { Answer, Client } from "../client.js"
+ */
+
+/**
+ * @typedef {object} PanelContext
+ * @property {Client} client
+ * @property {Ready} ready
+ * @property {Health} health
+ * @property {<Body>(what: string, response: Answer<Body>) => Body | undefined} take returns the body, or reports the error
+ */
+
+/**
+ * @typedef {object} WorkloadPanel
+ * @property {(context: PanelContext) => Promise<void>} refresh fetches its data if the node runs its workload
+ * @property {(health: Health | undefined, poll: () => void) => void} show
+ * @property {() => void} [clear] drops the data that a credential gave access to
+ */
+
+/** @type {readonly WorkloadPanel[]} */
+export const workloadPanels = [tasksPanel, inferencePanel];

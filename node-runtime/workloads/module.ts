@@ -1,0 +1,24 @@
+/** How a workload registers with the node. Every process loads all modules, so they import values only lazily. */
+import type { SystemName } from "@quorumkit/schema";
+import type { Output } from "../command/output.ts";
+import type { Workload, WorkloadContext } from "./workload.ts";
+
+/** A command of `quorumkit-node` that calls a running node. It gets the options `--config` and `--json`. */
+export interface WorkloadCommand {
+  name: string;
+  description: string;
+  examples: readonly string[];
+  argument?: { name: string; description: string };
+  run: (request: { config: string[]; args: readonly string[] }, output: Output) => Promise<void>;
+}
+
+export interface WorkloadModule {
+  system: SystemName;
+  /** Only nodes of this system call it. The other workloads would cost them memory and a tenth of their start time. */
+  load: () => Promise<(context: WorkloadContext) => Workload>;
+  /** The OpenAPI tags of its routes. */
+  apiTags?: readonly { name: string; description: string }[];
+  commands?: readonly WorkloadCommand[];
+  /** Whether large request bodies pass through the node. V8 then gets more heap, and collects garbage less often. */
+  largeBodies?: boolean;
+}
