@@ -1,0 +1,180 @@
+/** What every workload guarantees for its data, on real nodes. The expectations follow from its declarations. */
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { describe, test, type TestContext } from "node:test";
+import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema";
+import type { RegionStatus } from "../../node-runtime/regions/forms.ts";
+import { makeBackupFolder, restored, runProcess } from "../backups/restore-support.ts";
+import { askJson } from "../support/ask.ts";
+import { makePlace, type NodePlace, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";
+import { until } from "../support/until.ts";
+import { type Client, type Item, items, type WorkloadFixture } from "./fixture.ts";
+
+const token = "the-admin-token-of-the-contract-tests";
+
+class TestNode {
+  readonly place: NodePlace;
+  #running: SpawnedNode | undefined;
+
+  private constructor(place: NodePlace) {
+    this.place = place;
+  }
+
+  static async create(t: TestContext, workload?: WorkloadDefinition, fixture?: WorkloadFixture): Promise<TestNode> {
+    const config = workload && { system: workload.system.name, [workload.name]: (await fixture?.setUp?.(t)) ?? {} };
+    const common = { cluster: { name: "test" }, p2p: { enabled: false }, security: { admin_token: token } };
+    const node = new TestNode(await makePlace({ ...common, ...config }));
+    t.after(async () => {
+      await node.stop("SIGTERM");
+      await node.place.remove();
+    });
+    return node;
+  }
+
+  readonly client: Client = (path, question) =>
+    askJson(this.place.url + path, { timeout: 60_000, headers: { authorization: `Bearer ${token}` }, ...question });
+
+  async start(config: Record<string, unknown> = {}): Promise<SpawnedNode> {
+    await this.place.write(config);
+    return (this.#running = await spawnNode(this.place));
+  }
+
+  async stop(signal: NodeJS.Signals): Promise<void> {
+    this.#running?.process.kill(signal);
+    await this.#running?.ended;
+  }
+
+  async untilRegion(what: string, matches: (status: RegionStatus) => boolean): Promise<void> {
+    await until(what, 60_000, async () => {
+      const status = (await this.client("/api/v1/regions/status")).body as RegionStatus;
+      return matches(status) || assert.fail(JSON.stringify(status));
+    });
+  }
+}
+
+async function write(fixture: WorkloadFixture, { client }: TestNode, item: Item): Promise<void> {
+  const { status, body } = await fixture.write(client, item);
+  assert.ok(status < 300, `writing ${item}: ${status} ${JSON.stringify(body)}`);
+  assert.ok(await fixture.exists(client, item), `${item} can be read after it was written`);
+}
+
+async function readAll(fixture: WorkloadFixture, { client }: TestNode): Promise<Item[]> {
+  const found = await Promise.all(items.map((item) => fixture.exists(client, item)));
+  return items.filter((_item, index) => found[index]);
+}
+
+function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture): void {
+  const { keyspaces, datasets } = workload.data;
+  const keyspace = keyspaces.find(({ prefix }) => prefix === fixture.keyspace);
+  assert.ok(keyspace !== undefined, `${workload.name} does not declare the keyspace ${fixture.keyspace}`);
+
+  test("a full and an incremental backup pass a drill and restore a wiped node", async (t) => {
+    const folder = await makeBackupFolder(t);
+    const config = { backup: { ...folder.config["backup"], enabled: true, drill: { enabled: false } } };
+    const node = await TestNode.create(t, workload, fixture);
+    const { file, directory } = node.place;
+    const wipe = async (): Promise<void> => {
+      await node.stop("SIGTERM");
+      await rm(join(directory, "data"), { recursive: true });
+    };
+    await node.start(config);
+    const backUp = async (): Promise<void> => {
+      const { code, errors } = await runProcess("backup-data", "--config", file);
+      assert.equal(code, 0, errors);
+    };
+    // The first call may join the backup that a new node starts automatically.
+    await backUp();
+    await write(fixture, node, "first");
+    await backUp();
+    await write(fixture, node, "second");
+    // A node writes an incremental backup when it stops.
+    await wipe();
+    await node.start();
+    assert.deepEqual(await readAll(fixture, node), [], "the data is only in the data directory");
+    await wipe();
+
+    await node.place.write(config);
+    const drill = await runProcess("drill", "--config", file, "--no-report");
+    assert.equal(drill.code, 0, drill.errors);
+    await restored("--config", file, "--backup-id", "latest");
+    await node.start();
+    assert.deepEqual(await readAll(fixture, node), keyspace.backup ? ["first", "second"] : []);
+    await write(fixture, node, "third");
+
+    if (!datasets.some(({ backup }) => backup)) return;
+    await node.place.write(config);
+    await rm(join(folder.path, "test", "datasets"), { recursive: true });
+    assert.match((await runProcess("drill", "--config", file, "--no-report")).errors, /is damaged: .* is missing/);
+  });
+
+  const isFenced = hasReplicatedData(workload.data);
+  const isReplicated = keyspace.replication === "standby";
+  const isSupported = datasets.every(({ replication }) => replication === "regional");
+  const title = `a standby ${isFenced ? "rejects" : "accepts"} writes, and ${isReplicated ? "has the primary's" : "keeps its own"} data after a failover`;
+
+  test(isSupported ? title : "a node does not start in mode standby", async (t) => {
+    const witness = await TestNode.create(t);
+    const [east, west] = [await TestNode.create(t, workload, fixture), await TestNode.create(t, workload, fixture)];
+    const configFor = (region: string): Record<string, unknown> => ({
+      multi_region: {
+        mode: "standby",
+        region,
+        primary: "east",
+        regions: Object.entries({ east, west }).map(([name, { place }]) => ({ name, url: place.url })),
+        witnesses: [witness.place.url],
+        witness_token: token,
+        disaster_recovery: { lease: "10s" },
+      },
+    });
+    if (!isSupported) return assert.rejects(east.start(configFor("east")), /does not support mode standby/);
+    await witness.start();
+    await east.start(configFor("east"));
+    await west.start(configFor("west"));
+    await east.untilRegion("east is the primary", ({ writable }) => writable);
+    await write(fixture, east, "first");
+    // Replication keeps the order of writes, so the marker arrives last.
+    assert.equal((await east.client("/api/v1/kv/marker", { method: "PUT", body: 1 })).status, 200);
+    await until(
+      "west has caught up",
+      60_000,
+      async () => (await west.client("/api/v1/kv/marker?consistency=stale")).status === 200 || undefined,
+    );
+
+    if (isFenced) {
+      const { status, body } = await fixture.write(west.client, "second");
+      assert.deepEqual([status, (body as { code: unknown }).code], [421, "not-primary"]);
+    } else {
+      await write(fixture, west, "second");
+    }
+    assert.deepEqual(await readAll(fixture, east), ["first"]);
+
+    await east.stop("SIGKILL");
+    await west.untilRegion("west is promoted", ({ writable }) => writable);
+    assert.deepEqual(await readAll(fixture, west), [
+      ...(isReplicated ? ["first"] : []),
+      ...(isFenced ? [] : ["second"]),
+    ]);
+    await write(fixture, west, "third");
+  });
+}
+
+for (const workload of workloads) {
+  const path = `node-runtime/workloads/${workload.name}/testing/contract.ts`;
+  const url = new URL(`../../${path}`, import.meta.url);
+  const module = existsSync(url) ? ((await import(url.href)) as { fixture: WorkloadFixture }) : undefined;
+  describe(`workload ${workload.name}`, () => {
+    if (module !== undefined) {
+      defineContract(workload, module.fixture);
+      return;
+    }
+    test("needs no fixture, because it is not implemented", async (t) => {
+      const { records } = await (await TestNode.create(t, workload)).start();
+      const isUnavailable = records.some(({ msg }) =>
+        String(msg).startsWith(`workload ${workload.name} is not available`),
+      );
+      assert.ok(isUnavailable, `the workload is implemented, so ${path} must export a WorkloadFixture`);
+    });
+  });
+}
