@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema";
 import type { RegionStatus } from "../../node-runtime/regions/forms.ts";
 import { makeBackupFolder, restored, runProcess } from "../backups/restore-support.ts";
@@ -33,8 +34,15 @@ class TestNode {
     return node;
   }
 
-  readonly client: Client = (path, question) =>
-    askJson(this.place.url + path, { timeout: 60_000, headers: { authorization: `Bearer ${token}` }, ...question });
+  /** Retries if a node on a busy host sheds the request, which it then has not applied. */
+  readonly client: Client = async (path, question) => {
+    const request = { timeout: 60_000, headers: { authorization: `Bearer ${token}` }, ...question };
+    for (let attempt = 1; ; attempt += 1) {
+      const response = await askJson(this.place.url + path, request);
+      if ((response.body as { code?: unknown } | null)?.code !== "overloaded" || attempt === 20) return response;
+      await delay(500);
+    }
+  };
 
   async start(config: Record<string, unknown> = {}): Promise<SpawnedNode> {
     await this.place.write(config);
