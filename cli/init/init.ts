@@ -23,10 +23,10 @@ export interface Manifest {
 const devDependencies: Dependencies = { "@types/node": "^24.0.0", node: "^24.0.0", typescript: "^6.0.0" };
 
 /** Packages that a project has by their names: npm confuses it with one of the same name. */
-export const takenNames = ["quorumkit", "typescript", "node"];
+const takenNames = ["quorumkit", "typescript", "node"];
 
 /** The manifest with everything that is missing, and what that is. What is there stays as it is. */
-export function completeManifest(
+function completeManifest(
   manifest: Manifest | undefined,
   name: string,
   quorumkit: string,

@@ -27,7 +27,7 @@ export interface ArgsModel<Args> {
 }
 
 /** Throws one `pulumi.InputPropertiesError` with every problem. */
-export function requireArgs<Args>(subject: string, { schema, late, between }: ArgsModel<Args>, args: object): void {
+function requireArgs<Args>(subject: string, { schema, late, between }: ArgsModel<Args>, args: object): void {
   const early: Problem[] = [];
   const plain = mapLeaves(args, (leaf, path) => {
     if (!isOutput(leaf)) return leaf;

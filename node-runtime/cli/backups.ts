@@ -77,7 +77,7 @@ export function isConflict({ document }: CommandError): boolean {
 }
 
 /** A line for each backup, then the problems and what is known of them all. */
-export function describeBackups(list: BackupList, now: number, output: Pick<Output, "style">): string {
+function describeBackups(list: BackupList, now: number, output: Pick<Output, "style">): string {
   return [
     ...describeStored(list, now, output),
     ...(list.failure === null ? [] : [output.style("red", `backups fail now: ${list.failure}`)]),
@@ -153,7 +153,7 @@ export function describeAge(time: Date, now: number): string {
 }
 
 /** `45 s`, `12 min`, `7 h`, `3 d`. */
-export function formatAge(milliseconds: number): string {
+function formatAge(milliseconds: number): string {
   const seconds = Math.max(0, Math.floor(milliseconds / 1000));
   if (seconds < 120) return `${seconds} s`;
   if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`;

@@ -61,7 +61,7 @@ export async function checkCommand(files: { current: string; new: string }, outp
 }
 
 /** A line for each change and one for all of them. */
-export function describeChanges(changes: readonly Change[], output: Output): string {
+function describeChanges(changes: readonly Change[], output: Output): string {
   const strongest = strongestApply(changes);
   if (strongest === undefined) return "nothing changes";
   const width = Math.max(...changes.map(({ apply }) => apply.length));

@@ -14,7 +14,7 @@ import { workloadModules } from "../node/workloads.ts";
  * Where compiled code is kept between starts, which then take half the time and load no compiler of TypeScript;
  * undefined where the environment says that already, or there is no home.
  */
-export function compileCacheFolder(): string | undefined {
+function compileCacheFolder(): string | undefined {
   const { NODE_COMPILE_CACHE: chosen, XDG_CACHE_HOME: cacheHome, HOME: home } = process.env;
   if (chosen !== undefined || home === undefined || home === "") return undefined;
   const base = cacheHome !== undefined && cacheHome.startsWith("/") ? cacheHome : join(homedir(), ".cache");

@@ -21,7 +21,7 @@ function digestOf(text: string): string {
 }
 
 /** The names of models: `llama3.2:1b`, `qwen2.5-coder:1b`, … */
-export function modelNames(count: number): string[] {
+function modelNames(count: number): string[] {
   return Array.from({ length: count }, (_, index) => {
     const family = families[index % families.length] ?? "";
     return `${family}:${sizes[Math.floor(index / families.length) % sizes.length] ?? ""}`;

@@ -46,7 +46,7 @@ async function oneTask(url: string, name: string, promises: Promises): Promise<v
 }
 
 /** The node answered, and with an error: that is a failure of the test, not of the connection. */
-export class Refused extends Error {
+class Refused extends Error {
   override readonly name = "Refused";
 }
 

@@ -14,7 +14,7 @@ export const follower: Choose = async (cluster, random) => random.pick(await clu
 export const anyMember: Choose = (cluster, random) => Promise.resolve(random.pick(cluster.members));
 
 /** How many members may be away at once. */
-export function spare(cluster: Cluster): number {
+function spare(cluster: Cluster): number {
   return Math.floor((cluster.members.length - 1) / 2);
 }
 

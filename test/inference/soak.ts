@@ -11,7 +11,7 @@ import { startMockProcess, type MockProcess } from "../support/mock-ollama/proce
 import { until } from "../support/until.ts";
 
 /** What may grow by so much, as a share. */
-export const allowedGrowth = 0.1;
+const allowedGrowth = 0.1;
 
 /** Requests a second: in 15 minutes as many as eight hours with five a second have. */
 const defaultRate = 160;
@@ -201,7 +201,7 @@ async function leftAtWork(mocks: readonly MockProcess[]): Promise<number> {
 }
 
 /** The end of a fifth: 1 is the first one. */
-export function heldAtEndOf(fifth: number, samples: readonly Sample[]): Held {
+function heldAtEndOf(fifth: number, samples: readonly Sample[]): Held {
   const end = fifth / 5;
   const window = samples.filter(({ at }) => at <= end + 1e-9 && at > end - windowShare / 5);
   const least = (values: number[]): number => Math.round(Math.min(...values) * 10) / 10;

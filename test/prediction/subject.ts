@@ -7,11 +7,9 @@ import { fileURLToPath } from "node:url";
 import { Agent } from "node:http";
 import { askJson } from "../support/ask.ts";
 import { Random } from "../support/random.ts";
-import { launch, type NodePlace, nodeEnvironment } from "../support/running-cluster.ts";
+import { type NodePlace, nodeEnvironment } from "../support/running-cluster.ts";
 import type { Moment } from "./recording.ts";
 import type { Deed, Told } from "./recorded-node.ts";
-
-export type Launched = ReturnType<typeof launch>;
 
 const program = fileURLToPath(new URL("recorded-node.ts", import.meta.url));
 

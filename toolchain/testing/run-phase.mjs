@@ -84,7 +84,7 @@ function printOutcome(phase, outcome, milliseconds, withNotes) {
 }
 
 /** @param {string} phase @param {Failure} failure */
-export function printFailure(phase, { title, text }) {
+function printFailure(phase, { title, text }) {
   console.log(`\n${style("red", `✗ ${phase}: ${title}`, process.stdout)}\n  ${text.trim().replaceAll("\n", "\n  ")}`);
 }
 

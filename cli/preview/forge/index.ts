@@ -7,7 +7,7 @@ import { openGitlab } from "./gitlab.ts";
 import { keep, overtaken } from "./keep.ts";
 import { publishStatus } from "./statuses.ts";
 
-export type { Forge, Surroundings, Written } from "./forge.ts";
+export type { Forge, Surroundings } from "./forge.ts";
 export { writeSummary } from "./summary.ts";
 
 const platforms = { github: openGithub, gitlab: openGitlab };

@@ -19,7 +19,7 @@ import { arnOf, copying, type Store, tlsOnly } from "./permissions.ts";
 import type { ChildName } from "./spec.ts";
 
 /** The way to another name or region. */
-export const movingABucket =
+const movingABucket =
   "A bucket keeps its name and region: make a second one, let the cluster back up there, and give up the first when its backups are old enough.";
 
 /** Makes a bucket; gives what has to be there before the first object. */

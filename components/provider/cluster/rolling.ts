@@ -157,12 +157,7 @@ export async function requireRoll(api: NodeApi, scene: Scene, { patience, signal
 }
 
 /** Does what an outlook asks for, the leadership being moved to whoever rolls last, or doesn't roll. */
-export async function followPlan(
-  api: LeaderApi,
-  { plan, sightings }: Outlook,
-  scene: Scene,
-  manner: Manner,
-): Promise<void> {
+async function followPlan(api: LeaderApi, { plan, sightings }: Outlook, scene: Scene, manner: Manner): Promise<void> {
   await warnOfRepair(plan, manner);
   if (plan.kind !== "transfer") return;
   await moveLeadership(api, { to: plan.to, sightings }, manner);

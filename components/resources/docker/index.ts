@@ -10,14 +10,6 @@
  * ```
  */
 export { createHost, createNetwork, dockerNameOf, imageIdOf, lookAtHost } from "./host.ts";
-export {
-  type ClusterJob,
-  type DockerChildName,
-  dockerChildNames,
-  type Host,
-  type Provided,
-  type ServiceShape,
-  shapeOf,
-} from "./job.ts";
+export { type ClusterJob, type DockerChildName, type Host, type Provided, type ServiceShape, shapeOf } from "./job.ts";
 export { createNodes, type NodeJob, type NodesChildren } from "./nodes.ts";
 export { createService, type ServiceChildren } from "./service.ts";

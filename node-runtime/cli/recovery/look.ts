@@ -60,7 +60,7 @@ function report(result: Result, act: boolean, output: Output): void {
 }
 
 /** What a program reads. */
-export function documentOf({ facts, outcomes, pending }: Result): Record<string, unknown> {
+function documentOf({ facts, outcomes, pending }: Result): Record<string, unknown> {
   return {
     at: new Date(facts.at).toISOString(),
     cluster: facts.cluster,

@@ -65,7 +65,7 @@ export type ListedBackend = z.infer<typeof backend>;
 export type ListedModel = z.infer<typeof modelsAnswer>["models"][number];
 
 /** The running node of a config. */
-export class InferenceClient {
+class InferenceClient {
   readonly #config: NodeConfig;
 
   constructor(config: NodeConfig) {
@@ -114,7 +114,7 @@ export class InferenceClient {
  * The running node that config files describe.
  * @throws ConfigError when the files aren't valid; CommandError when the node has another workload
  */
-export async function inferenceClient(files: readonly string[], output: Output): Promise<InferenceClient> {
+async function inferenceClient(files: readonly string[], output: Output): Promise<InferenceClient> {
   const { config, warnings } = await checkConfig({ file: files, environment: process.env });
   if (warnings.length > 0) output.err(problemLines(output, warnings));
   const { workload } = systems[config.system];
@@ -133,7 +133,7 @@ export async function backendsCommand({ config: files }: { config: readonly stri
 }
 
 /** A line for each model server. */
-export function describeBackends(backends: readonly ListedBackend[], output: Pick<Output, "style">): string {
+function describeBackends(backends: readonly ListedBackend[], output: Pick<Output, "style">): string {
   if (backends.length === 0) return "the cluster has no model server; inference.backends of its nodes names them";
   const columns = [
     { title: "BACKEND" },
@@ -183,7 +183,7 @@ export async function modelsCommand({ config: files }: { config: readonly string
 }
 
 /** A line for each model. */
-export function describeModels(models: readonly ListedModel[], output: Pick<Output, "style">): string {
+function describeModels(models: readonly ListedModel[], output: Pick<Output, "style">): string {
   if (models.length === 0) {
     return "no model server has a model; `ollama pull NAME` with OLLAMA_HOST set to the node's address fetches one";
   }
@@ -271,7 +271,7 @@ function partsOf(id: string): { node_id: string; name: string } {
  * The model servers that a name means.
  * @throws CommandError where it means none, with the nearest name
  */
-export function chooseBackends(name: string, backends: readonly ListedBackend[]): ListedBackend[] {
+function chooseBackends(name: string, backends: readonly ListedBackend[]): ListedBackend[] {
   const chosen = backends.filter(({ id, node_id: node }) => id === name || node === name);
   if (chosen.length > 0) return chosen;
   const ids = backends.map(({ id }) => id);

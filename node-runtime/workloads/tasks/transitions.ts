@@ -175,7 +175,7 @@ export function cancel(state: TaskState, reason: string | undefined, now: number
 }
 
 /** The wait before the attempt that follows the given number of them. */
-export function retryDelay(attempts: number, retrying: RetrySettings): number {
+function retryDelay(attempts: number, retrying: RetrySettings): number {
   return Math.min(retrying.maxDelay, Math.round(retrying.delay * retrying.backoff ** Math.max(0, attempts - 1)));
 }
 

@@ -16,8 +16,8 @@ import { startTarget, targetNames, type Target, type TargetName } from "./target
 export const aims = { p50: 1, p99: 5, rssMegabytes: 120, nginxRatio: 0.5, litellmRatio: 10 } as const;
 export const aimedRate = 1_000;
 
-export const rates = [100, 300, 1_000, 2_000] as const;
-export const streamRates = [10, 100] as const;
+const rates = [100, 300, 1_000, 2_000] as const;
+const streamRates = [10, 100] as const;
 /** Of the run in which a model server dies. */
 export const failureRates = { whole: 50, streams: 20 } as const;
 

@@ -14,7 +14,7 @@ const requirements = join(import.meta.dirname, "litellm-requirements.txt");
 const installLimit = 900_000;
 
 /** @returns the Python that has LiteLLM @throws where PyPI can't be reached and it isn't installed yet */
-export async function provideLitellm(): Promise<string> {
+async function provideLitellm(): Promise<string> {
   await ensureDebianPackages(["python3-venv"]);
   const wanted = await readFile(requirements, "utf8");
   const version = await run(python, ["--version"]);

@@ -30,7 +30,7 @@ export interface Counts {
   mostActive: number;
 }
 
-export function noCounts(): Counts {
+function noCounts(): Counts {
   return {
     ...{ requests: 0, paths: {}, generating: 0, answered: 0, errors: 0, hung: 0, dropped: 0, cancelled: 0 },
     ...{ active: 0, mostActive: 0 },

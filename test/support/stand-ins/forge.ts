@@ -248,7 +248,7 @@ function pageOf(body: unknown, asked: URLSearchParams): { body: unknown; more: b
 }
 
 /** The newest commit of the branch, and that of the base. */
-export const commits = { head: "a".repeat(40), base: "b".repeat(40) };
+const commits = { head: "a".repeat(40), base: "b".repeat(40) };
 
 function githubJob(url: string, folder: string, { token = "github-token", head = commits.head, ...job }: Job) {
   const event = join(folder, `event-${job.run ?? 1}.json`);

@@ -19,7 +19,7 @@ export function memberSeen(nodeId: string, changes: Partial<MemberSeen> = {}): M
 }
 
 /** A node that is well; node-1 leads. */
-export function nodeFacts(nodeId: string, all: readonly string[], changes: Partial<NodeFacts> = {}): NodeFacts {
+function nodeFacts(nodeId: string, all: readonly string[], changes: Partial<NodeFacts> = {}): NodeFacts {
   const needed = majorityOf(all.length);
   return {
     nodeId,

@@ -124,7 +124,7 @@ export interface TestFleet extends Fleet {
   refreshed: string[];
 }
 
-export function testFleet(backends: Backend[]): TestFleet {
+function testFleet(backends: Backend[]): TestFleet {
   const fleet: TestFleet = {
     backends,
     refreshed: [],
@@ -152,7 +152,7 @@ export interface TestScheduler extends Scheduler {
   refusal: Error | undefined;
 }
 
-export function testScheduler(fleet: Fleet): TestScheduler {
+function testScheduler(fleet: Fleet): TestScheduler {
   /** As the real one does, it leaves backends alone that said that they are busy. */
   const busy = new Set<string>();
   const scheduler: TestScheduler = {

@@ -13,18 +13,13 @@ import { createTasksWorkload, type TasksWorkload } from "../index.ts";
 import { ledgerPrefix } from "../layout.ts";
 import { taskStatuses, type Task, type TaskStatus } from "../task.ts";
 
-/** A clock that stands still until a test moves it. */
-export interface TestClock {
-  time: number;
-}
-
 export interface TestNode {
   readonly tasks: TasksWorkload;
   readonly metrics: Metrics;
 }
 
 /** A node config whose `tasks` section holds the given options, in the names of files. */
-export function testConfig(tasks: Record<string, unknown> = {}, nodeId = "node-1", network: object = {}): NodeConfig {
+function testConfig(tasks: Record<string, unknown> = {}, nodeId = "node-1", network: object = {}): NodeConfig {
   const read = readNodeConfig({ system: "coordinator", node: { id: nodeId }, tasks, network });
   if (!("value" in read) || read.value === undefined) throw new Error(JSON.stringify(read));
   return read.value;

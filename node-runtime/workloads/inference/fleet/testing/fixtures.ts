@@ -32,10 +32,7 @@ export function testSettings(
   return inferenceSettings(testConfig(inference, faultTolerance));
 }
 
-export function testConfig(
-  inference: Record<string, unknown> = {},
-  faultTolerance: Record<string, unknown> = {},
-): NodeConfig {
+function testConfig(inference: Record<string, unknown> = {}, faultTolerance: Record<string, unknown> = {}): NodeConfig {
   const spec = { system: "ollamamax", node: { id: "node-1" }, inference, fault_tolerance: faultTolerance };
   const read = readNodeConfig(spec);
   if (!("value" in read) || read.value === undefined) throw new Error(JSON.stringify(read));
