@@ -16,7 +16,7 @@ export function executableName(name) {
 }
 
 /** @param {string} file */
-function isExecutable(file) {
+export function isExecutable(file) {
   try {
     accessSync(file, constants.X_OK);
     return statSync(file).isFile();
@@ -150,76 +150,6 @@ async function rejectEtcd(path, minorVersion, env) {
 }
 
 /**
- * The folder with these programs of Kubernetes: that of the first kube-apiserver on PATH with the right version and the
- * others beside it.
- *
- * @param {{ env?: NodeJS.ProcessEnv, minorVersion: string, programs: string[], onRejected?: (message: string) => void }} options
- * @returns {Promise<string | undefined>}
- */
-export async function locateKubernetes({ env = process.env, minorVersion, programs, onRejected }) {
-  for (const path of programsOnPath("kube-apiserver", env)) {
-    const result = await capture(path, ["--version"], { env, timeout: 20_000 });
-    const version = parseVersion(result.stdout)?.join(".") ?? "of no version";
-    const wrong = version.startsWith(`${minorVersion}.`) ? undefined : `it is ${version}, not ${minorVersion}`;
-    const reason = wrong ?? missingBeside(path, programs);
-    if (!reason) return dirname(realpathSync(path));
-    onRejected?.(`${path} is not used: ${reason}`);
-  }
-  return undefined;
-}
-
-/**
- * The folder that QUORUMKIT_KUBERNETES names, if it has all of these programs. Whoever names one vouches for what is in
- * it; what it doesn't have is looked for elsewhere.
- *
- * @param {string[]} programs @param {NodeJS.ProcessEnv} env @returns {string | undefined}
- */
-export function namedKubernetesFolder(programs, env = process.env) {
-  const named = env.QUORUMKIT_KUBERNETES;
-  if (!named) return undefined;
-  if (!existsSync(named)) {
-    throw new Problem("Finding the programs of Kubernetes", `QUORUMKIT_KUBERNETES is ${named}, which isn't there`, [
-      "set it to a folder with these programs",
-      "unset it: they are then looked for, downloaded or built",
-    ]);
-  }
-  return programs.every((name) => isExecutable(join(named, executableName(name)))) ? resolve(named) : undefined;
-}
-
-/** Where Docker and its packages put plugins of the docker command. @param {NodeJS.ProcessEnv} env */
-function dockerPluginFolders(env) {
-  const own = env.DOCKER_CONFIG || join(env.HOME || homedir(), ".docker");
-  const shared = ["/usr/local/lib", "/usr/local/libexec", "/usr/lib", "/usr/libexec"];
-  return [own, ...shared.map((folder) => join(folder, "docker"))].map((folder) => join(folder, "cli-plugins"));
-}
-
-/**
- * Docker Compose that is new enough: the one that QUORUMKIT_DOCKER_COMPOSE names, else the docker command's plugin, else
- * one on PATH.
- *
- * @param {{ env?: NodeJS.ProcessEnv, minimumVersion: string, onRejected?: (message: string) => void }} options
- * @returns {Promise<string | undefined>} the program, which runs without the docker command too
- */
-export function locateCompose({ env = process.env, minimumVersion, onRejected }) {
-  const plugins = dockerPluginFolders(env).map((folder) => join(folder, executableName("docker-compose")));
-  const candidates = [...plugins.filter(isExecutable), ...programsOnPath("docker-compose", env)];
-  const args = ["version", "--short"];
-  return locateByVersion({ variable: "QUORUMKIT_DOCKER_COMPOSE", candidates, args, env, minimumVersion, onRejected });
-}
-
-/**
- * A docker command that is new enough: the one that QUORUMKIT_DOCKER_CLI names, else one on PATH.
- *
- * @param {{ env?: NodeJS.ProcessEnv, minimumVersion: string, onRejected?: (message: string) => void }} options
- * @returns {Promise<string | undefined>} the program
- */
-export function locateDockerCli({ env = process.env, minimumVersion, onRejected }) {
-  const candidates = programsOnPath("docker", env);
-  const args = ["--version"];
-  return locateByVersion({ variable: "QUORUMKIT_DOCKER_CLI", candidates, args, env, minimumVersion, onRejected });
-}
-
-/**
  * Finds an engine that is new enough: the one that its variable names, else one on PATH.
  *
  * @param {import("./tools.mjs").EngineTool} tool
@@ -236,7 +166,7 @@ export function locateEngine({ name, variable, minimumVersion, versionCommand },
  * @param {{ variable: string, candidates: string[], args: string[], env: NodeJS.ProcessEnv, minimumVersion: string,
  *   onRejected?: (message: string) => void }} options
  */
-async function locateByVersion({ variable, candidates, args, env, minimumVersion, onRejected }) {
+export async function locateByVersion({ variable, candidates, args, env, minimumVersion, onRejected }) {
   const reject = async (/** @type {string} */ path) => {
     const result = await capture(path, args, { env, timeout: 20_000 });
     if (result.code !== 0) return `it doesn't run: ${result.stderr.trim().split("\n")[0]}`;
@@ -261,7 +191,7 @@ async function locateByVersion({ variable, candidates, args, env, minimumVersion
 }
 
 /** @param {string} path @param {string[]} names @returns {string | undefined} */
-function missingBeside(path, names) {
+export function missingBeside(path, names) {
   const missing = names.filter((name) => !isExecutable(join(dirname(realpathSync(path)), executableName(name))));
   return missing.length > 0 ? `it has no ${missing.join(" and no ")} beside it` : undefined;
 }

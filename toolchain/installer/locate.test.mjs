@@ -3,18 +3,8 @@ import { symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import {
-  hasLanguageHost,
-  locateCompose,
-  locateDockerCli,
-  locateEngine,
-  locateEtcd,
-  locateKubernetes,
-  locatePlugin,
-  locatePulumi,
-  namedKubernetesFolder,
-  programsOnPath,
-} from "./locate.mjs";
+import { hasLanguageHost, locateEngine, locateEtcd, locatePlugin, locatePulumi, programsOnPath } from "./locate.mjs";
+import { locateCompose, locateDockerCli, locateKubernetes, namedKubernetesFolder } from "../testing/locate.mjs";
 import { ollamaTool } from "./workloads/inference/engine.mjs";
 import { temporaryFolder, writeFile } from "../testing/temporary.mjs";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { contentKey, publishDirectory, toolsDirectory } from "../installer/cache.mjs";
 import { findGo, moduleFolder } from "../installer/go-build.mjs";
-import { locateKubernetes, namedKubernetesFolder } from "../installer/locate.mjs";
+import { locateKubernetes, namedKubernetesFolder } from "./locate.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { provideTool } from "../installer/provide-tool.mjs";
 import { provideEtcd } from "../installer/provide.mjs";

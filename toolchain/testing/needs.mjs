@@ -2,7 +2,8 @@
 import { join } from "node:path";
 import process from "node:process";
 import { pinnedPath, programVariables, toolEnvironment } from "../installer/environment.mjs";
-import { executableName, locateCompose, locateDockerCli } from "../installer/locate.mjs";
+import { executableName } from "../installer/locate.mjs";
+import { locateCompose, locateDockerCli } from "./locate.mjs";
 import { provideBuilt, provideTool } from "../installer/provide-tool.mjs";
 import { providePrograms, provideTools } from "../installer/provide.mjs";
 import { composeRelease } from "./releases.mjs";

@@ -1,0 +1,79 @@
+/** Finds installed copies of the tools that only tests run. */
+import { existsSync, realpathSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import process from "node:process";
+import { executableName, isExecutable, locateByVersion, missingBeside, programsOnPath } from "../installer/locate.mjs";
+import { Problem } from "../installer/problem.mjs";
+import { capture } from "../installer/process.mjs";
+import { parseVersion } from "../installer/versions.mjs";
+
+/**
+ * The folder with these programs of Kubernetes: that of the first kube-apiserver on PATH with the right version and the
+ * others beside it.
+ *
+ * @param {{ env?: NodeJS.ProcessEnv, minorVersion: string, programs: string[], onRejected?: (message: string) => void }} options
+ * @returns {Promise<string | undefined>}
+ */
+export async function locateKubernetes({ env = process.env, minorVersion, programs, onRejected }) {
+  for (const path of programsOnPath("kube-apiserver", env)) {
+    const result = await capture(path, ["--version"], { env, timeout: 20_000 });
+    const version = parseVersion(result.stdout)?.join(".") ?? "of no version";
+    const wrong = version.startsWith(`${minorVersion}.`) ? undefined : `it is ${version}, not ${minorVersion}`;
+    const reason = wrong ?? missingBeside(path, programs);
+    if (!reason) return dirname(realpathSync(path));
+    onRejected?.(`${path} is not used: ${reason}`);
+  }
+  return undefined;
+}
+
+/**
+ * The folder that QUORUMKIT_KUBERNETES names, if it has all of these programs. Whoever names one vouches for what is in
+ * it; what it doesn't have is looked for elsewhere.
+ *
+ * @param {string[]} programs @param {NodeJS.ProcessEnv} env @returns {string | undefined}
+ */
+export function namedKubernetesFolder(programs, env = process.env) {
+  const named = env.QUORUMKIT_KUBERNETES;
+  if (!named) return undefined;
+  if (!existsSync(named)) {
+    throw new Problem("Finding the programs of Kubernetes", `QUORUMKIT_KUBERNETES is ${named}, which isn't there`, [
+      "set it to a folder with these programs",
+      "unset it: they are then looked for, downloaded or built",
+    ]);
+  }
+  return programs.every((name) => isExecutable(join(named, executableName(name)))) ? resolve(named) : undefined;
+}
+
+/** Where Docker and its packages put plugins of the docker command. @param {NodeJS.ProcessEnv} env */
+function dockerPluginFolders(env) {
+  const own = env.DOCKER_CONFIG || join(env.HOME || homedir(), ".docker");
+  const shared = ["/usr/local/lib", "/usr/local/libexec", "/usr/lib", "/usr/libexec"];
+  return [own, ...shared.map((folder) => join(folder, "docker"))].map((folder) => join(folder, "cli-plugins"));
+}
+
+/**
+ * Docker Compose that is new enough: the one that QUORUMKIT_DOCKER_COMPOSE names, else the docker command's plugin, else
+ * one on PATH.
+ *
+ * @param {{ env?: NodeJS.ProcessEnv, minimumVersion: string, onRejected?: (message: string) => void }} options
+ * @returns {Promise<string | undefined>} the program, which runs without the docker command too
+ */
+export function locateCompose({ env = process.env, minimumVersion, onRejected }) {
+  const plugins = dockerPluginFolders(env).map((folder) => join(folder, executableName("docker-compose")));
+  const candidates = [...plugins.filter(isExecutable), ...programsOnPath("docker-compose", env)];
+  const args = ["version", "--short"];
+  return locateByVersion({ variable: "QUORUMKIT_DOCKER_COMPOSE", candidates, args, env, minimumVersion, onRejected });
+}
+
+/**
+ * A docker command that is new enough: the one that QUORUMKIT_DOCKER_CLI names, else one on PATH.
+ *
+ * @param {{ env?: NodeJS.ProcessEnv, minimumVersion: string, onRejected?: (message: string) => void }} options
+ * @returns {Promise<string | undefined>} the program
+ */
+export function locateDockerCli({ env = process.env, minimumVersion, onRejected }) {
+  const candidates = programsOnPath("docker", env);
+  const args = ["--version"];
+  return locateByVersion({ variable: "QUORUMKIT_DOCKER_CLI", candidates, args, env, minimumVersion, onRejected });
+}
