@@ -207,7 +207,7 @@ test("a node of another system, or without the routes, shows no such panel", asy
     await page.locator("#config").waitFor();
     for (const id of ["inference", "trouble"]) assert.equal(await page.locator(`#${id}`).isVisible(), false);
     assert.equal(
-      requests.some((url) => url.includes("/inference/")),
+      requests.some((url) => url.includes("/api/v1/inference/")),
       asked,
     );
     await page.context().close();
