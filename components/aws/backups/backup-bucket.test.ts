@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { ours, refusalOf, run, Taker } from "../testing/pulumi-mocks.ts";
@@ -178,9 +178,9 @@ test("the role allows what nodes call, and nothing else", async () => {
     ListObjectVersions: "ListBucketVersions",
     ListMultipartUploads: "ListBucketMultipartUploads",
   };
-  const folder = new URL("../../../node-runtime/backup/repository/", import.meta.url);
-  const source = readdirSync(folder)
-    .filter((name) => /^bucket[a-z-]*\.ts$/.test(name))
+  const folder = new URL("../../../node-runtime/", import.meta.url);
+  const source = globSync(["backup/repository/bucket*.ts", "storage/s3/*.ts"], { cwd: folder })
+    .filter((name) => !name.endsWith(".test.ts"))
     .map((name) => readFileSync(new URL(name, folder), "utf8"))
     .join();
   const calls = [...source.matchAll(/new (\w+)Command\(|paginate(\w+)\(/g)].map(
