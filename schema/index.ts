@@ -112,6 +112,7 @@ export type { WorkloadDefinition } from "./workloads/definition.ts";
 export {
   containerDataDirectory,
   type EngineDeployment,
+  type EngineLocation,
   engineProblem,
   type EngineSpec,
   engineTitle,

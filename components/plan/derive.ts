@@ -8,6 +8,7 @@ import {
   type ClusterSpec,
   type NodeConfig,
 } from "@quorumkit/schema";
+import { type ModelServerPlacement, toSidecarPlacement } from "../workloads/inference/placement.ts";
 import { withBackups, type BackupPlace } from "./backups.ts";
 import { isClustered } from "./clustered.ts";
 import { withAdminToken } from "./credentials.ts";
@@ -20,7 +21,7 @@ export interface NodeIdentity {
 }
 
 /** What a target decides for one of its nodes. */
-export interface NodePlace {
+export interface NodePlace extends ModelServerPlacement {
   /** Host name or address by which other nodes reach it. Default: its id as a host name. */
   address?: string;
   /** Added to each of its ports, where nodes share a machine. Default 0. */
@@ -122,7 +123,11 @@ export function deriveNodeConfig(
     ...(place.region?.multiRegion === undefined ? {} : { multiRegion: structuredClone(place.region.multiRegion) }),
   };
   const closed = withAdminToken(
-    withFiles(withEngine(spec, config, own.sidecar, own.portShift ?? 0), own, isClustered(spec)),
+    withFiles(
+      withEngine(spec, config, own.sidecar ?? toSidecarPlacement(own), own.portShift ?? 0),
+      own,
+      isClustered(spec),
+    ),
     own.adminTokenFile,
     place.listenAddress ?? config.api.host,
   );

@@ -4,6 +4,7 @@ import {
   type Engine,
   type EngineDeployment,
   type EngineKind,
+  type EngineLocation,
   engines,
   engineUrl,
   getWorkload,
@@ -21,7 +22,7 @@ export interface Sidecar extends EngineDeployment {
 }
 
 /** How a target runs a sidecar: as a child process of the node, or as a container that the node reaches at a host. */
-export type SidecarPlacement = "process" | { host: string };
+export type SidecarPlacement = "process" | { host: string } | Pick<EngineLocation, "url" | "volumePaths">;
 
 /** A declared volume of a member. */
 export interface PlannedVolume extends Pick<VolumeSpec, "name" | "options"> {
@@ -86,6 +87,6 @@ export function withEngine(
   if (managed || sidecar === "process") {
     return engine.configure(config, { managed: true, port: port + portShift, url: engineUrl(port + portShift) }, spec);
   }
-  const url = sidecar === undefined ? undefined : engineUrl(engine.port, sidecar.host);
-  return engine.configure(config, { managed, port, url }, spec);
+  const container = sidecar && "host" in sidecar ? { url: engineUrl(engine.port, sidecar.host) } : sidecar;
+  return engine.configure(config, { managed, port, url: undefined, ...container }, spec);
 }

@@ -64,6 +64,8 @@ export interface EngineContext {
 export interface EngineLocation extends Pick<EngineSettings, "managed" | "port"> {
   /** Undefined if this node has no engine of its own: it is a gateway, or the engine is external. */
   url: string | undefined;
+  /** Where the node sees the volumes of a container, by name. Default: {@link volumePath}. */
+  volumePaths?: Readonly<Record<string, string>>;
 }
 
 /** A log line of the engine, as the node logs it. */

@@ -71,6 +71,16 @@ describe("the backends of nodes", () => {
   });
 });
 
+test("planCluster still accepts a placement as modelServer", () => {
+  const modelServer = { url: "http://gpu-1:9000", modelsDirectory: "/srv/models" };
+  const [container] = configsOf(specOf(), { of: () => ({ modelServer }) });
+  assert.deepEqual(container?.inference.backends, [{ name: "local", weight: 1, maxConcurrent: 2, ...modelServer }]);
+  assert.deepEqual(
+    configsOf(specOf(), { of: () => ({ modelServer: "managed" }) }),
+    configsOf(specOf(), { of: () => ({ sidecar: "process" }) }),
+  );
+});
+
 describe("a model server that its node keeps running", () => {
   const target = { kind: "local-cluster" };
   const managed: Place = { of: (_identity, position) => ({ sidecar: "process", portShift: position * 10 }) };

@@ -67,7 +67,7 @@ export const ollama: EngineSpec<"model-server"> = {
 /** If the target deploys Ollama, a member gets it as its first backend, and a gateway has no backends. */
 function listBackends(
   { node, inference: { backends } }: NodeConfig,
-  { managed, url }: EngineLocation,
+  { managed, url, volumePaths }: EngineLocation,
   spec: ClusterSpec,
 ): NodeConfig["inference"]["backends"] {
   const deployed = isDeployed(ollama, spec);
@@ -76,7 +76,7 @@ function listBackends(
   const local = backends.find(({ name }) => name === localBackend);
   if (!deployed) return backends.map((backend) => (backend === local ? { ...backend, url } : backend));
   const { weight, maxConcurrent } = local ?? { weight: 1, maxConcurrent: 2 };
-  const models = managed ? {} : { modelsDirectory: volumePath(modelsVolume) };
+  const models = managed ? {} : { modelsDirectory: volumePaths?.[modelsVolume.name] ?? volumePath(modelsVolume) };
   return [{ name: localBackend, weight, maxConcurrent, url, ...models }, ...backends.filter((each) => each !== local)];
 }
 
