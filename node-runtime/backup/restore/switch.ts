@@ -61,8 +61,8 @@ export async function finishSwitch(dataDirectory: string): Promise<boolean> {
   if (note === undefined) return false;
   for (const { from, to } of note.moves) {
     // Old data is moved to names that are new, so what is there was moved before.
-    if (await exists(to)) continue;
-    await rename(from, to).catch(ignoreAbsent);
+    if ((await exists(to)) || !(await exists(from))) continue;
+    await rename(from, to);
     await syncDirectories([dirname(to), dirname(from)]);
   }
   for (const path of note.remove) await rm(path, { recursive: true, force: true });
@@ -89,10 +89,6 @@ export async function settleRestore(config: Pick<NodeConfig, "storage" | "recove
 }
 
 /** A restore and a node that starts meanwhile may both be at it. */
-function ignoreAbsent(error: unknown): void {
-  if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-}
-
 async function readNote(dataDirectory: string): Promise<SwitchNote | undefined> {
   const path = notePath(dataDirectory);
   try {
