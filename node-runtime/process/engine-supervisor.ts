@@ -77,6 +77,7 @@ export class EngineSupervisor extends ProcessSupervisor {
       await mkdir(volumePath(volume, dataDirectory), { recursive: true, mode: 0o750 });
     const { args, env } = engine.command(config, { host: "127.0.0.1", port, home, dataDirectory });
     const inherited = Object.entries(environment).filter(([name]) => inheritedVariables.includes(name));
+    if (this.isStopping()) throw new Error("the node is stopping");
     return startProcess([binary, ...args], {
       cwd: home,
       // A separate process group makes the workers findable.

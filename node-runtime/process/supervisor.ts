@@ -152,10 +152,10 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
   }
 
   async #run(): Promise<void> {
-    while (!this.#isStopping()) {
+    while (!this.isStopping()) {
       const startedAt = performance.now();
       const failure = await this.#runOnce();
-      if (this.#isStopping()) return;
+      if (this.isStopping()) return;
       const permanent = await this.retire?.(failure);
       if (permanent !== undefined) {
         this.setState({ phase: "removed", serving: false, reason: permanent });
@@ -173,7 +173,7 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
         const reason = this.toFailure(new RestartRequested(`${this.#options.name} is restarted: ${request.reason}`));
         this.setState({ phase: "backing-off", serving: false, reason, routine: request.routine });
       }
-      if (!this.#isStopping()) this.#restarts += 1;
+      if (!this.isStopping()) this.#restarts += 1;
     }
   }
 
@@ -188,7 +188,7 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
     }
     this.#child = child;
     // `stop` may have been called during the spawn.
-    if (this.#isStopping()) child.kill();
+    if (this.isStopping()) child.kill();
     const exited = new AbortController();
     const probing = this.probe(child, exited.signal).then(
       () => undefined,
@@ -211,7 +211,7 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
     return reason ?? this.toFailure(new Error(`${this.#options.name} was stopped`));
   }
 
-  #isStopping(): boolean {
+  protected isStopping(): boolean {
     return this.#shutdown.signal.aborted;
   }
 }

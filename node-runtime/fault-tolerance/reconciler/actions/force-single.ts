@@ -162,7 +162,13 @@ async function runAlone(
   };
   const file = join(folder, "etcd.yaml");
   await writeFile(file, writeYaml(config), { mode: 0o600 });
-  const child = await startProcess([program, "--config-file", file], { cwd: folder, take: (line) => line });
+  let fatal: string | undefined;
+  const take = (line: string): string => {
+    // A stack trace would push this line out of the last lines that are kept.
+    if (/"level":"(?:fatal|panic|error)"|panic:/.test(line)) fatal = line;
+    return line;
+  };
+  const child = await startProcess([program, "--config-file", file], { cwd: folder, take });
   let exit: ProcessEnd | undefined;
   void child.ended.then((end) => {
     exit = end;
@@ -171,7 +177,7 @@ async function runAlone(
   try {
     const deadline = performance.now() + limit;
     for (let last = "it does not answer"; ;) {
-      if (exit !== undefined) throw new ActionError(describeExit(exit));
+      if (exit !== undefined) throw new ActionError(describeExit(exit, fatal));
       if (performance.now() > deadline)
         throw new ActionError(`etcd did not become a cluster of its own in time: ${last}`);
       try {
@@ -193,8 +199,7 @@ async function runAlone(
   }
 }
 
-function describeExit({ code, signal, lastLines }: ProcessEnd): string {
-  const fatal = lastLines.findLast((line) => /"level":"(?:fatal|panic|error)"|panic:/.test(line));
+function describeExit({ code, signal, lastLines }: ProcessEnd, fatal: string | undefined): string {
   const status = signal ?? `exit code ${String(code)}`;
   return `etcd ended (${status}) before it was a cluster of its own: ${fatal ?? lastLines.at(-1) ?? ""}`;
 }
