@@ -29,6 +29,8 @@ declare module "fastify" {
     anyRegion?: boolean;
     /** The permission that is needed, where access and method don't say it: `search:execute`. */
     permission?: string;
+    /** The route applies its own rules to the Origin header, instead of the node's. */
+    checksOrigin?: true;
     /** What the request uses up of its key's daily quota: one of these. It is given back where the request fails. */
     quota?: QuotaKind;
     /** Whether a request signed with the join token is let in as if it had every permission. */

@@ -124,8 +124,8 @@ export class Guard {
     const needed = permissionFor(access, request.method, settings.security.auth.enabled);
     if (needed === undefined) {
       const { origin } = request.headers;
-      // A route with its own permission skips this check, so that its workload can apply different origin rules.
-      if (origin !== undefined && permission === undefined) this.#requireOwnPage(origin, request.method);
+      if (origin !== undefined && request.routeOptions.config.checksOrigin !== true)
+        this.#requireOwnPage(origin, request.method);
       return undefined;
     }
     if (access === "admin" && this.#asksNobodyHere && this.#isLocal(request)) return undefined;

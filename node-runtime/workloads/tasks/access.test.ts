@@ -89,3 +89,11 @@ test("a key for some types of tasks has no others", async (t) => {
     assert.equal((await builder("POST", `tasks/${deploy}/${step}`, { fencing_token })).status, 404, step);
   }
 });
+
+test("an unauthenticated node rejects a task from a page of a different origin", async (t) => {
+  const { url } = await startTestNode(t, {});
+  const submit = (origin: string) =>
+    call(url, "/api/v1/tasks", { method: "POST", body: { type: "build" }, headers: { origin } });
+  assert.equal((await submit("https://example.com")).status, 403);
+  assert.equal((await submit(url)).status, 201);
+});

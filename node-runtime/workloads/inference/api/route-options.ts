@@ -22,7 +22,13 @@ export function routeOptions(
 ) {
   return {
     schema: { tags: [name], summary, ...(description === undefined ? {} : { description }) },
-    config: { access: "data" as const, permission, bare: true, ...(untimed ? { untimed, waits: true } : {}) },
+    config: {
+      access: "data" as const,
+      permission,
+      checksOrigin: true as const,
+      bare: true,
+      ...(untimed ? { untimed, waits: true } : {}),
+    },
   };
 }
 
