@@ -7,7 +7,7 @@ import { hasReplicatedData, noData, type WorkloadData } from "./data.ts";
 import { keyspaces, workloads } from "./index.ts";
 
 /** The node's own key prefixes and directories. */
-const reservedPrefixes = /^(kv|node|cluster|backups|fault-tolerance|regions|quotas)\//;
+const reservedPrefixes = /^(kv|node|cluster|backups|fault-tolerance|regions|quotas|logins)\//;
 const reservedDirectories = /^(store|etcd|recovery|restoring-.*)$/;
 
 test("keyspaces are named after their workload and do not overlap", () => {
