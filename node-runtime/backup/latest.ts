@@ -2,6 +2,7 @@
 import type { Logger } from "pino";
 import { z } from "zod";
 import type { ClusterEvent } from "../cluster/events/event.ts";
+import { parseJson } from "../common/calls.ts";
 import type { Entry, Store } from "../store/store.ts";
 import type { Coverage } from "./making/recorder.ts";
 import { isInFuture } from "./repository/timelines.ts";
@@ -109,13 +110,9 @@ export async function updateLatestBackup(
 
 function read(entry: Pick<Entry, "value"> | null): LatestBackup | undefined {
   if (entry === null) return undefined;
-  try {
-    // Optional parts of a record of an older release.
-    const found = z.record(z.string(), z.unknown()).parse(JSON.parse(entry.value));
-    return latestBackupRecord.safeParse({ ...noBackup, ...found }).data;
-  } catch {
-    return undefined;
-  }
+  // Optional parts of a record of an older release.
+  const found = z.record(z.string(), z.unknown()).safeParse(parseJson(entry.value)).data;
+  return found && latestBackupRecord.safeParse({ ...noBackup, ...found }).data;
 }
 
 /** Records a conflict at the backup location, or its end, so that every node reports it. @throws StoreError */

@@ -2,7 +2,8 @@
 import { join } from "node:path";
 import { getWorkload, type NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
-import { keep, keptPath, readKept } from "../cluster/hand-over/shared-secret.ts";
+import { writeDurably } from "../cluster/durable-file.ts";
+import { keptPath, readKept } from "../cluster/hand-over/shared-secret.ts";
 import { readBackupPassword } from "./repository/password.ts";
 import { storageDefaults, type RepositorySettings } from "./repository/location.ts";
 
@@ -38,7 +39,7 @@ async function rememberPassword({ storage }: Pick<NodeConfig, "storage">, passwo
   const path = keptPath(storage.dataDir, "backup-passwords.json");
   const known = (await readKept(path, passwords))?.passwords ?? [];
   const former = known.filter((each) => each !== password).slice(0, mostPasswords - 1);
-  if (known[0] !== password) await keep(path, { passwords: [password, ...former] });
+  if (known[0] !== password) await writeDurably(path, { passwords: [password, ...former] });
   return former;
 }
 

@@ -1,5 +1,6 @@
 /** nginx as a child: its files, its test of them, and its process. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -96,10 +97,7 @@ export class Nginx {
         resolve(code === null ? `by ${signal ?? "a signal"}` : `with code ${code}`);
       });
     });
-    await new Promise((resolve, reject) => {
-      child.once("spawn", resolve);
-      child.once("error", reject);
-    });
+    await once(child, "spawn");
   }
 
   /**

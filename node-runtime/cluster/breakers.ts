@@ -19,6 +19,8 @@ export function breakersEnabled({ faultTolerance }: Pick<NodeConfig, "faultToler
   return faultTolerance.enabled && faultTolerance.circuitBreakerEnabled;
 }
 
+const failuresToOpen = 3;
+
 interface BreakersOptions {
   /** Whether an error means that the node can't be reached. */
   isFailure: (error: unknown) => boolean;
@@ -26,8 +28,6 @@ interface BreakersOptions {
   refusal: (nodeId: string, cause: Error) => Error;
   /** `fault_tolerance.circuit_breaker_enabled`; asked at each call. */
   enabled: () => boolean;
-  /** Default 3. */
-  failures?: number;
   /** The first and the longest time that a node is left alone. Default 5 s to 1 min, with jitter. */
   pause?: { initialDelay: number; maxDelay: number };
 }
@@ -67,9 +67,9 @@ export class Breakers {
   #breakerOf(nodeId: string): CircuitBreakerPolicy {
     const known = this.#breakers.get(nodeId);
     if (known !== undefined) return known;
-    const { isFailure, failures = 3, pause = { initialDelay: 5_000, maxDelay: 60_000 } } = this.#options;
+    const { isFailure, pause = { initialDelay: 5_000, maxDelay: 60_000 } } = this.#options;
     const breaker = circuitBreaker(handleWhen(isFailure), {
-      breaker: new ConsecutiveBreaker(failures),
+      breaker: new ConsecutiveBreaker(failuresToOpen),
       halfOpenAfter: new ExponentialBackoff(pause),
     });
     this.#breakers.set(nodeId, breaker);

@@ -31,8 +31,6 @@ interface IntegrityCheckerOptions {
   chronicle: Pick<Chronicle, "note">;
   logger: Pick<Logger, "error">;
   now: () => number;
-  /** A hash reads the whole state. Default 30 s. */
-  limitMilliseconds?: number;
 }
 
 /** Members compact at slightly different times; then the hashes cover different history and are asked for again. */
@@ -140,7 +138,8 @@ export class IntegrityChecker {
     // etcd's learners answer no HashKV.
     if (member.learner) return { ...base, missing: "learner" };
     if (!reachable || revision === null) return { ...base, missing: "unreachable" };
-    const timeoutMilliseconds = this.#options.limitMilliseconds ?? 30_000;
+    // A hash reads the whole state.
+    const timeoutMilliseconds = 30_000;
     try {
       const answer = await this.#options.clients.use(member, (client) =>
         client.hashKv(revision, { timeoutMilliseconds }),
@@ -231,9 +230,7 @@ function majorityIn(members: readonly MemberHash[], voters: number): readonly Me
 }
 
 function groupBy(members: readonly MemberHash[], key: (member: MemberHash) => string): MemberHash[][] {
-  const groups = new Map<string, MemberHash[]>();
-  for (const member of members) groups.set(key(member), [...(groups.get(key(member)) ?? []), member]);
-  return [...groups.values()];
+  return [...Map.groupBy(members, key).values()];
 }
 
 function largest(groups: readonly MemberHash[][]): MemberHash[] | undefined {

@@ -1,9 +1,10 @@
 /** Files: whether one is there, and how one is replaced in one step. */
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
-import { access, open, rename, rm } from "node:fs/promises";
+import { access, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
+import { parseJson } from "./calls.ts";
 
 /** Writes beside a file and renames, both synced: readers, and whoever comes after a crash, see the old or the new one whole. */
 export async function replaceFile(path: string, text: string, mode: number): Promise<void> {
@@ -30,6 +31,21 @@ export function exists(path: string): Promise<boolean> {
     () => true,
     () => false,
   );
+}
+
+/** A rejection handler that turns "no such file" into undefined and rethrows every other error. */
+export function ignoreMissing(error: unknown): undefined {
+  if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+}
+
+/** Returns undefined if the file cannot be read. */
+export function tryReadText(path: string): Promise<string | undefined> {
+  return readFile(path, "utf8").catch(() => undefined);
+}
+
+/** Returns undefined if the file cannot be read or is not JSON. */
+export async function tryReadJson(path: string): Promise<unknown> {
+  return parseJson((await tryReadText(path)) ?? "");
 }
 
 /** What lets this process use a file or directory, or make one that isn't there yet. */

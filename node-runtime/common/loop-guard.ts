@@ -1,6 +1,7 @@
 /** Ends a process whose event loop stands still: it can't do that itself, and Docker restarts only what ends. */
 import { url } from "node:inspector";
 import { Worker } from "node:worker_threads";
+import { workerUrl } from "./worker-url.ts";
 
 const beatMilliseconds = 1_000;
 /** As long as the liveness probe of Kubernetes has patience. */
@@ -14,11 +15,7 @@ export interface LoopGuardData {
   limitMilliseconds: number;
 }
 
-/** The built package holds JavaScript, the repository TypeScript: the thread has the extension of this file. */
-const threadFile = new URL(
-  import.meta.url.endsWith(".ts") ? "./loop-guard-thread.ts" : "./loop-guard-thread.js",
-  import.meta.url,
-);
+const threadFile = workerUrl("./loop-guard-thread", import.meta.url);
 
 /** Watches this process until it ends. Not where somebody debugs it, and may hold it on purpose. */
 export function guardEventLoop(limits: Partial<Omit<LoopGuardData, "beats">> = {}): void {

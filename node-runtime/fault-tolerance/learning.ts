@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { replaceFile } from "../common/files.ts";
+import { ignoreMissing, replaceFile } from "../common/files.ts";
 
 /** Successes and attempts with the older ones worn down; kept in the checkpoint. */
 interface LearnedRate {
@@ -92,13 +92,8 @@ export class CheckpointFile {
 
   /** @returns undefined where there is none. @throws Error saying why it can't be used; the node goes on without it */
   async read(): Promise<Checkpoint | undefined> {
-    let text: string;
-    try {
-      text = await readFile(this.#path, "utf8");
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-      throw error;
-    }
+    const text = await readFile(this.#path, "utf8").catch(ignoreMissing);
+    if (text === undefined) return undefined;
     const { outcomes, performance, signals } = checkpointSchema.parse(JSON.parse(text));
     return { outcomes, performance, signals };
   }

@@ -1,4 +1,5 @@
 /** The servers of the API: plain HTTP, HTTPS, or HTTPS with a redirect from the plain port. */
+import { once } from "node:events";
 import { createServer, type Server, type ServerOptions } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo, Socket } from "node:net";
@@ -97,12 +98,6 @@ export async function startRedirect({ host, port }: ListenerPlan, tlsPort: () =>
       .end();
   });
   server.requestTimeout = 10_000;
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ host: listenHost(host), port }, () => {
-      server.off("error", reject);
-      resolve();
-    });
-  });
+  await once(server.listen({ host: listenHost(host), port }), "listening");
   return server;
 }

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import { nodeMetrics } from "@quorumkit/schema";
+import { tryReadText } from "../common/files.ts";
 import type { Metrics } from "./metrics.ts";
 
 // Reads the memory limit that the system sets on this process: of its container, its unit, or anything around them.
@@ -36,7 +37,7 @@ export function limitIn(text: string): number | undefined {
 
 /** The smallest limit in bytes; undefined without any, and where the system has no cgroups. */
 export async function memoryLimit(
-  read: (file: string) => Promise<string | undefined> = readOrNothing,
+  read: (file: string) => Promise<string | undefined> = tryReadText,
 ): Promise<number | undefined> {
   const files = limitFiles((await read("/proc/self/cgroup")) ?? "");
   const limits = (await Promise.all(files.map(read))).flatMap((text) => limitIn(text ?? "") ?? []);
@@ -47,10 +48,6 @@ function upwards(path: string): string[] {
   const groups = [path];
   for (let group = path; group !== "/"; group = dirname(group)) groups.push(dirname(group));
   return groups;
-}
-
-function readOrNothing(file: string): Promise<string | undefined> {
-  return readFile(file, "utf8").catch(() => undefined);
 }
 
 /** Declares the gauges. @param enginePid the process of the engine; undefined while there is none */

@@ -1,4 +1,5 @@
 /** The metrics on a port of their own, so that they stay reachable while the API is full, and can be fenced off from it. */
+import { once } from "node:events";
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
@@ -60,13 +61,7 @@ export async function startMetricsServer(
   server.maxConnections = 64;
   // A scrape is idempotent, so Prometheus' idle connection is not worth delaying every shutdown.
   const shutdown = new GracefulShutdown(server, { idleGraceMilliseconds: 0 });
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ host: listenHost(host), port }, () => {
-      server.off("error", reject);
-      resolve();
-    });
-  });
+  await once(server.listen({ host: listenHost(host), port }), "listening");
   return {
     host,
     port: (server.address() as AddressInfo).port,

@@ -1,5 +1,6 @@
 /** Peer-to-peer as the node sees it: a worker with libp2p, and the state that outlives the worker. */
 import type { Logger } from "pino";
+import { workerUrl } from "../common/worker-url.ts";
 import type { HealingRecord } from "../metrics/healing-meter.ts";
 import { messageOf } from "./errors.ts";
 import { gossipIntervalMilliseconds, LoadTable, type LoadRecord } from "./load-records.ts";
@@ -20,11 +21,7 @@ import { Supervisor, type MemoryLimits, type Spawn, type WorkerStatus } from "./
 import { noTotals, type P2pStatus, type P2pView } from "./view.ts";
 import { Calls } from "./worker-calls.ts";
 
-/** The built package holds JavaScript, the repository TypeScript: the worker has the extension of this file. */
-const workerFile = new URL(
-  import.meta.url.endsWith(".ts") ? "./worker/worker.ts" : "./worker/worker.js",
-  import.meta.url,
-);
+const workerFile = workerUrl("./worker/worker", import.meta.url);
 
 /**
  * Measured with 70 MiB going through: 20 MB are too little, 24 MB work but collect garbage all the time, 32 MB do. The

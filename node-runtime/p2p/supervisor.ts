@@ -41,9 +41,6 @@ interface SupervisorOptions {
   onPhase: (status: WorkerStatus) => void;
   log: Logger;
   firstPauseMilliseconds?: number;
-  longestPauseMilliseconds?: number;
-  /** A worker that has run for so long is taken for sound, and the pauses begin anew. */
-  soundMilliseconds?: number;
   spawn?: Spawn;
 }
 
@@ -61,7 +58,7 @@ export class Supervisor {
     this.#options = options;
     this.#backoffs = new ExponentialBackoff({
       initialDelay: options.firstPauseMilliseconds ?? 500,
-      maxDelay: options.longestPauseMilliseconds ?? 30_000,
+      maxDelay: 30_000,
     });
     this.#backoff = this.#backoffs.next();
   }
@@ -144,9 +141,10 @@ export class Supervisor {
 
   #started(): void {
     this.#change({ phase: "running" });
+    // A worker that has run for so long is taken for sound, and the pauses begin anew.
     this.#soundTimer = setTimeout(() => {
       this.#backoff = this.#backoffs.next();
-    }, this.#options.soundMilliseconds ?? 60_000).unref();
+    }, 60_000).unref();
   }
 
   #failed(code: P2pErrorCode | "worker-died", message: string): void {

@@ -3,6 +3,7 @@ import { rootCertificates } from "node:tls";
 import { Agent, request } from "undici";
 import type { z } from "zod";
 import { appendPath, connectionReason, parseJson } from "../common/calls.ts";
+import { raceAbort } from "../common/race-abort.ts";
 
 /** `status` is undefined where nobody answered. */
 export class CallError extends Error {
@@ -80,24 +81,11 @@ export class Calls {
       },
       body: call.body === undefined ? null : JSON.stringify(call.body),
     });
-    const { statusCode: status, body } = await unlessAborted(sent, signal);
+    // undici looks at a signal only once it has a connection, and a region that is cut off gives none for 10 s.
+    const { statusCode: status, body } = await raceAbort(sent, signal);
     if (status === 200) return body;
     const { code, detail } = (parseJson(await body.text()) ?? {}) as Record<string, unknown>;
     throw new CallError(`${url}: ${typeof detail === "string" ? detail : `it answers ${status}`}`, { status, code });
-  }
-}
-
-/** undici looks at a signal only once it has a connection, and a region that is cut off gives none for 10 s. */
-async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
-  const { promise: aborted, reject } = Promise.withResolvers<never>();
-  const abort = (): void => {
-    reject(signal?.reason);
-  };
-  signal?.addEventListener("abort", abort);
-  try {
-    return await Promise.race([work, aborted]);
-  } finally {
-    signal?.removeEventListener("abort", abort);
   }
 }
 

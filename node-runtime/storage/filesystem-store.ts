@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import type { Stats } from "node:fs";
 import { constants, link, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { ignoreMissing } from "../common/files.ts";
 import type { FailureKind, ObjectStore, StoredObject, StoreOwner } from "./object-store.ts";
 
 function knownErrors({ options, freeSpaceAdvice }: StoreOwner): Record<string, readonly [FailureKind, string]> {
@@ -179,22 +180,12 @@ export class FilesystemObjectStore implements ObjectStore {
   }
 
   async #files(folder: string): Promise<string[]> {
-    try {
-      return await readdir(join(this.#path, folder));
-    } catch (error) {
-      if (errorCode(error) === "ENOENT") return [];
-      throw error;
-    }
+    return (await readdir(join(this.#path, folder)).catch(ignoreMissing)) ?? [];
   }
 
   /** Undefined if the file does not exist. */
-  async #stat(name: string): Promise<Stats | undefined> {
-    try {
-      return await stat(join(this.#path, name));
-    } catch (error) {
-      if (errorCode(error) === "ENOENT") return undefined;
-      throw error;
-    }
+  #stat(name: string): Promise<Stats | undefined> {
+    return stat(join(this.#path, name)).catch(ignoreMissing);
   }
 
   async #try<Result>(action: string, work: () => Promise<Result>): Promise<Result> {

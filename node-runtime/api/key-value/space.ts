@@ -1,4 +1,5 @@
 /** The JSON key-value space over the store: keys under a prefix of their own, values as the JSON text that came. */
+import { parseJson } from "../../common/calls.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { prefixEnd } from "../../store/keys.ts";
 import type { Compare, Consistency, Entry, Store, WatchEvent } from "../../store/store.ts";
@@ -179,12 +180,7 @@ function readCursor(text: string, prefix: string): Cursor {
     "invalid-request",
     "query cursor: is not one of a page of this list; leave it out to start over",
   );
-  let parts: unknown;
-  try {
-    parts = JSON.parse(Buffer.from(text, "base64url").toString());
-  } catch {
-    throw refused;
-  }
+  const parts = parseJson(Buffer.from(text, "base64url").toString());
   if (!Array.isArray(parts) || parts.length !== 3) throw refused;
   const [cursorPrefix, after, revision] = parts as unknown[];
   const sound =

@@ -23,9 +23,10 @@ interface KeeperOptions extends Omit<SessionOptions, "repository" | "config" | "
   survey: (settings: RepositorySettings) => Promise<LocationSurvey>;
   failures: Failures;
   log: Logger;
-  /** How often duty and schedules are looked at. Default 1 s. */
-  lookMilliseconds?: number;
 }
+
+/** How often duty and schedules are looked at. */
+const lookMilliseconds = 1_000;
 
 /** Errors that say that the backups at a location were written with another key, or without one. */
 const foreignKeyCodes: readonly BackupErrorCode[] = ["backup-wrong-key", "backup-config", "backup-damaged"];
@@ -43,7 +44,7 @@ export class BackupKeeper {
   /** Starts at once. Without backups no timer runs. */
   constructor(options: KeeperOptions) {
     this.#options = options;
-    const { lookMilliseconds = 1_000, failures, config } = options;
+    const { failures, config } = options;
     this.#loop = new Loop({
       round: async () => {
         const session = await this.#keep();

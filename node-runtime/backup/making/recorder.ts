@@ -1,4 +1,5 @@
 /** Brings what changes to the storage: follows the store, and writes what has come every interval. */
+import { aborted } from "node:util";
 import { Loop } from "../../common/loop.ts";
 import { RevisionCompactedError } from "../../store/errors.ts";
 import { EncodedChanges } from "../repository/lines.ts";
@@ -181,7 +182,7 @@ export class Recorder {
       this.#cut.abort();
     }, farewellMilliseconds);
     try {
-      await Promise.race([this.flush().catch(() => undefined), aborted(this.#cut.signal)]);
+      await Promise.race([this.flush().catch(() => undefined), aborted(this.#cut.signal, this)]);
     } finally {
       clearTimeout(cut);
     }
@@ -245,7 +246,7 @@ export class Recorder {
     const patience = AbortSignal.any([this.#stop.signal, this.#cut.signal, AbortSignal.timeout(patienceMilliseconds)]);
     const revision = await currentRevision().catch(() => undefined);
     if (revision === undefined) return undefined;
-    const late = aborted(patience);
+    const late = aborted(patience, this);
     while (this.#buffer.seenRevision < revision) {
       if (patience.aborted || this.#buffer.bytes >= this.#flushBytes) return undefined;
       await Promise.race([this.#nextMove(), late]);
@@ -265,19 +266,4 @@ export class Recorder {
     this.#progress = [];
     for (const resolve of waiting) resolve();
   }
-}
-
-/** Resolves when the signal aborts. */
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else
-      signal.addEventListener(
-        "abort",
-        () => {
-          resolve();
-        },
-        { once: true },
-      );
-  });
 }

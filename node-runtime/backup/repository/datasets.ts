@@ -6,7 +6,7 @@ import { createHash, type Hash, randomBytes } from "node:crypto";
 import { lstat, mkdir, open, readdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { syncDirectories } from "../../common/files.ts";
+import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 import { readBlocks } from "../../storage/filesystem-store.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupListing, BackupRecord, DatasetSnapshot, RestorePoint, StoredBlob } from "../types.ts";
@@ -70,6 +70,7 @@ export class DatasetWriter {
     const files: StoredFile[] = [];
     for (const file of scanned) {
       if (this.#closed) throw new Error("the backup was cancelled");
+      // The workload may delete a file while it is being backed up.
       const stored = await this.#storeFile(file, known.get(file.path), request).catch(ignoreMissing);
       if (stored === undefined) continue;
       known.set(file.path, stored);
@@ -236,11 +237,6 @@ async function* hashing(blocks: AsyncIterable<Uint8Array>, hash: Hash): AsyncGen
     hash.update(block);
     yield block;
   }
-}
-
-/** The workload may delete a file while it is being backed up. */
-function ignoreMissing(error: unknown): undefined {
-  if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
 }
 
 function ignoreUnreadable(error: unknown): undefined {

@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
+import { workerUrl } from "../../common/worker-url.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupStorage, Identity } from "./location.ts";
 
@@ -68,11 +69,7 @@ export type KeyTask =
 /** What it answers. */
 export type KeyAnswer = { bytes: Uint8Array } | { error: string };
 
-/** The built package holds JavaScript, the repository TypeScript: the worker has the extension of this file. */
-const workerFile = new URL(
-  import.meta.url.endsWith(".ts") ? "./passphrase-worker.ts" : "./passphrase-worker.js",
-  import.meta.url,
-);
+const workerFile = workerUrl("./passphrase-worker", import.meta.url);
 
 /**
  * Encrypts and decrypts in a thread of its own: scrypt would hold up the event loop, and key pairs slow down all promises

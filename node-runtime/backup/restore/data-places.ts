@@ -3,6 +3,7 @@ import { readdir, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { formationPath, memberPath } from "../../cluster/formation/records.ts";
+import { ignoreMissing } from "../../common/files.ts";
 import { BackupError } from "../errors.ts";
 import { recoveryDirectory } from "../settings.ts";
 import type { RestorePoint } from "../types.ts";
@@ -58,22 +59,11 @@ export async function findLeftovers({ dataDirectory, walDirectory }: DataPlaces)
 }
 
 export async function exists(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return false;
-    throw error;
-  }
+  return (await stat(path).catch(ignoreMissing)) !== undefined;
 }
 
 async function namesIn(directory: string): Promise<string[]> {
-  try {
-    return await readdir(directory);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-    throw error;
-  }
+  return (await readdir(directory).catch(ignoreMissing)) ?? [];
 }
 
 const mebibyte = 1024 * 1024;

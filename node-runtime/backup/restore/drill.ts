@@ -1,9 +1,10 @@
 /** A restore drill: the newest backup becomes a node that runs, is compared with what it should be, and goes again. */
 import { randomBytes } from "node:crypto";
-import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { freemem } from "node:os";
 import { dirname, join } from "node:path";
 import { type Dataset, engineOfNode, getWorkload, type NodeConfig, writeYaml } from "@quorumkit/schema";
+import { tryReadText } from "../../common/files.ts";
 import { limitFiles, limitIn } from "../../metrics/memory.ts";
 import { BackupError } from "../errors.ts";
 import type { DrillResult } from "../latest.ts";
@@ -232,22 +233,18 @@ export async function requireMemory(engine: Engine, available = availableMemory)
 
 /** What the machine, and every limit around this process, leaves, in bytes. */
 export async function availableMemory(): Promise<number> {
-  const files = limitFiles((await readText("/proc/self/cgroup")) ?? "");
+  const files = limitFiles((await tryReadText("/proc/self/cgroup")) ?? "");
   const left = await Promise.all(files.map(leftInGroup));
   return Math.min(freemem(), ...left.filter((bytes) => bytes !== undefined));
 }
 
 /** Files that are only cached are given back when memory is needed. */
 async function leftInGroup(limitFile: string): Promise<number | undefined> {
-  const limit = limitIn((await readText(limitFile)) ?? "");
+  const limit = limitIn((await tryReadText(limitFile)) ?? "");
   if (limit === undefined) return undefined;
   const group = dirname(limitFile);
-  const used = ["memory.current", "memory.usage_in_bytes"].map((name) => readText(join(group, name)));
+  const used = ["memory.current", "memory.usage_in_bytes"].map((name) => tryReadText(join(group, name)));
   const text = (await Promise.all(used)).find((found) => found !== undefined);
-  const cached = /^(?:total_)?inactive_file (\d+)$/m.exec((await readText(join(group, "memory.stat"))) ?? "")?.[1];
+  const cached = /^(?:total_)?inactive_file (\d+)$/m.exec((await tryReadText(join(group, "memory.stat"))) ?? "")?.[1];
   return limit - Number(text ?? 0) + Number(cached ?? 0);
-}
-
-function readText(path: string): Promise<string | undefined> {
-  return readFile(path, "utf8").catch(() => undefined);
 }

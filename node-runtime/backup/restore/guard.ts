@@ -1,6 +1,6 @@
 /** Whether a restore may touch a data directory. Looking changes nothing. */
 import { constants } from "node:fs";
-import { access, readFile } from "node:fs/promises";
+import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import type { NodeConfig } from "@quorumkit/schema";
@@ -10,6 +10,7 @@ import { isManagedMember, viewOf } from "../../cluster/formation/view.ts";
 import { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { readPeerTls } from "../../cluster/peer-auth/peer-tls.ts";
 import { PeerSigner } from "../../cluster/peer-auth/signer.ts";
+import { tryReadJson } from "../../common/files.ts";
 import { notedProcess } from "../../process/process-identity.ts";
 import { processFile } from "../../etcd/leftover.ts";
 import { lockDirectory, type DirectoryLock } from "../../store/embedded/lock.ts";
@@ -160,13 +161,5 @@ const holder = z.object({ process_id: z.int() });
 
 /** Id of the process that has locked a directory, or was the last to. */
 export async function holderOf(directory: string): Promise<number | undefined> {
-  return holder.safeParse(await readJson(join(directory, "holder.json"))).data?.process_id;
-}
-
-async function readJson(path: string): Promise<unknown> {
-  try {
-    return JSON.parse(await readFile(path, "utf8")) as unknown;
-  } catch {
-    return undefined;
-  }
+  return holder.safeParse(await tryReadJson(join(directory, "holder.json"))).data?.process_id;
 }

@@ -1,6 +1,8 @@
 /** Runs the drill that is due in a process of its own, so that its memory and its work aren't the node's. */
 import { spawn } from "node:child_process";
 import type { Logger } from "pino";
+import { z } from "zod";
+import { parseJson } from "../../common/calls.ts";
 import { failureReason } from "../../common/failure-reason.ts";
 import { drillResult, type DrillResult } from "../latest.ts";
 import { nodeCommand } from "./throwaway-node.ts";
@@ -61,9 +63,5 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
 }
 
 function resultIn(text: string): DrillResult | undefined {
-  try {
-    return drillResult.safeParse((JSON.parse(text) as { result?: unknown }).result).data;
-  } catch {
-    return undefined;
-  }
+  return z.object({ result: drillResult }).safeParse(parseJson(text)).data?.result;
 }

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { engineOfNode, type NodeConfig, readNodeConfig, workloads } from "@quorumkit/schema";
+import { parseJson } from "../../common/calls.ts";
 import { failureReason } from "../../common/failure-reason.ts";
 import { launcherFor } from "../../common/programs.ts";
 import { BackupError } from "../errors.ts";
@@ -91,11 +92,7 @@ async function stop(child: ChildProcess, ended: Promise<unknown>): Promise<void>
 }
 
 function isReadyRecord(line: string): boolean {
-  try {
-    return (JSON.parse(line) as { msg?: unknown }).msg === "ready";
-  } catch {
-    return false;
-  }
+  return (parseJson(line) as { msg?: unknown } | null | undefined)?.msg === "ready";
 }
 
 interface ThrowawayPorts {

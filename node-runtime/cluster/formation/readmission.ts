@@ -2,9 +2,10 @@
  * Lets a node that was removed into its cluster again. It doesn't join again by itself: its data directory says that it
  * was removed. Who makes the node anew decides that it may, and says so in a file that the node can't write.
  */
-import { open, readFile, rename } from "node:fs/promises";
+import { readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
+import { syncDirectories } from "../../common/files.ts";
 import { fileError } from "../../etcd/errors.ts";
 import { ForeignDataError } from "../claim.ts";
 import { formationPath, memberPath, readMember } from "./records.ts";
@@ -63,8 +64,7 @@ export async function readAdmission(path: string): Promise<number | undefined> {
 async function moveAside(directory: string, path: string, name: string): Promise<void> {
   try {
     await rename(path, join(directory, name));
-    const folder = await open(directory);
-    await folder.sync().finally(() => folder.close());
+    await syncDirectories([directory]);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw fileError(error, path, "storage.data_dir");
   }

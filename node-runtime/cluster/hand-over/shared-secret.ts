@@ -1,8 +1,8 @@
 /** A secret that nodes share: the one before is accepted until every node that is up has the new one. */
 import { createHmac } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
+import { tryReadJson } from "../../common/files.ts";
 import { writeDurably } from "../durable-file.ts";
 import type { HandedOver, Keys } from "./next-step.ts";
 
@@ -18,16 +18,7 @@ export async function readKept<Schema extends z.ZodType>(
   path: string,
   schema: Schema,
 ): Promise<z.output<Schema> | undefined> {
-  try {
-    return schema.safeParse(JSON.parse(await readFile(path, "utf8"))).data;
-  } catch {
-    return undefined;
-  }
-}
-
-/** @throws EtcdError when the directory can't be written */
-export function keep(path: string, value: unknown): Promise<void> {
-  return writeDurably(path, value);
+  return schema.safeParse(await tryReadJson(path)).data;
 }
 
 export interface SharedSecretOptions {
@@ -138,7 +129,7 @@ export class SharedSecret implements HandedOver {
   }
 
   async #keep(): Promise<void> {
-    if (this.#hasJoined && this.#options.hasOthers) await keep(this.#options.path, { secrets: this.#secrets });
+    if (this.#hasJoined && this.#options.hasOthers) await writeDurably(this.#options.path, { secrets: this.#secrets });
   }
 }
 

@@ -37,11 +37,12 @@ export interface RollCall {
   readonly quorum: Quorum;
 }
 
+/** A member that takes longer is unreachable. */
+const timeoutMilliseconds = 1_000;
+
 interface RollCallerOptions {
   directory: MemberDirectory;
   clients: MemberClients;
-  /** A member that takes longer is unreachable. Default 1000. */
-  limitMilliseconds?: number;
   now?: () => number;
 }
 
@@ -89,7 +90,7 @@ export class RollCaller {
   }
 
   async #ask(member: Member): Promise<MemberReport> {
-    const { clients, limitMilliseconds: timeoutMilliseconds = 1_000 } = this.#options;
+    const { clients } = this.#options;
     const begin = performance.now();
     try {
       const status = await clients.use(member, (client) => client.status({ timeoutMilliseconds }));

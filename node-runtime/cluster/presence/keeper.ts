@@ -35,11 +35,6 @@ export class PresenceKeeper {
     this.#lease = new KeptLease({ store, ttlMilliseconds: this.#ttl, onLost });
   }
 
-  /** Whether the record is there, as far as this node knows. */
-  get present(): boolean {
-    return this.#written !== undefined;
-  }
-
   start(): void {
     const { log } = this.#options;
     this.#loop ??= new Loop({

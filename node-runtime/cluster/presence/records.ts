@@ -1,5 +1,6 @@
 /** What is kept of nodes under keys, as JSON. */
 import { z } from "zod";
+import { parseJson } from "../../common/calls.ts";
 
 /** `cluster/nodes/<node id>`; there as long as the node is up. */
 export const presenceRecord = z.object({
@@ -45,9 +46,5 @@ export type AdmissionRecord = z.output<typeof admissionRecord>;
 
 /** Reads a record; undefined for text that is none, which another release may have written. */
 export function readRecord<Schema extends z.ZodType>(schema: Schema, text: string): z.output<Schema> | undefined {
-  try {
-    return schema.safeParse(JSON.parse(text)).data;
-  } catch {
-    return undefined;
-  }
+  return schema.safeParse(parseJson(text)).data;
 }

@@ -39,26 +39,25 @@ interface PhiOptions {
    * that came more often for a while may stop to.
    */
   expectedMilliseconds: number;
-  /** Intervals that are remembered. Default 100. */
-  remembered?: number;
-  /**
-   * Spread that is assumed at least, as a share of the mean: a very regular node isn't suspected for one late beat.
-   * Default 0.2.
-   */
-  leastSpread?: number;
 }
+
+/** Intervals that are remembered. */
+const remembered = 100;
+
+/** Spread that is assumed at least, as a share of the mean: a very regular node isn't suspected for one late beat. */
+const leastSpread = 0.2;
 
 /** Phi is not told beyond this: the chance is below what a double holds. */
 const highestPhi = 300;
 
 export class PhiAccrual {
-  readonly #options: Required<PhiOptions>;
+  readonly #options: PhiOptions;
   readonly #intervals: number[] = [];
   #latest: number;
 
   /** @param begin when the node was first known: that counts as its first sign of life */
   constructor(options: PhiOptions, begin: number) {
-    this.#options = { remembered: 100, leastSpread: 0.2, ...options };
+    this.#options = options;
     this.#latest = begin;
   }
 
@@ -66,7 +65,7 @@ export class PhiAccrual {
   heartbeat(time: number): void {
     if (time <= this.#latest) return;
     this.#intervals.push(time - this.#latest);
-    if (this.#intervals.length > this.#options.remembered) this.#intervals.shift();
+    if (this.#intervals.length > remembered) this.#intervals.shift();
     this.#latest = time;
   }
 
@@ -82,7 +81,7 @@ export class PhiAccrual {
   }
 
   #distribution(): { mean: number; spread: number } {
-    const { expectedMilliseconds: expected, leastSpread } = this.#options;
+    const { expectedMilliseconds: expected } = this.#options;
     // As two intervals, half and one and a half of the expected one, until enough were seen.
     const seen = this.#intervals.length < 3 ? [expected / 2, expected * 1.5, ...this.#intervals] : this.#intervals;
     const average = seen.reduce((sum, value) => sum + value, 0) / seen.length;

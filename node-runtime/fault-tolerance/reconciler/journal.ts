@@ -1,10 +1,11 @@
 /** What recovery remembers between looks, also of another run of the command: attempts, what is known, unsent events. */
-import { mkdir, readFile } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { recoveryDirectory } from "../../backup/settings.ts";
 import { writeDurably } from "../../cluster/durable-file.ts";
+import { tryReadJson } from "../../common/files.ts";
 import { nameFinding } from "./diagnosis/conditions.ts";
 import { type Finding } from "./diagnosis/diagnosis.ts";
 
@@ -69,11 +70,7 @@ export function journalPath(config: Pick<NodeConfig, "recovery" | "storage">): s
 
 /** An unreadable one counts as none: it decides only how soon something is tried again. */
 export async function readJournal(path: string): Promise<Journal> {
-  try {
-    return file.parse(JSON.parse(await readFile(path, "utf8")));
-  } catch {
-    return empty;
-  }
+  return file.safeParse(await tryReadJson(path)).data ?? empty;
 }
 
 /** @throws EtcdError where it can't be written */

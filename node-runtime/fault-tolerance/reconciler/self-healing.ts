@@ -1,4 +1,5 @@
 /** The reconciler inside the node: it repairs the node's components, and learns which actions help. */
+import { raceAbort } from "../../common/race-abort.ts";
 import type { HealingMeter, HealingSign } from "../../metrics/healing-meter.ts";
 import { Outcomes } from "../learning.ts";
 import type { FaultToleranceSettings } from "../settings.ts";
@@ -225,20 +226,5 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     const result = { at: this.#options.now(), action, target, strategy, ...fields };
     this.#results = [result, ...this.#results].slice(0, keptResults);
     this.#options.onResult(result);
-  }
-}
-
-/** Stops waiting when the signal aborts, because some work cannot be cancelled. */
-async function raceAbort<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
-  const { promise, reject } = Promise.withResolvers<never>();
-  const abort = (): void => {
-    reject(signal.reason as Error);
-  };
-  signal.addEventListener("abort", abort, { once: true });
-  if (signal.aborted) abort();
-  try {
-    return await Promise.race([promise, work]);
-  } finally {
-    signal.removeEventListener("abort", abort);
   }
 }

@@ -2,6 +2,7 @@
 import { createHmac, randomBytes } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import type { NodeConfig } from "@quorumkit/schema";
+import { workerUrl } from "../../common/worker-url.ts";
 import type { Store } from "../../store/store.ts";
 import { ApiProblem } from "../problem.ts";
 import { KnownAddresses } from "./known-addresses.ts";
@@ -22,11 +23,7 @@ export interface PasswordAnswer {
   matches: boolean;
 }
 
-/** The built package holds JavaScript, the repository TypeScript: the worker has the extension of this file. */
-const workerFile = new URL(
-  import.meta.url.endsWith(".ts") ? "./password-worker.ts" : "./password-worker.js",
-  import.meta.url,
-);
+const workerFile = workerUrl("./password-worker", import.meta.url);
 
 const idleMilliseconds = 30_000;
 

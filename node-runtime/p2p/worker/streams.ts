@@ -5,6 +5,7 @@
  */
 import type { Stream } from "@libp2p/interface";
 import type { z } from "zod";
+import { parseJson } from "../../common/calls.ts";
 
 /** Bytes that are read ahead before the sender is held up. */
 const readAheadBytes = 512 * 1024;
@@ -170,12 +171,8 @@ export async function readJson<Value>(
   limitBytes: number,
 ): Promise<Value> {
   const bytes = await readFrame(reader, limitBytes);
-  let value: unknown;
-  try {
-    value = JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    throw new FrameError("a frame that is not JSON");
-  }
+  const value = parseJson(new TextDecoder().decode(bytes));
+  if (value === undefined) throw new FrameError("a frame that is not JSON");
   const parsed = schema.safeParse(value);
   if (!parsed.success) throw new FrameError(`a frame of another form: ${parsed.error.issues[0]?.message ?? ""}`);
   return parsed.data;

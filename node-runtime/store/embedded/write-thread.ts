@@ -1,5 +1,6 @@
 /** The thread that owns the write connection, and the messages that go to it and back. */
 import { Worker } from "node:worker_threads";
+import { workerUrl } from "../../common/worker-url.ts";
 import { StoreCorruptError, StoreFormatError, StoreUnavailableError, type WriteOutcome } from "../errors.ts";
 import type { LeaseId, TxnRequest, TxnResult } from "../store.ts";
 
@@ -107,8 +108,7 @@ export interface WorkerFailure {
   readonly corrupt: boolean;
 }
 
-/** The built package holds JavaScript, the repository TypeScript: the worker has the extension of this file. */
-const workerFile = new URL(import.meta.url.endsWith(".ts") ? "./worker.ts" : "./worker.js", import.meta.url);
+const workerFile = workerUrl("./worker", import.meta.url);
 
 interface WriteThreadEvents {
   message(message: FromWorker): void;

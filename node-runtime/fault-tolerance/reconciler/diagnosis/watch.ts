@@ -8,6 +8,8 @@ import { conditionNames, nameFinding } from "./conditions.ts";
 import { diagnose, type Finding, type Memory, noMemory } from "./diagnosis.ts";
 import { factsOfCluster } from "../state/cluster-facts.ts";
 
+const intervalMilliseconds = 10_000;
+
 interface RecoveryWatchOptions {
   nodeId: string;
   /** Undefined until the node has joined its cluster. */
@@ -17,8 +19,6 @@ interface RecoveryWatchOptions {
   metrics: Metrics;
   log: Pick<Logger, "warn" | "info">;
   now: () => number;
-  /** Default 10 s. */
-  intervalMilliseconds?: number;
 }
 
 export class RecoveryWatch {
@@ -41,7 +41,7 @@ export class RecoveryWatch {
   }
 
   start(): void {
-    const { intervalMilliseconds = 10_000, log } = this.#options;
+    const { log } = this.#options;
     this.#loop = new Loop({
       round: async () => {
         await this.round();

@@ -1,6 +1,7 @@
 /** Providers of type oauth2: JWTs are checked with the provider's published keys, opaque tokens are looked up there. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { JWTVerifyGetKey } from "jose";
+import { parseJson } from "../../../common/calls.ts";
 import { publishedKeys, verifyJwt } from "./jwt.ts";
 import {
   clockToleranceSeconds,
@@ -36,13 +37,9 @@ async function fetchJson(url: string, init: RequestInit = {}): Promise<Record<st
     if (error instanceof ProviderUnavailableError) throw error;
     throw unavailable("does not answer", error);
   }
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    // The text itself may hold claims of a token, so it goes nowhere.
-    throw unavailable("answered with something that is not JSON");
-  }
+  const value = parseJson(text);
+  // The text itself may hold claims of a token, so it goes nowhere.
+  if (value === undefined) throw unavailable("answered with something that is not JSON");
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw unavailable("answered with something that is not a JSON object");
   }

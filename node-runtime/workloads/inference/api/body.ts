@@ -2,6 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { describeJsonFault } from "@quorumkit/schema";
+import { parseJson } from "../../../common/calls.ts";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { checkDepth } from "../../../http/json-body.ts";
 import { ApiProblem } from "../../../http/problem.ts";
@@ -118,10 +119,8 @@ export function readFields(body: unknown): { received: ReceivedBody; fields: Fie
   }
   const { members, depth, light } = skim(body.bytes);
   const text = light.toString("utf8");
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
+  const value = parseJson(text);
+  if (value === undefined) {
     const measured = light === body.bytes ? "" : " (counted without pictures)";
     throw new ApiProblem("invalid-request", `the body is not JSON: ${describeJsonFault(text)}${measured}`);
   }

@@ -1,4 +1,5 @@
 /** The fields of requests and their types, as Ollama 0.9.6 has them (api/types.go, openai/openai.go). Others pass unseen. */
+import { isMap } from "@quorumkit/schema";
 import { ApiProblem } from "../../../http/problem.ts";
 import { kindOf, type Fields } from "./body.ts";
 
@@ -24,14 +25,14 @@ const checks: Readonly<Record<Kind, (value: unknown) => boolean>> = {
   string: (value) => typeof value === "string",
   boolean: (value) => typeof value === "boolean",
   number: (value) => typeof value === "number",
-  object: isObject,
+  object: isMap,
   array: Array.isArray,
   strings: (value) => Array.isArray(value) && value.every((item) => typeof item === "string"),
   "string or number": (value) => typeof value === "string" || typeof value === "number",
-  "string or object": (value) => typeof value === "string" || isObject(value),
+  "string or object": (value) => typeof value === "string" || isMap(value),
   "string or boolean": (value) => typeof value === "string" || typeof value === "boolean",
   "string or array": (value) => typeof value === "string" || Array.isArray(value),
-  options: isObject,
+  options: isMap,
   messages: Array.isArray,
   "messages of parts": Array.isArray,
 };
@@ -77,7 +78,7 @@ const options: FieldTable = {
 
 /** The load options of a request whose fields were checked, as one text: equal for equal ones. */
 export function loadOptionsOf({ options: given }: Fields): string {
-  if (!isObject(given)) return "";
+  if (!isMap(given)) return "";
   return Object.keys(loadOptions)
     .filter((name) => given[name] !== undefined && given[name] !== null)
     .map((name) => `${name}=${JSON.stringify(given[name])}`)
@@ -196,7 +197,7 @@ export function checkFields(fields: Fields, table: FieldTable, path = ""): void 
 function checkMessages(messages: readonly unknown[], name: string, table: FieldTable): void {
   for (const [position, message] of messages.entries()) {
     const path = `${name}[${position}]`;
-    if (!isObject(message)) throw invalid(path, `must be an object, not ${kindOf(message)}`);
+    if (!isMap(message)) throw invalid(path, `must be an object, not ${kindOf(message)}`);
     checkFields(message, table, `${path}.`);
   }
 }
@@ -210,8 +211,4 @@ function requireSpelling(name: string, table: FieldTable, path: string): void {
 /** A 400 for a field. */
 export function invalid(field: string, message: string): ApiProblem {
   return new ApiProblem("invalid-request", `body ${field}: ${message}`, { members: { field } });
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

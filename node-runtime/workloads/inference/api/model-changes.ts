@@ -1,5 +1,6 @@
 /** Ollama's operations on models themselves. Further copies are made by the workload on its own. */
 import type { FastifyReply, FastifyRequest } from "fastify";
+import { parseJson } from "../../../common/calls.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { mayUseOf, requireAllowed } from "../access.ts";
 import { withTag } from "../model-name.ts";
@@ -179,12 +180,7 @@ function noneAnswered(model: string): ApiProblem {
 
 /** A 4xx of Ollama is about the request, so its text is for the client. */
 function refusedBy({ status, body }: WholeAnswer): ApiProblem {
-  let text = "the model server refused it";
-  try {
-    const { error } = JSON.parse(body.toString()) as { error?: unknown };
-    if (typeof error === "string") text = error;
-  } catch {
-    // It said nothing that could be passed on.
-  }
+  const { error } = (parseJson(body.toString()) ?? {}) as { error?: unknown };
+  const text = typeof error === "string" ? error : "the model server refused it";
   return new ApiProblem(status === 404 ? "not-found" : "invalid-request", text);
 }

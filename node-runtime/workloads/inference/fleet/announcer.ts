@@ -2,6 +2,7 @@
 import type { Logger } from "pino";
 import { z } from "zod";
 import { KeptLease } from "../../../cluster/kept-lease.ts";
+import { parseJson } from "../../../common/calls.ts";
 import { Loop } from "../../../common/loop.ts";
 import type { LeaseId, Operation, Store } from "../../../store/store.ts";
 import type { AnnouncedBackend } from "../types.ts";
@@ -79,13 +80,7 @@ function writeAnnouncement(backend: AnnouncedBackend, leaving = false): string {
 
 /** Undefined for text that is none, which another release may have written. */
 export function readAnnouncement(text: string): Announcement | undefined {
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-  const { data } = record.safeParse(json);
+  const { data } = record.safeParse(parseJson(text));
   if (data === undefined) return undefined;
   const { runners } = data;
   return {

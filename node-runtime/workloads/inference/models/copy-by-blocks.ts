@@ -2,6 +2,7 @@
 import { lstat, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
+import { parseJson } from "../../../common/calls.ts";
 import type { P2pView } from "../../../p2p/view.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import { hasBlob, type Layer, layersOf, placeBlob, placeManifest, removeLink } from "./files.ts";
@@ -47,11 +48,7 @@ export async function clearIncoming(blocksDirectory: string, isWanted: (digest: 
 }
 
 function readNote(text: string): readonly string[] {
-  try {
-    return note.safeParse(JSON.parse(text)).data ?? [];
-  } catch {
-    return [];
-  }
+  return note.safeParse(parseJson(text)).data ?? [];
 }
 
 /** A node that has the model. */

@@ -7,6 +7,8 @@ import { constants } from "node:fs";
 import { chmod, copyFile, lstat, mkdir, open, rename, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
+import { parseJson } from "../../../common/calls.ts";
+import { syncDirectories } from "../../../common/files.ts";
 import { parseModelName } from "../model-name.ts";
 
 /** A blob of a model. */
@@ -34,12 +36,8 @@ export function manifestDigest(bytes: Uint8Array): string {
 
 /** The blobs that a manifest names, each once. @throws ManifestError */
 export function layersOf(bytes: Uint8Array): Layer[] {
-  let value: unknown;
-  try {
-    value = JSON.parse(Buffer.from(bytes).toString("utf8"));
-  } catch {
-    throw new ManifestError("the manifest is not JSON");
-  }
+  const value = parseJson(Buffer.from(bytes).toString("utf8"));
+  if (value === undefined) throw new ManifestError("the manifest is not JSON");
   const parsed = manifest.safeParse(value);
   if (!parsed.success) {
     const places = parsed.error.issues.map(({ path }) => path.join(".")).join(", ");
@@ -87,7 +85,7 @@ export async function placeBlob(modelsDirectory: string, digest: string, from: s
     await rename(made, to);
     await rm(from);
   }
-  await syncDirectory(dirname(to));
+  await syncDirectories([dirname(to)]);
 }
 
 /**
@@ -108,7 +106,7 @@ export async function placeManifest(
   await utimes(made, modifiedAt, modifiedAt);
   await makeDirectories(dirname(to));
   await rename(made, to);
-  await syncDirectory(dirname(to));
+  await syncDirectories([dirname(to)]);
   try {
     // An Ollama that started just now removes blobs that no manifest names.
     await requireBlobs(modelsDirectory, layers);
@@ -131,7 +129,7 @@ export async function removeLink(path: string): Promise<void> {
 
 async function makeDirectories(directory: string): Promise<void> {
   const first = await mkdir(directory, { recursive: true, mode: 0o755 });
-  if (first !== undefined) await syncDirectory(dirname(first));
+  if (first !== undefined) await syncDirectories([dirname(first)]);
 }
 
 async function syncFile(path: string): Promise<void> {
@@ -140,14 +138,5 @@ async function syncFile(path: string): Promise<void> {
     await file.sync();
   } finally {
     await file.close();
-  }
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
   }
 }

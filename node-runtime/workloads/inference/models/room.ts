@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import type { Logger } from "pino";
 import { z } from "zod";
 import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
+import { parseJson } from "../../../common/calls.ts";
 import type { Store } from "../../../store/store.ts";
 import type { BackendId } from "../types.ts";
 import type { OwnBackend } from "./fleet-watch.ts";
@@ -51,7 +52,7 @@ export class Room {
     this.#mirror = new PrefixMirror({
       store,
       prefix,
-      parse: parseRecord,
+      parse: (text) => record.safeParse(parseJson(text)).data?.free_bytes,
       onError: (error) => {
         log.debug({ reason: (error as Error).message }, "the space for models can't be followed; tried again");
       },
@@ -84,13 +85,5 @@ export class Room {
   fits(id: BackendId, bytes: number): boolean {
     const free = this.#mirror?.values.get(id)?.value;
     return free === undefined || free - bytes >= reservedBytes;
-  }
-}
-
-function parseRecord(text: string): number | undefined {
-  try {
-    return record.safeParse(JSON.parse(text)).data?.free_bytes;
-  } catch {
-    return undefined;
   }
 }

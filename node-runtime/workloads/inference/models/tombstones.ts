@@ -5,6 +5,7 @@
 import type { Logger } from "pino";
 import { z } from "zod";
 import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
+import { parseJson } from "../../../common/calls.ts";
 import type { Store } from "../../../store/store.ts";
 import { modelKey, withTag } from "../model-name.ts";
 import type { ModelCopy } from "../types.ts";
@@ -39,7 +40,7 @@ export class Tombstones {
     this.#mirror = new PrefixMirror({
       store: this.#store,
       prefix,
-      parse: parseRecord,
+      parse: (text) => record.safeParse(parseJson(text)).data?.at,
       onChange: () => {
         this.#index = undefined;
         this.#onChange();
@@ -100,13 +101,5 @@ export class Tombstones {
         then: [{ operation: "delete", key }],
       });
     }
-  }
-}
-
-function parseRecord(text: string): number | undefined {
-  try {
-    return record.safeParse(JSON.parse(text)).data?.at;
-  } catch {
-    return undefined;
   }
 }
