@@ -4,7 +4,8 @@ import { clusterSpecSchema } from "../cluster-spec.ts";
 import { camelCase } from "../kit/naming.ts";
 import { hidden, isSecret, nearest, show } from "../kit/problems.ts";
 import { schemaAt } from "../kit/walk.ts";
-import { formatPath, parsePath, type Draft } from "./draft.ts";
+import { formatPath } from "../kit/naming.ts";
+import { parsePath, type Draft } from "./draft.ts";
 import type { Entry, Format } from "./types.ts";
 
 interface Tree {

@@ -11,14 +11,6 @@ export function parsePath(path: string): (string | number)[] {
     .map((part) => (/^\[\d+\]$/.test(part) ? Number(part.slice(1, -1)) : part));
 }
 
-/** The other way round. */
-export function formatPath(path: readonly (string | number)[]): string {
-  return path.reduce<string>((text, part) => {
-    if (typeof part === "number") return `${text}[${part}]`;
-    return text === "" ? part : `${text}.${part}`;
-  }, "");
-}
-
 /** The workpiece of an import. */
 export class Draft implements Workpiece {
   readonly source: unknown;

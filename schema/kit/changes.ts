@@ -78,7 +78,18 @@ function texts(before: unknown, after: unknown, secret: boolean): { before: stri
 
 /** A copy without the options that can be changed by a reload: what is left decides whether a node must restart. */
 export function withoutHotOptions(schema: z.core.$ZodType, value: unknown): unknown {
-  return mapOptions(schema, value, (apply, item) => (apply === "hot" ? undefined : item));
+  const details = findDetails(schema);
+  if (details !== undefined) return details.apply === "hot" ? undefined : value;
+  const inner = unionBranch(unwrap(schema), value);
+  if (!(inner instanceof z.ZodObject) || typeof value !== "object" || value === null) return value;
+  const shape = shapeOf(inner);
+  return Object.fromEntries(
+    Object.entries(value).flatMap(([key, item]) => {
+      const field = shape[key];
+      const kept: unknown = field === undefined ? item : withoutHotOptions(field, item);
+      return kept === undefined ? [] : [[key, kept]];
+    }),
+  );
 }
 
 /** A copy with every secret replaced by `(hidden)`. */
@@ -101,21 +112,6 @@ export function withoutSecrets(schema: z.core.$ZodType, value: unknown): unknown
     Object.entries(value).map(([key, item]) => {
       const field = shape[key];
       return [key, field === undefined ? item : withoutSecrets(field, item)];
-    }),
-  );
-}
-
-function mapOptions(schema: z.core.$ZodType, value: unknown, keep: (apply: Apply, value: unknown) => unknown): unknown {
-  const details = findDetails(schema);
-  if (details !== undefined) return keep(details.apply, value);
-  const inner = unionBranch(unwrap(schema), value);
-  if (!(inner instanceof z.ZodObject) || typeof value !== "object" || value === null) return value;
-  const shape = shapeOf(inner);
-  return Object.fromEntries(
-    Object.entries(value).flatMap(([key, item]) => {
-      const field = shape[key];
-      const kept: unknown = field === undefined ? item : mapOptions(field, item, keep);
-      return kept === undefined ? [] : [[key, kept]];
     }),
   );
 }

@@ -1,19 +1,14 @@
 /** Durations as people write them (`150ms`, `5s`, `10m0s`, `30d`), kept as text in files and read to milliseconds. */
 import { z } from "zod";
+import { type Bounds, quantity } from "./quantity.ts";
 
 const unitMilliseconds = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 } as const;
 
 /** The text of a duration: one or more numbers, each with a unit. `0s` is allowed, a bare `0` is not. */
 export const durationPattern = /^(?:\d+(?:\.\d+)?(?:ms|s|m|h|d|w))+$/;
 
-/** The inclusive bounds of a duration option, as texts. */
-interface DurationBounds {
-  min?: string;
-  max?: string;
-}
-
 /** Bounds of every duration option, by its zod schema. */
-export const durationBounds = z.registry<DurationBounds>();
+export const durationBounds = z.registry<Bounds>();
 
 /** Reads a duration to milliseconds. Throws a RangeError on a text that is none. */
 export function parseDuration(text: string): number {
@@ -38,17 +33,8 @@ export function formatDuration(milliseconds: number): string {
 }
 
 /** A duration option. The bounds are inclusive. */
-export function duration(bounds: DurationBounds = {}) {
-  const min = bounds.min === undefined ? undefined : parseDuration(bounds.min);
-  const max = bounds.max === undefined ? undefined : parseDuration(bounds.max);
-  const schema = z.string().check((context) => {
-    const text = context.value;
-    const bad =
-      !durationPattern.test(text) ||
-      (min !== undefined && parseDuration(text) < min) ||
-      (max !== undefined && parseDuration(text) > max);
-    if (bad) context.issues.push({ code: "custom", input: text, message: "out of range" });
-  });
+export function duration(bounds: Bounds = {}) {
+  const schema = quantity(durationPattern, parseDuration, bounds);
   durationBounds.add(schema, bounds);
   return schema;
 }

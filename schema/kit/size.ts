@@ -1,5 +1,6 @@
 /** Sizes as people write them (`2MB`, `50Gi`, `1Ti`, `100GB`), kept as text in files and read to bytes. */
 import { z } from "zod";
+import { type Bounds, quantity } from "./quantity.ts";
 
 const unitBytes = {
   B: 1,
@@ -20,14 +21,8 @@ const unitBytes = {
 /** The text of a size: one number and its unit. */
 export const sizePattern = /^\d+(?:\.\d+)?(?:B|[KMGT]B|[KMGT]iB?)$/;
 
-/** The inclusive bounds of a size option, as texts. */
-interface SizeBounds {
-  min?: string;
-  max?: string;
-}
-
 /** Bounds of every size option, by its zod schema. */
-export const sizeBounds = z.registry<SizeBounds>();
+export const sizeBounds = z.registry<Bounds>();
 
 /** Reads a size to bytes. Throws a RangeError on a text that is none. */
 export function parseSize(text: string): number {
@@ -40,17 +35,8 @@ export function parseSize(text: string): number {
 }
 
 /** A size option. The bounds are inclusive. */
-export function size(bounds: SizeBounds = {}) {
-  const min = bounds.min === undefined ? undefined : parseSize(bounds.min);
-  const max = bounds.max === undefined ? undefined : parseSize(bounds.max);
-  const schema = z.string().check((context) => {
-    const text = context.value;
-    const bad =
-      !sizePattern.test(text) ||
-      (min !== undefined && parseSize(text) < min) ||
-      (max !== undefined && parseSize(text) > max);
-    if (bad) context.issues.push({ code: "custom", input: text, message: "out of range" });
-  });
+export function size(bounds: Bounds = {}) {
+  const schema = quantity(sizePattern, parseSize, bounds);
   sizeBounds.add(schema, bounds);
   return schema;
 }

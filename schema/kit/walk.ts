@@ -79,11 +79,8 @@ export function unionBranch(schema: z.core.$ZodType, value: unknown): z.core.$Zo
 /** All options under `schema`, in the order of the model. */
 export function listOptions(schema: z.core.$ZodType, path: readonly string[] = []): OptionNode[] {
   const details = findDetails(schema);
-  if (details !== undefined) {
-    const children = listChildren(schema).flatMap(([name, child]) => listOptions(child, [...path, name]));
-    return [{ path, schema, details }, ...children];
-  }
-  return listChildren(schema).flatMap(([name, child]) => listOptions(child, [...path, name]));
+  const here = details === undefined ? [] : [{ path, schema, details }];
+  return [...here, ...listChildren(schema).flatMap(([name, child]) => listOptions(child, [...path, name]))];
 }
 
 /** All groups of options under `schema`, in the order of the model. */

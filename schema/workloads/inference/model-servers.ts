@@ -7,8 +7,6 @@ import { cpuQuantity, objectName } from "../../kit/text.ts";
 import { type EngineDeployment, isDeployed } from "../engine.ts";
 import type { SystemName } from "../index.ts";
 
-const kit = { source: "quorumkit" } as const;
-
 const gpus = section(
   { title: "GPUs", description: "What each model server gets of its machine's GPUs." },
   {
@@ -16,7 +14,6 @@ const gpus = section(
       description: "GPUs for each model server; 0 runs models on the processor.",
       unit: "GPUs",
       apply: "rolling",
-      ...kit,
     }),
     resource: option(
       z
@@ -26,7 +23,7 @@ const gpus = section(
           "the name of a resource of Kubernetes: a domain, a slash and a name",
         )
         .default("nvidia.com/gpu"),
-      { description: "Name under which Kubernetes gives them out.", apply: "rolling", onlyOn: "kubernetes", ...kit },
+      { description: "Name under which Kubernetes gives them out.", apply: "rolling", onlyOn: "kubernetes" },
     ),
     driver: option(
       z
@@ -37,20 +34,17 @@ const gpus = section(
         description: "Driver of the device request on a Docker host.",
         apply: "rolling",
         onlyOn: "compose",
-        ...kit,
       },
     ),
     deviceIds: option(z.array(z.string().min(1).max(128)).max(64).default([]), {
       description: "Certain devices of a Docker host, by number or UUID, in place of count.",
       apply: "rolling",
-      ...kit,
       example: ["0"],
     }),
     runtimeClass: option(objectName().optional(), {
       description: "Runtime class of the pods, where GPUs need one.",
       apply: "rolling",
       onlyOn: "kubernetes",
-      ...kit,
       example: "nvidia",
     }),
   },
@@ -59,18 +53,16 @@ const gpus = section(
 const requests = section(
   { title: "Requests", description: "What a model server is given in any case." },
   {
-    cpu: option(cpuQuantity().default("1"), { description: "Cores.", unit: "cores", apply: "rolling", ...kit }),
+    cpu: option(cpuQuantity().default("1"), { description: "Cores.", unit: "cores", apply: "rolling" }),
     memory: option(size({ min: "64Mi", max: "64Ti" }).default("2Gi"), {
       description: "Memory.",
       apply: "rolling",
-      ...kit,
     }),
     storage: option(size({ min: "100Mi", max: "1000Ti" }).default("50Gi"), {
       description:
         "Size of the volume for its models, on targets that make volumes. They grow in place, and never shrink.",
       apply: "hot",
       onlyOn: "kubernetes",
-      ...kit,
     }),
   },
 );
@@ -78,11 +70,10 @@ const requests = section(
 const limits = section(
   { title: "Limits", description: "What a model server can't go beyond." },
   {
-    cpu: option(cpuQuantity().default("8"), { description: "Cores.", unit: "cores", apply: "rolling", ...kit }),
+    cpu: option(cpuQuantity().default("8"), { description: "Cores.", unit: "cores", apply: "rolling" }),
     memory: option(size({ min: "64Mi", max: "64Ti" }).default("16Gi"), {
       description: "Memory; a model server that takes more is killed.",
       apply: "rolling",
-      ...kit,
     }),
   },
 );
@@ -103,7 +94,6 @@ export const modelServers = section(
     image: option(imageName().default("ollama/ollama:0.9.6"), {
       description: "Image of the model server, where it is a container.",
       apply: "rolling",
-      ...kit,
     }),
     requests: requests.prefault({}),
     limits: limits.prefault({}),
@@ -112,7 +102,6 @@ export const modelServers = section(
       description: "Keeps the volumes with models on destroy.",
       apply: "hot",
       decides: ["compose"],
-      ...kit,
     }),
   },
 );

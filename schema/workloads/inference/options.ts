@@ -6,8 +6,6 @@ import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { absolutePath, dnsLabel, port } from "../../kit/text.ts";
 
-const kit = { apply: "hot" } as const;
-
 /** A name of a model as Ollama has it, for example `llama3.2:1b` or `hf.co/owner/model:Q4_K_M`. */
 const modelName = () =>
   z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._/:-]{0,254}$/, "a model name: up to 255 letters, digits and . _ / : -");
@@ -23,25 +21,25 @@ const origin = () =>
 const backend = section(
   { title: "Model server", description: "An Ollama that the node sends requests to." },
   {
-    name: option(dnsLabel(), { description: "Name of the model server on this node.", example: "local", ...kit }),
+    name: option(dnsLabel(), { description: "Name of the model server on this node.", example: "local", apply: "hot" }),
     url: option(httpUrl(), {
       description:
         "Where it is reached. A path is a prefix of every request. On a loopback address it is reached through its node; any other address is called by every node itself.",
       example: "http://127.0.0.1:11434",
-      ...kit,
+      apply: "hot",
     }),
-    weight: option(z.int().min(1).max(100).default(1), { description: "Share of the requests it gets.", ...kit }),
+    weight: option(z.int().min(1).max(100).default(1), { description: "Share of the requests it gets.", apply: "hot" }),
     maxConcurrent: option(z.int().min(1).max(1_000).default(2), {
       description:
         "Requests it works on at the same time: its OLLAMA_NUM_PARALLEL. Ollama takes more without a word, and lets them wait.",
       unit: "requests",
-      ...kit,
+      apply: "hot",
     }),
     modelsDirectory: option(absolutePath().optional(), {
       description:
         "Where this node sees its models (OLLAMA_MODELS). With it copies of models come from other nodes; without it they are pulled.",
       example: "/var/lib/ollama/models",
-      ...kit,
+      apply: "hot",
     }),
   },
 );
@@ -67,7 +65,7 @@ const modelServer = section(
     }),
     startTimeout: option(duration({ min: "1s", max: "10m" }).default("60s"), {
       description: "How long it may take to answer after a start.",
-      ...kit,
+      apply: "hot",
     }),
     environment: option(
       z
@@ -96,11 +94,11 @@ const queue = section(
     maxLength: option(z.int().min(0).max(100_000).default(256), {
       description: "Requests that may wait on one node; another one gets 503 with Retry-After.",
       unit: "requests",
-      ...kit,
+      apply: "hot",
     }),
     timeout: option(duration({ min: "100ms", max: "10m" }).default("30s"), {
       description: "How long a request waits before it gets 503 with Retry-After.",
-      ...kit,
+      apply: "hot",
     }),
   },
 );
@@ -110,16 +108,16 @@ const affinity = section(
   {
     prefix: option(z.boolean().default(true), {
       description: "Sends further requests of a conversation to the server that has its beginning in its cache.",
-      ...kit,
+      apply: "hot",
     }),
     prefixLifetime: option(duration({ min: "10s", max: "24h" }).default("10m"), {
       description: "How long it is remembered which server had a conversation last.",
-      ...kit,
+      apply: "hot",
     }),
     slack: option(z.int().min(0).max(1_000).default(2), {
       description: "Requests more than the least loaded server that affinity may cost.",
       unit: "requests",
-      ...kit,
+      apply: "hot",
     }),
   },
 );
@@ -127,10 +125,10 @@ const affinity = section(
 const latency = section(
   { title: "Latency", description: "How much the time to the first token counts where servers are equally loaded." },
   {
-    enabled: option(z.boolean().default(true), { description: "Prefers servers that answer sooner.", ...kit }),
+    enabled: option(z.boolean().default(true), { description: "Prefers servers that answer sooner.", apply: "hot" }),
     halfLife: option(duration({ min: "1s", max: "1h" }).default("30s"), {
       description: "After which an observation counts half.",
-      ...kit,
+      apply: "hot",
     }),
   },
 );
@@ -140,12 +138,12 @@ const retries = section(
   {
     budgetRatio: option(z.number().min(0).max(1).default(0.2), {
       description: "Retries may be this share of requests, so that an outage isn't made worse.",
-      ...kit,
+      apply: "hot",
     }),
     budgetMinimum: option(z.int().min(0).max(1_000).default(10), {
       description: "Retries a second that are allowed in any case.",
       unit: "retries per second",
-      ...kit,
+      apply: "hot",
     }),
   },
 );
@@ -161,20 +159,20 @@ const breaker = section(
       description:
         "Failures of a model in a row after which it gets only single trials on that server. A server that can't be reached is left at once.",
       unit: "failures",
-      ...kit,
+      apply: "hot",
     }),
     openFor: option(duration({ min: "100ms", max: "10m" }).default("5s"), {
       description: "How long until the first probe.",
-      ...kit,
+      apply: "hot",
     }),
     silence: option(duration({ min: "1s", max: "1h" }).default("30s"), {
       description:
         "How long a server may have requests without sending a byte before others are asked first; longer where its answers have taken longer.",
-      ...kit,
+      apply: "hot",
     }),
     slowStart: option(duration({ min: "0s", max: "10m" }).default("30s"), {
       description: "Time over which a server that came back gets its whole share again.",
-      ...kit,
+      apply: "hot",
     }),
   },
 );
@@ -182,10 +180,10 @@ const breaker = section(
 const hedging = section(
   { title: "Hedging", description: "A second request for embeddings where the first one takes long." },
   {
-    enabled: option(z.boolean().default(false), { description: "Sends one; the first answer counts.", ...kit }),
+    enabled: option(z.boolean().default(false), { description: "Sends one; the first answer counts.", apply: "hot" }),
     delay: option(duration({ min: "1ms", max: "1m" }).default("500ms"), {
       description: "After which it is sent.",
-      ...kit,
+      apply: "hot",
     }),
   },
 );
@@ -195,16 +193,16 @@ const limits = section(
   {
     maxBody: option(size({ min: "1Ki", max: "1Gi" }).default("32Mi"), {
       description: "Body of a request: prompt, images, history.",
-      ...kit,
+      apply: "hot",
     }),
     maxPrompt: option(size({ min: "1Ki", max: "1Gi" }).default("1Mi"), {
       description: "Text of a request without its images.",
-      ...kit,
+      apply: "hot",
     }),
     maxOutputTokens: option(z.int().min(1).max(10_000_000).optional(), {
       description: "Tokens that a request may ask for (num_predict, max_tokens). Without it there is no limit.",
       unit: "tokens",
-      ...kit,
+      apply: "hot",
     }),
   },
 );
@@ -214,16 +212,16 @@ const pulls = section(
   {
     enabled: option(z.boolean().default(true), {
       description: "Lets clients pull, push, create, copy and delete models.",
-      ...kit,
+      apply: "hot",
     }),
     registries: option(z.array(registryHost()).max(64).default(["registry.ollama.ai"]), {
       description: "Registries that models may be pulled from, pushed to and created from.",
-      ...kit,
+      apply: "hot",
       example: ["registry.ollama.ai", "hf.co"],
     }),
     insecure: option(z.boolean().default(false), {
       description: "Allows `insecure`, which doesn't check the registry's certificate.",
-      ...kit,
+      apply: "hot",
     }),
   },
 );
@@ -256,12 +254,12 @@ export const inference = section(
     latency: latency.prefault({}),
     requestTimeout: option(duration({ min: "1s", max: "24h" }).default("10m"), {
       description: "Time limit of a request, its whole answer included.",
-      ...kit,
+      apply: "hot",
     }),
     firstTokenTimeout: option(duration({ min: "1s", max: "1h" }).default("6m"), {
       description:
         "Time limit for the first part of a stream. It has to outlast a load: Ollama drops a half-loaded model when its client leaves.",
-      ...kit,
+      apply: "hot",
     }),
     keepAlive: option(duration({ min: "0s", max: "24h" }).default("5m"), {
       description:
@@ -281,12 +279,12 @@ export const inference = section(
     pulls: pulls.prefault({}),
     allowedOrigins: option(z.array(origin()).max(64).default([]), {
       description: "Sites whose pages may ask models from a browser (CORS), beside those of localhost; `*` for all.",
-      ...kit,
+      apply: "hot",
       example: ["https://chat.example.com"],
     }),
     genAiMetrics: option(z.boolean().default(false), {
       description: "Also gives metrics by the names of OpenTelemetry's conventions for generative AI.",
-      ...kit,
+      apply: "hot",
     }),
   },
 );
