@@ -37,7 +37,7 @@ function requireArgs<Args>(subject: string, { schema, late, between }: ArgsModel
   });
   const { value, errors } = validate({ schema, rules: [], smallest: {} }, plain);
   const problems = early.length > 0 ? early : value === undefined ? errors : between(value);
-  if (problems.length > 0) throw problemsError(subject, problems, argsPath, argsPath);
+  if (problems.length > 0) throw problemsError(subject, problems, argsPath);
 }
 
 /** Validates the args of a component, and separates its overrides from the rest. */

@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { describeOpenings, type Opening, reachedByOthers } from "../plan/access.ts";
 import { drawsAdminToken, issuesForClients } from "../plan/credentials.ts";
-import { drawnAdminToken } from "./children.ts";
+import { drawnAdminToken, drawnBackupPassword } from "./children.ts";
 import type { ClusterCertificates, RandomToken } from "./host/keys.ts";
 
 /** Outputs that every component has. */
@@ -14,6 +14,7 @@ export interface AccessOutputs {
   caCertificate: pulumi.Output<string | undefined>;
   /** Who reaches what, what it asks for, and where the admin token is. */
   access: pulumi.Output<string[]>;
+  backupPassword: pulumi.Output<string | undefined>;
 }
 
 /** As it is for a stack that has the outputs of its component. */
@@ -23,13 +24,14 @@ const whereTokenIs = "admin token: pulumi stack output adminToken --show-secrets
 export function accessOutputs<Plan extends { spec: ClusterSpec }>(
   component: pulumi.ComponentResource,
   plan: pulumi.Output<Plan>,
-  { adminToken, certificates }: { adminToken: RandomToken; certificates?: ClusterCertificates },
+  keys: { adminToken: RandomToken; backupPassword: RandomToken; certificates?: ClusterCertificates },
   openingsOf: (plan: Plan) => Opening[],
 ): AccessOutputs {
   return {
-    adminToken: drawnAdminToken(plan, adminToken),
+    adminToken: drawnAdminToken(plan, keys.adminToken),
+    backupPassword: drawnBackupPassword(plan, keys.backupPassword),
     caCertificate: plan.apply(({ spec }) =>
-      pulumi.output(issuesForClients(spec) ? certificates?.caCertificate : undefined),
+      pulumi.output(issuesForClients(spec) ? keys.certificates?.caCertificate : undefined),
     ),
     access: (plan as pulumi.Output<unknown>).apply((planned) => {
       const openings = openingsOf(planned as Plan);

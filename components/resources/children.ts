@@ -51,12 +51,7 @@ export function override<Args extends object, ChildName extends string>(
     want: "an override that fits the arguments",
     rule: "override",
   }));
-  throw problemsError(
-    name,
-    problems,
-    () => path,
-    () => path,
-  );
+  throw problemsError(name, problems, () => path);
 }
 
 /** Draws a secret once for a component; it stays in the state. */

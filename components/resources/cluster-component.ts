@@ -7,9 +7,19 @@ import { clusterSpecSchema, findDetails, schemaAt, typeOf } from "@quorumkit/sch
 import { findOutputs } from "../plan/args/problems.ts";
 import { mapLeaves } from "../plan/args/leaves.ts";
 import { holdsTrace, tracesOf } from "../plan/args/traces.ts";
+import type { AccessOutputs } from "./access.ts";
 
 /** A cluster. Inputs of its children, and its outputs, are secret where they hold a trace of such a secret. */
 export abstract class ClusterComponent extends pulumi.ComponentResource {
+  /** The admin token of the API where the spec gives none; secret. */
+  declare readonly adminToken: pulumi.Output<string | undefined>;
+  /** The authority of the certificates that the kit issues, in PEM, for clients that speak TLS. */
+  declare readonly caCertificate: pulumi.Output<string | undefined>;
+  /** Who reaches what, what it asks for, and where the admin token is. */
+  declare readonly access: pulumi.Output<string[]>;
+  /** The password of encrypted backups where the kit draws it; secret. Without it they can't be restored: keep a copy. */
+  declare readonly backupPassword: pulumi.Output<string | undefined>;
+
   protected constructor(
     type: string,
     name: string,
@@ -26,7 +36,7 @@ export abstract class ClusterComponent extends pulumi.ComponentResource {
   }
 
   /** Registers the outputs, and sets the properties of the same names to what is registered. */
-  protected publishOutputs(outputs: pulumi.Inputs): void {
+  protected publishOutputs(outputs: AccessOutputs & pulumi.Inputs): void {
     const traces = tracesBy.get(this);
     const guarded = traces === undefined ? outputs : guard(outputs, traces);
     Object.assign(this, guarded);

@@ -1,6 +1,6 @@
 /** From the args of a component to its plan: at once where everything is known, else as soon as it is. */
 import * as pulumi from "@pulumi/pulumi";
-import type { Problem, Validation } from "@quorumkit/schema";
+import type { Validation } from "@quorumkit/schema";
 import { openPlan } from "./cluster-component.ts";
 import { ClusterPlace } from "./host/cluster.ts";
 import { checkOverrides, overrideProblem } from "../plan/args/overrides.ts";
@@ -28,7 +28,7 @@ export function planArgs<Plan>(
   const accept = (value: unknown): Plan => {
     const { value: plan, errors, warnings } = check(value as Record<string, unknown>);
     for (const warning of warnings) void pulumi.log.warn(`${argsPath(warning)}: ${warning.message}`, component);
-    if (plan === undefined) throw problemsError(subject, errors, argsPath, argsPath);
+    if (plan === undefined) throw problemsError(subject, errors, argsPath);
     return plan;
   };
   const outputs = findOutputs(args);
@@ -69,7 +69,7 @@ export function planInPlace<Plan>(
   const placed = pulumi.all([plan as pulumi.Output<unknown>, place.directory]).apply(([planned, directory]) => {
     if (directory === assumed) return planned;
     const { value, errors } = check(resolved, directory);
-    if (value === undefined) throw problemsError(subject, errors, argsPath, argsPath);
+    if (value === undefined) throw problemsError(subject, errors, argsPath);
     return value;
   });
   return { known, plan: placed as pulumi.Output<Plan>, place };
@@ -78,6 +78,5 @@ export function planInPlace<Plan>(
 /** Throws where overrides, which may come from a stack file, don't have their form. */
 export function requireOverrides(subject: string, overrides: unknown, children: readonly string[]): void {
   const problems = checkOverrides(overrides, children).map(({ path, message }) => overrideProblem(path, message));
-  const own = ({ path }: Problem) => path;
-  if (problems.length > 0) throw problemsError(subject, problems, own, own);
+  if (problems.length > 0) throw problemsError(subject, problems, ({ path }) => path);
 }

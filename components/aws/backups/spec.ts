@@ -95,7 +95,7 @@ export function withCheckedKey(subject: string, path: string, { bucket, region, 
   if (kmsKeyArn === undefined) return { bucket, region };
   const checked = pulumi.output(kmsKeyArn).apply((key) => {
     const problems = keyProblems(path, key, region);
-    if (problems.length > 0) throw problemsError(subject, problems, argsPath, argsPath);
+    if (problems.length > 0) throw problemsError(subject, problems, argsPath);
     return key;
   });
   return { bucket, region, kmsKeyArn: checked };

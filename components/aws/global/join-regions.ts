@@ -86,6 +86,5 @@ function refuse(subject: string, problems: readonly Problem[]): void {
 }
 
 function errorOf(subject: string, problems: readonly Problem[]): Error {
-  const own = ({ path }: Problem) => path;
-  return problemsError(subject, problems, own, own);
+  return problemsError(subject, problems, ({ path }) => path);
 }

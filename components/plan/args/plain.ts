@@ -35,7 +35,7 @@ export function requirePlain(subject: string, args: unknown, paths: readonly str
   const problems = findOutputs(args)
     .filter(({ path }) => meetsAny(path, [...paths, ...ofOverrides]))
     .map(({ path }) => mustBePlain(path.length === 0 ? "args" : path.join(".")));
-  if (problems.length > 0) throw problemsError(subject, problems, argsPath, argsPath);
+  if (problems.length > 0) throw problemsError(subject, problems, argsPath);
 }
 
 /** Whether a place of args, or of a file, is one of the paths, below one, or on the way to one. */

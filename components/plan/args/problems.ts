@@ -10,7 +10,7 @@ export function problemsError(
   subject: string,
   problems: readonly Problem[],
   locate: Locate,
-  pathOf: (problem: Problem) => string,
+  pathOf: Locate = locate,
 ): pulumi.InputPropertiesError {
   const count = problems.length === 1 ? "1 problem" : `${problems.length} problems`;
   const lines = problems.map((problem) => {

@@ -12,7 +12,7 @@ import { hasOwnCertificates, optionAt } from "../../plan/args/wire.ts";
 import { tryItOf } from "../../plan/credentials.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
 import type { PlannedService } from "../../plan/service.ts";
-import { drawnBackupPassword, drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
+import { drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
 import { type ServiceShape, shapeOf } from "../../resources/docker/index.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
 import { createPlace, planArgs, requireOverrides } from "../../resources/planning.ts";
@@ -56,14 +56,6 @@ export class ComposeCluster extends ClusterComponent {
   readonly grafanaAddress: pulumi.Output<string | undefined>;
   /** The password of Grafana's administrator where the spec gives none; secret. */
   readonly grafanaPassword: pulumi.Output<string | undefined>;
-  /** The admin token of the API where the spec gives none; secret. */
-  readonly adminToken: pulumi.Output<string | undefined>;
-  /** The authority of the certificates that the kit issues, in PEM, for clients that speak TLS. */
-  readonly caCertificate: pulumi.Output<string | undefined>;
-  /** Who reaches what, what it asks for, and where the admin token is. */
-  readonly access: pulumi.Output<string[]>;
-  /** The password of encrypted backups where the kit draws it; secret. Without it they can't be restored: keep a copy. */
-  readonly backupPassword: pulumi.Output<string | undefined>;
   /** The status pages, for a browser; empty where they are off. */
   readonly statusPages: pulumi.Output<string[]>;
   /** One line for a shell that works as it stands. */
@@ -135,12 +127,9 @@ export class ComposeCluster extends ClusterComponent {
     this.configChecksums = nodesOnceThere.apply((list) => list.map(({ node }) => node.checksum));
     this.clusterId = members.clusterId;
     this.grafanaPassword = drawnGrafanaPassword(plan, this.nodes.password);
-    this.backupPassword = drawnBackupPassword(plan, this.nodes.backupPassword);
-    ({
-      adminToken: this.adminToken,
-      caCertificate: this.caCertificate,
-      access: this.access,
-    } = accessOutputs(this, plan, this.nodes, ({ spec, services }) => openingsOfServices(spec, services.services)));
+    const access = accessOutputs(this, plan, this.nodes, ({ spec, services }) =>
+      openingsOfServices(spec, services.services),
+    );
     tellLosses("compose", cluster, this);
     this.publishOutputs({
       address: this.address,
@@ -149,10 +138,7 @@ export class ComposeCluster extends ClusterComponent {
       alertmanagerAddress: this.alertmanagerAddress,
       grafanaAddress: this.grafanaAddress,
       grafanaPassword: this.grafanaPassword,
-      adminToken: this.adminToken,
-      caCertificate: this.caCertificate,
-      access: this.access,
-      backupPassword: this.backupPassword,
+      ...access,
       statusPages: this.statusPages,
       tryIt: this.tryIt,
       nodeIds: this.nodeIds,

@@ -1,7 +1,7 @@
 /** A cluster with everything around it, on Kubernetes. */
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { drawnBackupPassword, drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
+import { drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
 import { publicOpenings } from "./around/index.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
@@ -71,14 +71,6 @@ export class KubernetesCluster extends ClusterComponent {
   readonly namespace: pulumi.Output<string>;
   /** The password of Grafana's administrator where the spec gives none; secret. */
   readonly grafanaPassword: pulumi.Output<string | undefined>;
-  /** The admin token of the API where the spec gives none; secret. */
-  readonly adminToken: pulumi.Output<string | undefined>;
-  /** The authority of the certificates that the kit issues, in PEM, for clients that speak TLS. */
-  readonly caCertificate: pulumi.Output<string | undefined>;
-  /** Who reaches what, what it asks for, and where the admin token is. */
-  readonly access: pulumi.Output<string[]>;
-  /** The password of encrypted backups where the kit draws it; secret. Without it they can't be restored: keep a copy. */
-  readonly backupPassword: pulumi.Output<string | undefined>;
   /** One line for a shell. */
   readonly tryIt: pulumi.Output<string>;
   readonly nodeIds: pulumi.Output<string[]>;
@@ -101,7 +93,7 @@ export class KubernetesCluster extends ClusterComponent {
     const { overrides, values } = takeLateValues(hidden);
     const counted = planShape(cluster, discovered, overrides);
     const { value: shape } = counted;
-    if (shape === undefined) throw problemsError(subject, counted.errors, argsPath, argsPath);
+    if (shape === undefined) throw problemsError(subject, counted.errors, argsPath);
     super(
       type,
       name,
@@ -143,22 +135,14 @@ export class KubernetesCluster extends ClusterComponent {
     );
     this.clusterId = ready.clusterId;
     this.grafanaPassword = drawnGrafanaPassword(plan, password);
-    this.backupPassword = drawnBackupPassword(plan, this.resources.backupPassword);
-    ({
-      adminToken: this.adminToken,
-      caCertificate: this.caCertificate,
-      access: this.access,
-    } = accessOutputs(this, plan, this.resources, publicOpenings));
+    const access = accessOutputs(this, plan, this.resources, publicOpenings);
     tellLosses("kubernetes", cluster, this);
     this.publishOutputs({
       address: this.address,
       clusterAddress: this.clusterAddress,
       namespace: this.namespace,
       grafanaPassword: this.grafanaPassword,
-      adminToken: this.adminToken,
-      caCertificate: this.caCertificate,
-      access: this.access,
-      backupPassword: this.backupPassword,
+      ...access,
       tryIt: this.tryIt,
       nodeIds: this.nodeIds,
       clusterId: this.clusterId,

@@ -93,16 +93,7 @@ export function createChildren(job: Job): Children {
     },
     { ...parent, dependsOn: processes },
   );
-  return {
-    place,
-    token,
-    adminToken,
-    backupPassword,
-    ...(certificates === undefined ? {} : { certificates }),
-    leader,
-    processes,
-    members,
-  };
+  return { place, ...keys, leader, processes, members };
 }
 
 function leaderArgs({ plan, place, ids }: Job, { token }: RandomToken): LeaderLastArgs {

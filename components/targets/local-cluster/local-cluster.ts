@@ -1,6 +1,6 @@
 /** Several nodes as processes of this machine. */
 import * as pulumi from "@pulumi/pulumi";
-import { drawnBackupPassword, onceThere } from "../../resources/children.ts";
+import { onceThere } from "../../resources/children.ts";
 import { openingsOfNodes } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
@@ -48,14 +48,6 @@ export class LocalCluster extends ClusterComponent {
   readonly statusPages: pulumi.Output<string[]>;
   /** One line for a shell that works as it stands. */
   readonly tryIt: pulumi.Output<string>;
-  /** The admin token of the API where the spec gives none; secret. */
-  readonly adminToken: pulumi.Output<string | undefined>;
-  /** The authority of the certificates that the kit issues, in PEM, for clients that speak TLS. */
-  readonly caCertificate: pulumi.Output<string | undefined>;
-  /** Who reaches what, what it asks for, and where the admin token is. */
-  readonly access: pulumi.Output<string[]>;
-  /** The password of encrypted backups where the kit draws it; secret. Without it they can't be restored: keep a copy. */
-  readonly backupPassword: pulumi.Output<string | undefined>;
   readonly nodeIds: pulumi.Output<string[]>;
   /** Id of the cluster, known when its members have found each other; empty for a lone member. */
   readonly clusterId: pulumi.Output<string>;
@@ -105,12 +97,7 @@ export class LocalCluster extends ClusterComponent {
     // Members count as one cluster when each has answered that it runs the planned config.
     this.configChecksums = eachOnceThere(({ checksum }) => checksum);
     this.clusterId = members.clusterId;
-    this.backupPassword = drawnBackupPassword(plan, this.nodes.backupPassword);
-    ({
-      adminToken: this.adminToken,
-      caCertificate: this.caCertificate,
-      access: this.access,
-    } = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => openingsOfNodes(nodes)));
+    const access = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => openingsOfNodes(nodes));
     tellLosses("local-cluster", cluster, this);
     this.publishOutputs({
       addresses: this.addresses,
@@ -118,10 +105,7 @@ export class LocalCluster extends ClusterComponent {
       metricsAddresses: this.metricsAddresses,
       statusPages: this.statusPages,
       tryIt: this.tryIt,
-      adminToken: this.adminToken,
-      caCertificate: this.caCertificate,
-      access: this.access,
-      backupPassword: this.backupPassword,
+      ...access,
       nodeIds: this.nodeIds,
       clusterId: this.clusterId,
       configChecksums: this.configChecksums,

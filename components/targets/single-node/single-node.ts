@@ -1,7 +1,7 @@
 /** One node: as a process of this machine, as a container, or as a systemd unit on a host. */
 import * as pulumi from "@pulumi/pulumi";
 import { shellQuote } from "@quorumkit/schema";
-import { drawnBackupPassword, onceThere } from "../../resources/children.ts";
+import { onceThere } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
@@ -52,14 +52,6 @@ export class SingleNode extends ClusterComponent {
   readonly statusPage: pulumi.Output<string | undefined>;
   /** One line for a shell that works as it stands. */
   readonly tryIt: pulumi.Output<string>;
-  /** The admin token of the API where the spec gives none; secret. */
-  readonly adminToken: pulumi.Output<string | undefined>;
-  /** The authority of the certificates that the kit issues, in PEM, for clients that speak TLS. */
-  readonly caCertificate: pulumi.Output<string | undefined>;
-  /** Who reaches what, what it asks for, and where the admin token is. */
-  readonly access: pulumi.Output<string[]>;
-  /** The password of encrypted backups where the kit draws it; secret. Without it they can't be restored: keep a copy. */
-  readonly backupPassword: pulumi.Output<string | undefined>;
   readonly nodeId: pulumi.Output<string>;
   readonly dataDirectory: pulumi.Output<string>;
   /** Checksum of the config that the node runs, as it answers it. */
@@ -102,7 +94,6 @@ export class SingleNode extends ClusterComponent {
       usesBackups: mayUseBackups(cluster),
       contained: runOn === "container",
     });
-    this.backupPassword = drawnBackupPassword(plan, this.nodes.backupPassword);
 
     const running = runningNode(this.nodes);
     this.address = onceThere(running, address);
@@ -122,21 +113,14 @@ export class SingleNode extends ClusterComponent {
     this.configChecksum = pulumi
       .all([running.configChecksum, onceThere(running, node)])
       .apply(([answered, { checksum }]) => (answered as string | undefined) ?? checksum);
-    ({
-      adminToken: this.adminToken,
-      caCertificate: this.caCertificate,
-      access: this.access,
-    } = accessOutputs(this, plan, this.nodes, openingsOf));
+    const access = accessOutputs(this, plan, this.nodes, openingsOf);
     tellLosses("single-node", cluster, this);
     this.publishOutputs({
       address: this.address,
       metricsAddress: this.metricsAddress,
       statusPage: this.statusPage,
       tryIt: this.tryIt,
-      adminToken: this.adminToken,
-      caCertificate: this.caCertificate,
-      access: this.access,
-      backupPassword: this.backupPassword,
+      ...access,
       nodeId: this.nodeId,
       dataDirectory: this.dataDirectory,
       configChecksum: this.configChecksum,
