@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import type { WrittenFile, WrittenFiles } from "@quorumkit/components/internal/targets/compose/file/index.ts";
 import { readIfThere, writePrivately } from "@quorumkit/components/internal/provider/core/files.ts";
 import { z } from "zod";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
 /** The directory, below that of the output, of what was drawn and issued once. */
 export const materialsDirectory = "materials";
@@ -130,12 +131,7 @@ async function writeMarker(path: string, purpose: Purpose, files: string[]): Pro
 }
 
 function parseMarker(text: string | undefined): z.output<typeof marker> | undefined {
-  if (text === undefined) return undefined;
-  try {
-    return marker.safeParse(JSON.parse(text)).data;
-  } catch {
-    return undefined;
-  }
+  return text === undefined ? undefined : marker.safeParse(parseJson(text)).data;
 }
 
 async function listNames(path: string): Promise<string[]> {

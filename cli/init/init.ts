@@ -1,9 +1,10 @@
 /** `quorumkit init`: a project of one stack in somebody's own directory. What is there already stays as it is. */
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
-import { shellQuote, type SystemName } from "@quorumkit/schema";
+import { isMap, shellQuote, type SystemName } from "@quorumkit/schema";
 import { readTextFile } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import { version } from "@quorumkit/components/internal/version.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { docsPath } from "../docs.ts";
 import { block, type Surroundings } from "../options.ts";
 import { compilerOptions, type ProjectPlan, readme, stackFiles, type Target, titleOf } from "./templates.ts";
@@ -192,12 +193,8 @@ function completedManifest(directory: string, name: string): Completed {
 
 function parseManifest(path: string, text: string | undefined): Manifest | undefined {
   if (text === undefined) return undefined;
-  try {
-    const manifest: unknown = JSON.parse(text);
-    if (typeof manifest === "object" && manifest !== null && !Array.isArray(manifest)) return manifest as Manifest;
-  } catch {
-    // Told below.
-  }
+  const manifest = parseJson(text);
+  if (isMap(manifest)) return manifest;
   throw new Error(`${path} is no package.json that npm could read: mend it, or remove it. Nothing was written`);
 }
 

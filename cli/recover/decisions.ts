@@ -1,4 +1,5 @@
 /** Decides whether a recovery is safe, and which member it keeps. Pure. */
+import { quorumOf } from "@quorumkit/components/internal/plan/clustered.ts";
 import { docsPath } from "../docs.ts";
 import type { MemberData, MemberStatus } from "./members.ts";
 
@@ -51,7 +52,7 @@ export function planQuorumRecovery(members: readonly MemberData[], request: Quor
   }
   if (survivor.state !== "intact") return { survivor: survivor.id, forceSingle: false, newer: [] };
 
-  const majority = [...clusters.values()].find((group) => group.length >= majorityOf(members.length));
+  const majority = [...clusters.values()].find((group) => group.length >= quorumOf(members.length));
   if (majority !== undefined && request.force !== true) {
     throw new RefusalError(
       `A majority of the members (${listIds(majority)}) still has its data, so the quorum can return without data loss. ` +
@@ -85,7 +86,7 @@ export function checkReplacement(members: readonly MemberStatus[], replaced: rea
     );
   }
   const keptVoters = kept.filter(({ id }) => view.voters.includes(id));
-  if (keptVoters.length < majorityOf(view.voters.length)) {
+  if (keptVoters.length < quorumOf(view.voters.length)) {
     throw new RefusalError(`The cluster would lose its quorum: only ${listIds(kept)} would keep the data.`);
   }
   const otherSide = members.filter((member) => member.view !== undefined && member.view.clusterId !== view.clusterId);
@@ -126,10 +127,6 @@ export function recommend(members: readonly MemberStatus[], data: readonly Membe
 
 function suggestReplacement(members: readonly { id: string }[]): string {
   return `Run \`quorumkit recover replace --member ${members.map(({ id }) => id).join(" ")}\`.`;
-}
-
-function majorityOf(count: number): number {
-  return Math.floor(count / 2) + 1;
 }
 
 function listIds(members: readonly { id: string }[]): string {

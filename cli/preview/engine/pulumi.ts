@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { byStateVariable } from "@quorumkit/components/internal/provider/core/by-state.ts";
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
 /** Pulumi, and the project that it runs in. */
 export interface Pulumi {
@@ -65,13 +66,7 @@ export async function previewStack(
 /** Drops debug diagnostics, which contain secrets. The log is not `intact` if a line is corrupted: it may have been a step. */
 export function readEvents(log: string): { events: EngineEvent[]; intact: boolean } {
   const lines = log.split("\n").filter((line) => line !== "");
-  const parsed = lines.flatMap((line) => {
-    try {
-      return [JSON.parse(line) as EngineEvent];
-    } catch {
-      return [];
-    }
-  });
+  const parsed = lines.map(parseJson).filter((event) => event !== undefined) as EngineEvent[];
   const events = parsed.filter(({ diagnosticEvent }) => String(diagnosticEvent?.severity) !== "debug");
   return { events, intact: parsed.length === lines.length };
 }
@@ -79,10 +74,5 @@ export function readEvents(log: string): { events: EngineEvent[]; intact: boolea
 /** The output of a command of Pulumi that only reads, as JSON; undefined where it failed. */
 export async function askPulumi({ cli, env, project }: Pulumi, args: readonly string[]): Promise<unknown> {
   const { code, stdout } = await capture(cli, [...args, "--non-interactive"], { cwd: project, env });
-  if (code !== 0) return undefined;
-  try {
-    return JSON.parse(stdout) as unknown;
-  } catch {
-    return undefined;
-  }
+  return code === 0 ? parseJson(stdout) : undefined;
 }

@@ -1,4 +1,5 @@
 /** Calls the API of a forge: follows pages, waits where it is asked to, and keeps the token to itself. */
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { Surroundings } from "./forge.ts";
 
 /** An API that said no, or nothing, with what to do about it. */
@@ -76,7 +77,7 @@ export function connect({ name, url, headers, token, needs }: Access, { now, wai
       await pause(`${name} doesn't answer ${call}: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? kind}`);
       return undefined;
     }
-    const answer = parse(text);
+    const answer = parseJson(text);
     if (response.ok && (answer !== undefined || text === "")) {
       return { body: answer, more: /rel="?next/.test(response.headers.get("link") ?? "") };
     }
@@ -122,14 +123,6 @@ function askedToWait({ status, headers }: Response, said: string, now: number): 
   const reset = headers.get("x-ratelimit-reset");
   if (headers.get("x-ratelimit-remaining") === "0" && reset !== null) return Math.max(1000, Number(reset) * 1000 - now);
   return status === 429 || (status === 403 && /rate limit/i.test(said)) ? 60_000 : undefined;
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /** What an API says of an error, in one short line: it is foreign text, and goes into logs. */

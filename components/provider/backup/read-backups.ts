@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { layer, valueAt, writeYaml } from "@quorumkit/schema";
 import { z } from "zod";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { WireMap } from "../../plan/secrets.ts";
 import { locateRuntime } from "../process/programs.ts";
 
@@ -67,12 +68,4 @@ function findingOf(stdout: string, failure: string, hasKeys: boolean): BackupsFi
   const isAboutAccess = code === "backup-permission" || /credentials|can't be read/.test(message);
   const isLocal = code === "backup-storage-unavailable" || (!hasKeys && isAboutAccess);
   return isLocal ? { kind: "unknown", message } : { kind: "refused", code, message };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

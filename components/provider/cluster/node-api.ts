@@ -2,6 +2,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import { SignJWT } from "jose";
 import { isMap } from "@quorumkit/schema";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
 import type { Properties } from "../core/handler.ts";
 import { send, toNode } from "../core/requests.ts";
@@ -53,7 +54,7 @@ function signedWith(cluster: string, joinToken: string): Ask {
     };
     const bounded = AbortSignal.any([signal, AbortSignal.timeout(limit)]);
     const { status, text } = await send(`${address}${path}`, { ...toNode, method, headers, signal: bounded }, body);
-    return { status, body: parse(text) };
+    return { status, body: parseJson(text) };
   };
 }
 
@@ -88,14 +89,6 @@ function signRequest({ cluster, issuer, method, path, body, joinToken }: Signed)
     .setExpirationTime(time + 30)
     .setJti(randomUUID())
     .sign(Buffer.from(joinToken));
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /** A node, as an input of the resource. */

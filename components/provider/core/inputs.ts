@@ -1,5 +1,6 @@
 /** Inputs of resources: read into types, refused where they are bad, and compared with those recorded. */
-import { canonicalJson, isMap, parseDuration } from "@quorumkit/schema";
+import { canonicalJson, isMap } from "@quorumkit/schema";
+import { durationPattern } from "@quorumkit/schema/internal/kit/duration.ts";
 import { z } from "zod";
 
 import type { CheckFailure, Handler, Previews, Properties, PropertyChange } from "./handler.ts";
@@ -84,14 +85,7 @@ export function compare(path: string, before: unknown, after: unknown): Property
 }
 
 /** A duration as text. */
-export const durationInput = z.string().refine((text) => {
-  try {
-    parseDuration(text);
-    return true;
-  } catch {
-    return false;
-  }
-}, "must be a duration, for example 30s");
+export const durationInput = z.string().regex(durationPattern, "must be a duration, for example 30s");
 
 /** An absolute path. */
 export const absolutePathInput = z.string().startsWith("/", "must be an absolute path");

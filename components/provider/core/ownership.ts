@@ -6,6 +6,7 @@ import { randomUUID } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { readIfThere, writePrivately } from "./files.ts";
 
 /** Name of the record. */
@@ -82,11 +83,7 @@ export async function readOwner(directory: string): Promise<Owner | undefined> {
 
 /** Reads what is written down; undefined where it can't be. */
 export function parseOwner(text: string): Owner | undefined {
-  try {
-    return shape.safeParse(JSON.parse(text)).data;
-  } catch {
-    return undefined;
-  }
+  return shape.safeParse(parseJson(text)).data;
 }
 
 /**

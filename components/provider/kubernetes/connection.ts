@@ -1,6 +1,7 @@
 /** The way to a Kubernetes cluster: its kubeconfig, requests to its API, and streams to ports of its pods. */
+import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { type Duplex, PassThrough, Writable } from "node:stream";
@@ -11,7 +12,7 @@ import { type Requests, requestsOf } from "./requests.ts";
 // Streams to ports of pods, through the port-forward of the API of Kubernetes: network policies don't stop it.
 
 /** What a WebSocket is here. */
-interface PodSocket {
+export interface PodSocket {
   close: () => void;
   once: (event: "close", listener: () => void) => unknown;
 }
@@ -222,7 +223,7 @@ export async function openForward({ dial }: Pick<Kubernetes, "dial">, target: Po
     socket.on("error", () => socket.destroy());
     dial(target, socket).catch(() => socket.destroy());
   });
-  await listen(server);
+  await once(server.listen({ host: "127.0.0.1", port: 0 }), "listening");
   const { port } = server.address() as AddressInfo;
   return {
     address: `127.0.0.1:${port}`,
@@ -234,14 +235,4 @@ export async function openForward({ dial }: Pick<Kubernetes, "dial">, target: Po
         });
       }),
   };
-}
-
-function listen(server: Server): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ host: "127.0.0.1", port: 0 }, () => {
-      server.off("error", reject);
-      resolve();
-    });
-  });
 }

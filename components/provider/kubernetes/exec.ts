@@ -1,6 +1,7 @@
 /** Runs a command in a container of a pod, like `kubectl exec`. */
 import type { Writable } from "node:stream";
 import type { KubeConfig, V1Status } from "@kubernetes/client-node";
+import type { PodSocket } from "./connection.ts";
 
 export interface ExecRequest {
   namespace: string;
@@ -10,11 +11,6 @@ export interface ExecRequest {
   stdout: Writable;
   stderr: Writable;
   signal: AbortSignal;
-}
-
-interface ExecSocket {
-  close: () => void;
-  once: (event: "close", listener: () => void) => unknown;
 }
 
 /**
@@ -32,7 +28,7 @@ export async function execInPod(config: KubeConfig, request: ExecRequest): Promi
     .catch((error: unknown) => {
       // The library rejects with a WebSocket event, not with an Error.
       throw failure((error as { message?: string }).message);
-    })) as ExecSocket;
+    })) as PodSocket;
   const giveUp = (): void => {
     resolve(undefined);
   };

@@ -2,7 +2,8 @@
 import type { RequestOptions } from "node:http";
 import type { KubeConfig } from "@kubernetes/client-node";
 import { z } from "zod";
-import { shellQuote } from "@quorumkit/schema";
+import { mapAt, shellQuote } from "@quorumkit/schema";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { send } from "../core/requests.ts";
 
 /** Requests by path. Objects are read by objects.ts. */
@@ -151,13 +152,9 @@ export function requestsOf(config: KubeConfig, { server, context }: { server: st
 
 /** What the API says, without the parts that only programs read. */
 function messageOf({ status, text }: Answer): string {
-  try {
-    const { message } = JSON.parse(text) as { message?: unknown };
-    if (typeof message === "string" && message !== "") return message;
-  } catch {
-    // A proxy in between may answer with a page.
-  }
-  return `status ${status}`;
+  // A proxy in between may answer with a page.
+  const { message } = mapAt(parseJson(text));
+  return typeof message === "string" && message !== "" ? message : `status ${status}`;
 }
 
 function describe(error: unknown): string {

@@ -1,5 +1,6 @@
 /** The config of a Prometheus, for any service: what it collects, and where its rules and its Alertmanagers are. Pure. */
 import { parseDuration, show, writeYaml } from "@quorumkit/schema";
+import { durationPattern } from "@quorumkit/schema/internal/kit/duration.ts";
 
 /** Host and port, without a scheme and a path. */
 const addressPattern = /^(?:[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\]):\d{1,5}$/;
@@ -84,12 +85,7 @@ function timeoutProblems(at: string, timeout: string | undefined, interval: stri
 }
 
 function milliseconds(text: string): number | undefined {
-  try {
-    return parseDuration(text);
-  } catch (error) {
-    if (error instanceof RangeError) return undefined;
-    throw error;
-  }
+  return durationPattern.test(text) ? parseDuration(text) : undefined;
 }
 
 function problem(at: string, want: string, got: unknown): string {
