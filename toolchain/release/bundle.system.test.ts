@@ -127,13 +127,17 @@ test("every file that a module locates through import.meta exists in the bundle"
   // `new URL("file", import.meta.url)`, optionally with a different literal for the source layout.
   const reference =
     /new URL\(\s*(?:import\.meta\.url\.endsWith\("\.ts"\)\s*\?\s*"[^"]+"\s*:\s*)?"([^"]+)",\s*import\.meta\.url,?\s*\)/g;
+  const workerReference = /workerUrl\(\s*"([^"]+)",\s*import\.meta\.url,?\s*\)/g;
   const targets: URL[] = [];
   for (const input of bundle.inputs.filter((path) => !path.includes("node_modules/"))) {
     const text = readFileSync(join(root, input), "utf8");
-    const unchecked = input.startsWith("node-runtime/") ? text.replaceAll(reference, "") : text;
+    const unchecked = input.startsWith("node-runtime/")
+      ? text.replaceAll(reference, "").replaceAll(workerReference, "")
+      : text;
     assert.ok(!unchecked.includes("import.meta"), `${input} uses import.meta in a form that this test can't check`);
     const base = pathToFileURL(join(bundle.directory, input.replace("node-runtime/", "")));
     for (const [, path = ""] of text.matchAll(reference)) targets.push(new URL(path, base));
+    for (const [, path = ""] of text.matchAll(workerReference)) targets.push(new URL(`${path}.js`, base));
   }
   assert.ok(targets.some(({ href }) => href === pathToFileURL(bundle.entry).href));
   assert.deepEqual(targets.filter((target) => !existsSync(target)).map(String), []);
