@@ -20,7 +20,7 @@ import {
   walName,
   workPrefix,
 } from "./data-places.ts";
-import { syncDirectories } from "../../common/files.ts";
+import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 
 const noteFile = z.object({
   at: z.iso.datetime(),
@@ -62,7 +62,8 @@ export async function finishSwitch(dataDirectory: string): Promise<boolean> {
   for (const { from, to } of note.moves) {
     // Old data is moved to names that are new, so what is there was moved before.
     if ((await exists(to)) || !(await exists(from))) continue;
-    await rename(from, to);
+    // A restore and a starting node may finish the switch concurrently.
+    await rename(from, to).catch(ignoreMissing);
     await syncDirectories([dirname(to), dirname(from)]);
   }
   for (const path of note.remove) await rm(path, { recursive: true, force: true });
@@ -88,7 +89,6 @@ export async function settleRestore(config: Pick<NodeConfig, "storage" | "recove
   );
 }
 
-/** A restore and a node that starts meanwhile may both be at it. */
 async function readNote(dataDirectory: string): Promise<SwitchNote | undefined> {
   const path = notePath(dataDirectory);
   try {
