@@ -10,8 +10,8 @@ import {
   type SystemMetrics,
   type SystemName,
   systems,
-  type WorkloadName,
 } from "@quorumkit/schema";
+import type { WorkloadName } from "@quorumkit/schema/internal/workloads.ts";
 import { type Matchers, promDuration, select } from "./promql.ts";
 
 type Alerts = ClusterSpec["observability"]["alerts"];

@@ -1,5 +1,6 @@
 /** Which requests count for objectives and latencies, and which bound of a histogram an objective means. */
-import { getUntimedRoutes, parseDuration, requestSeconds, type SystemName, uncountedRoutes } from "@quorumkit/schema";
+import { parseDuration, requestSeconds, type SystemName } from "@quorumkit/schema";
+import { getUntimedRoutes, uncountedRoutes } from "@quorumkit/schema/internal/workloads.ts";
 import type { Matcher, Matchers } from "./promql.ts";
 
 /** Requests of clients to a node. */

@@ -88,7 +88,6 @@ export { isSystemName, type SystemName, systemNames, systemPresets, systems } fr
 export { commitSeconds, type MetricDefinition, requestSeconds } from "./metrics/definition.ts";
 export { engineMetrics } from "./metrics/engine.ts";
 export { exporterMetrics } from "./metrics/exporters.ts";
-export { localBackend, modelsVolume, ollama } from "./workloads/inference/engine.ts";
 export { hasModelServers } from "./workloads/inference/model-servers.ts";
 export { genAiMetrics, inferenceMetrics } from "./workloads/inference/metrics.ts";
 export { loadBalancerMetrics } from "./metrics/load-balancer.ts";
@@ -107,29 +106,3 @@ export {
 } from "./metrics/registry.ts";
 export { taskMetrics } from "./workloads/tasks/metrics.ts";
 export { vectorMetrics } from "./workloads/vectors/metrics.ts";
-export { type Dataset, hasReplicatedData, type ReplicatedKeyspace } from "./workloads/data.ts";
-export type { WorkloadDefinition } from "./workloads/definition.ts";
-export {
-  containerDataDirectory,
-  type EngineDeployment,
-  type EngineLocation,
-  engineProblem,
-  type EngineSpec,
-  engineTitle,
-  engineUrl,
-  engineVariable,
-  isDeployed,
-  volumePath,
-  type VolumeSpec,
-} from "./workloads/engine.ts";
-export {
-  type Engine,
-  type EngineKind,
-  engines,
-  getWorkload,
-  keyspaces,
-  type WorkloadName,
-  workloads,
-} from "./workloads/index.ts";
-export type { RouteClass, RouteTable } from "./workloads/routes.ts";
-export { getRouteClasses, getRouteTable, getUntimedRoutes, globalRouteTables, uncountedRoutes } from "./routes.ts";

@@ -1,5 +1,5 @@
 /** The registry of the workloads that have alerts. */
-import type { WorkloadName } from "@quorumkit/schema";
+import type { WorkloadName } from "@quorumkit/schema/internal/workloads.ts";
 import type { WorkloadAlerts } from "./definition.ts";
 import { inference } from "./inference/index.ts";
 import { tasks } from "./tasks/index.ts";

@@ -1,7 +1,7 @@
 /** Everything that a stack needs of this machine, one finding after the other. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { type Engine, engineVariable } from "@quorumkit/schema";
+import { type Engine, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
 import { engine, type ExistingContainer } from "@quorumkit/components/internal/provider/docker/engine.ts";
 import { connectKubernetes } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";
 import type { TargetPlan } from "../stack.ts";

@@ -1,5 +1,6 @@
 /** What a stack needs of the machine that runs Pulumi. Pure. */
-import { coresOf, type Engine, engines, parseSize } from "@quorumkit/schema";
+import { coresOf, parseSize } from "@quorumkit/schema";
+import { type Engine, engines } from "@quorumkit/schema/internal/workloads.ts";
 import type { TargetPlan } from "../stack.ts";
 
 /** A port that is to be free. */

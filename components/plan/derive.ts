@@ -1,13 +1,13 @@
 /** The config of one node, taken out of the spec of its cluster. */
 import {
   defaultEnginePorts,
-  engines,
   listenPort,
   nodeConfigSchema,
   tlsPortOf,
   type ClusterSpec,
   type NodeConfig,
 } from "@quorumkit/schema";
+import { engines } from "@quorumkit/schema/internal/workloads.ts";
 import { type ModelServerPlacement, toSidecarPlacement } from "../workloads/inference/placement.ts";
 import { withBackups, type BackupPlace } from "./backups.ts";
 import { isClustered } from "./clustered.ts";

@@ -1,7 +1,6 @@
 /** What a node listens on, read from its config, and how others reach it. */
 import {
   defaultEnginePorts,
-  type EngineKind,
   engineOfNode,
   listenPort,
   type NodeConfig,
@@ -10,6 +9,7 @@ import {
   systems,
   tlsPortOf,
 } from "@quorumkit/schema";
+import type { EngineKind } from "@quorumkit/schema/internal/workloads.ts";
 import type { PlannedNode } from "./plan.ts";
 import { findManagedEngine } from "./sidecar.ts";
 

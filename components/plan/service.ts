@@ -2,7 +2,8 @@
  * A program of a cluster, as every target makes it: a container, a service of a compose file, a workload of Kubernetes.
  * Pure data: a plan of services is the same for all of them.
  */
-import { checksumOf, type EngineKind } from "@quorumkit/schema";
+import { checksumOf } from "@quorumkit/schema";
+import type { EngineKind } from "@quorumkit/schema/internal/workloads.ts";
 
 /** Name of the load balancer among the services, and of the certificate that the kit issues for it. */
 export const balancerName = "load-balancer";

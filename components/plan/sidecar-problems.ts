@@ -1,15 +1,6 @@
 /** Rejects a spec whose target cannot deploy the workload's engine or volumes. Pure. */
-import {
-  type ClusterSpec,
-  coresOf,
-  type Engine,
-  engineProblem,
-  engineTitle,
-  getWorkload,
-  parseSize,
-  type Problem,
-  snakeCase,
-} from "@quorumkit/schema";
+import { type ClusterSpec, coresOf, parseSize, type Problem, snakeCase } from "@quorumkit/schema";
+import { type Engine, engineProblem, engineTitle, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { nodeIdOf } from "./plan.ts";
 import { findSidecar, planVolumes, type Sidecar, sidecarName } from "./sidecar.ts";
 

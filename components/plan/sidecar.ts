@@ -1,6 +1,6 @@
 /** The part of a workload's engine and volumes that all targets plan alike. Pure. */
+import type { ClusterSpec, NodeConfig } from "@quorumkit/schema";
 import {
-  type ClusterSpec,
   type Engine,
   type EngineDeployment,
   type EngineKind,
@@ -9,10 +9,9 @@ import {
   engineUrl,
   getWorkload,
   isDeployed,
-  type NodeConfig,
   volumePath,
   type VolumeSpec,
-} from "@quorumkit/schema";
+} from "@quorumkit/schema/internal/workloads.ts";
 
 type Role = NodeConfig["node"]["role"];
 

@@ -2,7 +2,8 @@
  * What holds for containers of the kit on every target: what a program may do there, and where a node has its things. Each
  * target says it in its own words; a systemd unit does in plan/systemd-unit.ts. Pure.
  */
-import { containerDataDirectory, type NodeConfig } from "@quorumkit/schema";
+import type { NodeConfig } from "@quorumkit/schema";
+import { containerDataDirectory } from "@quorumkit/schema/internal/workloads.ts";
 import { healthCheckCommand } from "../plan/endpoints.ts";
 import type { PlannedService } from "../plan/service.ts";
 

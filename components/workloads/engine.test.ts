@@ -2,14 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { types } from "@pulumi/kubernetes";
-import {
-  engines,
-  type EngineSpec,
-  getWorkload,
-  type NodeConfig,
-  type Validation,
-  type VolumeSpec,
-} from "@quorumkit/schema";
+import type { NodeConfig, Validation } from "@quorumkit/schema";
+import { engines, type EngineSpec, getWorkload, type VolumeSpec } from "@quorumkit/schema/internal/workloads.ts";
 import { parse } from "yaml";
 import { captureRegistrations } from "../../test/engine/mocks.ts";
 

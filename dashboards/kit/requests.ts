@@ -1,5 +1,6 @@
 /** Which requests count for the objectives: the same as for the alerts about them (alerts/requests.ts). */
-import { getUntimedRoutes, parseDuration, requestSeconds, type SystemName, uncountedRoutes } from "@quorumkit/schema";
+import { parseDuration, requestSeconds, type SystemName } from "@quorumkit/schema";
+import { getUntimedRoutes, uncountedRoutes } from "@quorumkit/schema/internal/workloads.ts";
 import type { Matcher, Matchers } from "./query.ts";
 
 /** Requests of clients. */

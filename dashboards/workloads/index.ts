@@ -1,5 +1,5 @@
 /** The registry of the workloads that have dashboards. */
-import type { WorkloadName } from "@quorumkit/schema";
+import type { WorkloadName } from "@quorumkit/schema/internal/workloads.ts";
 import type { Board, BoardContext } from "../definition.ts";
 import { inferenceBoard } from "./inference/board.ts";
 import { tasksBoard } from "./tasks/board.ts";

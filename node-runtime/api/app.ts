@@ -6,7 +6,8 @@ import fastify, {
   type FastifyServerOptions,
 } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
-import { getWorkload, hasReplicatedData, parseSize } from "@quorumkit/schema";
+import { parseSize } from "@quorumkit/schema";
+import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workloads.ts";
 import { followSlowRequests } from "../load/slow-requests.ts";
 import { formationRoutes } from "../cluster/formation/routes.ts";
 import { registerPressure } from "../http/deadlines.ts";

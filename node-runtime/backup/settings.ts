@@ -1,6 +1,7 @@
 /** Where the backups of a node go, and its checkpoints, out of its config. */
 import { join } from "node:path";
-import { getWorkload, type NodeConfig } from "@quorumkit/schema";
+import type { NodeConfig } from "@quorumkit/schema";
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { z } from "zod";
 import { writeDurably } from "../cluster/durable-file.ts";
 import { keptPath, readKept } from "../cluster/hand-over/shared-secret.ts";

@@ -1,6 +1,7 @@
 /** The balancer: asks the nodes, and tells nginx who gets what. */
 import { readFile } from "node:fs/promises";
-import { getRouteClasses, nodeConfigSchema, parseDuration } from "@quorumkit/schema";
+import { nodeConfigSchema, parseDuration } from "@quorumkit/schema";
+import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
 import { Turns } from "../common/turns.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { getRouteClasses } from "@quorumkit/schema";
+import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import { readRequestLine } from "./requests.ts";
 
 const read = (text: string) => readRequestLine(text, getRouteClasses("ollamamax"));

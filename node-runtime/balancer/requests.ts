@@ -1,7 +1,8 @@
 /** Hears from nginx what was answered, and counts it with what the balancer itself does. */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { loadBalancerMetrics as registry, type RouteClass } from "@quorumkit/schema";
+import { loadBalancerMetrics as registry } from "@quorumkit/schema";
+import type { RouteClass } from "@quorumkit/schema/internal/workloads.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import type { Decision, Observation } from "./decide.ts";
 

@@ -1,14 +1,7 @@
 /** Makes the parts of a node and joins them. Nothing is opened yet and nothing listens. */
 import { setTimeout as delay } from "node:timers/promises";
-import {
-  engineOfNode,
-  getWorkload,
-  hasReplicatedData,
-  nodeMetrics,
-  parseDuration,
-  quotaOf,
-  systems,
-} from "@quorumkit/schema";
+import { engineOfNode, nodeMetrics, parseDuration, quotaOf, systems } from "@quorumkit/schema";
+import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workloads.ts";
 import type { Logger } from "pino";
 import { type AppDeps, clusterOf } from "../api/deps.ts";
 import { NodeState } from "../api/node-state.ts";

@@ -1,4 +1,5 @@
-import { getWorkload, type NodeConfig } from "@quorumkit/schema";
+import type { NodeConfig } from "@quorumkit/schema";
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import type { WorkloadSlot } from "../api/deps.ts";
 import { EngineSupervisor } from "../process/engine-supervisor.ts";
 import type { WorkloadContext } from "../workloads/workload.ts";

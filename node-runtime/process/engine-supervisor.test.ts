@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
-import type { EngineSpec } from "@quorumkit/schema";
+import type { EngineSpec } from "@quorumkit/schema/internal/workloads.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 import { EngineSupervisor } from "./engine-supervisor.ts";

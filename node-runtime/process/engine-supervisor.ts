@@ -2,15 +2,14 @@
 import { mkdir, readdir, readFile, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 import {
   type EngineSpec,
   engineTitle,
   engineUrl,
   engineVariable,
-  type NodeConfig,
-  parseDuration,
   volumePath,
-} from "@quorumkit/schema";
+} from "@quorumkit/schema/internal/workloads.ts";
 import type { Logger } from "pino";
 import { type Environment, locateProgram } from "../common/programs.ts";
 import { type ChildProcess, longestLine, type PauseLimits, type ProcessEnd, startProcess } from "./child-process.ts";

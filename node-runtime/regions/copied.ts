@@ -1,5 +1,5 @@
 /** The keys that are replicated to standby regions. Events, quotas and logins are regional. */
-import { keyspaces, type ReplicatedKeyspace } from "@quorumkit/schema";
+import { keyspaces, type ReplicatedKeyspace } from "@quorumkit/schema/internal/workloads.ts";
 import { StateDigest } from "../backup/repository/state-digest.ts";
 import { compareKeys, prefixEnd } from "../store/keys.ts";
 import type { Entry, Store } from "../store/store.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { test, type TestContext } from "node:test";
-import { ollama } from "@quorumkit/schema";
+import { ollama } from "@quorumkit/schema/internal/workloads.ts";
 import { identify } from "../../node-runtime/process/process-identity.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
 import { EngineSupervisor } from "../../node-runtime/process/engine-supervisor.ts";

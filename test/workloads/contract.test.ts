@@ -5,7 +5,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema";
+import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema/internal/workloads.ts";
 import type { RegionStatus } from "../../node-runtime/regions/forms.ts";
 import { makeBackupFolder, restored, runProcess } from "../backups/restore-support.ts";
 import { askJson } from "../support/ask.ts";

@@ -1,7 +1,8 @@
 /** What goes into the images and is known in the repository only. The package `quorumkit` takes it along. */
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { valueAt, volumePath, workloads } from "@quorumkit/schema";
+import { valueAt } from "@quorumkit/schema";
+import { volumePath, workloads } from "@quorumkit/schema/internal/workloads.ts";
 import { bundleRuntime } from "./bundle.ts";
 import type { Parts } from "../image/context.ts";
 import { describeBundle } from "../image/sbom/programs.ts";

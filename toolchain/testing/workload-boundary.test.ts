@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { systemNames, workloads } from "@quorumkit/schema";
+import { systemNames } from "@quorumkit/schema";
+import { workloads } from "@quorumkit/schema/internal/workloads.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 

@@ -1,5 +1,6 @@
 /** What steps do besides changing nodes. A step is harmless only if a rule here says so. Pure. */
-import { engines, mapAt } from "@quorumkit/schema";
+import { mapAt } from "@quorumkit/schema";
+import { engines } from "@quorumkit/schema/internal/workloads.ts";
 import { assessDeletion, isOwned, workloadTypes } from "@quorumkit/toolchain/installer/deletion.mjs";
 import {
   auxiliaryKinds,

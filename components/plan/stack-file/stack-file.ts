@@ -34,12 +34,11 @@ export interface StackFile {
 }
 
 /** Checks a stack file and returns the args. Throws one `pulumi.InputPropertiesError` with every problem and its place. */
-export function readStackFile(
-  { path, text, config, secretKeys = [], project, shared }: StackFile,
-  file: StackText = readStackText(text, project),
-): {
-  args: StackArgs;
-} {
+export function readStackFile(stack: StackFile): { args: StackArgs } {
+  return readParsedStack(stack, readStackText(stack.text, stack.project));
+}
+
+function readParsedStack({ path, config, secretKeys = [], shared }: StackFile, file: StackText): { args: StackArgs } {
   const given = { config, secretKeys };
   const isSource = isSourceOf(file, given);
   const shown = isSource ? path : "the config of the stack";
@@ -103,7 +102,7 @@ export function loadStack(): StackArgs {
   const { file, text, parsed } = findSource(own, directory, project, given);
   const path = relative(directory, file);
   const shared = openShared(path, given.config[specKey], directory);
-  return readStackFile({ path, text, ...given, project, shared }, parsed).args;
+  return readParsedStack({ path, text, ...given, project, shared }, parsed).args;
 }
 
 /** The SDK has the function, but leaves it out of its types. Should it go, every key counts as one with a secret. */

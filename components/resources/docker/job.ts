@@ -1,7 +1,7 @@
 /** What the resources of a cluster on a Docker host are made from. Plans use it too, so it loads no SDK. */
 import type * as docker from "@pulumi/docker";
 import type * as pulumi from "@pulumi/pulumi";
-import { engines } from "@quorumkit/schema";
+import { engines } from "@quorumkit/schema/internal/workloads.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import type { Parent } from "../children.ts";
 import type { Place } from "../host/cluster.ts";

@@ -1,7 +1,8 @@
 /** The nodes of a cluster as containers of a Docker host, replaced one at a time. */
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import { camelCase, type EngineKind } from "@quorumkit/schema";
+import { camelCase } from "@quorumkit/schema";
+import type { EngineKind } from "@quorumkit/schema/internal/workloads.ts";
 import { configArgs, override } from "../children.ts";
 import { LeaderLast, type LeaderLastArgs } from "../host/cluster.ts";
 import { NodeConfigFile, type NodeConfigFileArgs, NodeReady, type NodeReadyArgs } from "../host/nodes.ts";

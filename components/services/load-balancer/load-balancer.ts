@@ -1,5 +1,6 @@
 /** The load balancer of a cluster as a service: nginx and the balancer beside it, in one container. Pure. */
-import { checksumOf, type ClusterSpec, getRouteClasses, parseDuration, parseSize, writeYaml } from "@quorumkit/schema";
+import { checksumOf, type ClusterSpec, parseDuration, parseSize, writeYaml } from "@quorumkit/schema";
+import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
 import { configDirectory, nodeAccount } from "../../resources/containers.ts";
 import { nginxConfig, workers } from "./nginx-config.ts";

@@ -1,5 +1,6 @@
 /** What becomes of requests: a location for each route. */
-import { type ClusterSpec, getRouteClasses, getRouteTable, type RouteClass } from "@quorumkit/schema";
+import type { ClusterSpec } from "@quorumkit/schema";
+import { getRouteClasses, getRouteTable, type RouteClass } from "@quorumkit/schema/internal/workloads.ts";
 import { cacheLines, limitLines } from "./limits.ts";
 import type { BalancedNode, BalancerPlace } from "./topology.ts";
 import { errorPages, problemLocations } from "./problems.ts";

@@ -1,5 +1,6 @@
 /** Errors that nginx itself makes, as problem documents (RFC 9457) like those of the nodes. */
-import { type ClusterSpec, getRouteClasses, getWorkload, type SystemName } from "@quorumkit/schema";
+import type { ClusterSpec, SystemName } from "@quorumkit/schema";
+import { getRouteClasses, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { block } from "./text.ts";
 
 interface Problem {

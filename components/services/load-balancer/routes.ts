@@ -1,5 +1,6 @@
 /** Which way a request goes, by its method and path. */
-import { type ClusterSpec, getRouteTable, globalRouteTables, type RouteTable, systems } from "@quorumkit/schema";
+import { type ClusterSpec, systems } from "@quorumkit/schema";
+import { getRouteTable, globalRouteTables, type RouteTable } from "@quorumkit/schema/internal/workloads.ts";
 import { isStandby, regionRoutes } from "./regions.ts";
 import { block } from "./text.ts";
 

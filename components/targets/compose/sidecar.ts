@@ -1,5 +1,6 @@
 /** Renders the workload's engine and volumes as services and volumes of a Docker host. Pure. */
-import { checksumOf, type ClusterSpec, containerDataDirectory, type EngineDeployment } from "@quorumkit/schema";
+import { checksumOf, type ClusterSpec } from "@quorumkit/schema";
+import { containerDataDirectory, type EngineDeployment } from "@quorumkit/schema/internal/workloads.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService, ServiceGpus, ServiceVolume } from "../../plan/service.ts";
 import { findSidecar, type PlannedVolume, planVolume, sidecarName } from "../../plan/sidecar.ts";

@@ -1,5 +1,5 @@
 /** Every change of the state that backups hold, out of a watch of the store. */
-import { keyspaces } from "@quorumkit/schema";
+import { keyspaces } from "@quorumkit/schema/internal/workloads.ts";
 import { identityKey } from "../../cluster/claim.ts";
 import { admittedPrefix, leadershipIntentKey, nodesPrefix, rejoinsPrefix, rosterKey } from "../../cluster/keys.ts";
 import type { WatchBatch, WatchEvent } from "../../store/store.ts";

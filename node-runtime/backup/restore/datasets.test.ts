@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { readdir, rm } from "node:fs/promises";
 import { test, type TestContext } from "node:test";
-import { type Dataset, type NodeConfig, readNodeConfig } from "@quorumkit/schema";
+import { type NodeConfig, readNodeConfig } from "@quorumkit/schema";
+import type { Dataset } from "@quorumkit/schema/internal/workloads.ts";
 import { folderFor } from "../../../test/support/temporary.ts";
 import { DatasetFixture, readFiles, writeFiles } from "../repository/testing/dataset-fixture.ts";
 import { runDrill } from "./drill.ts";

@@ -4,7 +4,7 @@
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { Dataset } from "@quorumkit/schema";
+import type { Dataset } from "@quorumkit/schema/internal/workloads.ts";
 import { BackupError } from "../errors.ts";
 import { lastOf } from "../repository/chain.ts";
 import { listDatasetEntries } from "../repository/datasets.ts";

@@ -1,7 +1,8 @@
 /** `restore-data`: puts a backup in the place of a node's data, or changes nothing. */
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { type Dataset, engineOfNode, getWorkload, nearest, type NodeConfig } from "@quorumkit/schema";
+import { engineOfNode, nearest, type NodeConfig } from "@quorumkit/schema";
+import { type Dataset, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { ForeignDataError } from "../../cluster/claim.ts";
 import { BackupError } from "../errors.ts";
 import type {

@@ -4,7 +4,7 @@ import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import process from "node:process";
-import { ollama } from "@quorumkit/schema";
+import { ollama } from "@quorumkit/schema/internal/workloads.ts";
 import { freePorts } from "../../../test/support/ports.ts";
 import { identify } from "../../process/process-identity.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";

@@ -1,5 +1,6 @@
 /** The `inference` workload of system ollamamax: requests for models, served wherever one is best placed. */
-import { localBackend, p2pRuns, parseSize } from "@quorumkit/schema";
+import { p2pRuns, parseSize } from "@quorumkit/schema";
+import { localBackend } from "@quorumkit/schema/internal/workloads.ts";
 import type { FastifyInstance } from "fastify";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";

@@ -1,13 +1,6 @@
 /** The workload's options in the units that it works with: spans in milliseconds, sizes in bytes. */
-import {
-  localBackend,
-  modelsVolume,
-  type NodeConfig,
-  parseDuration,
-  parseSize,
-  tlsPortOf,
-  volumePath,
-} from "@quorumkit/schema";
+import { type NodeConfig, parseDuration, parseSize, tlsPortOf } from "@quorumkit/schema";
+import { localBackend, modelsVolume, volumePath } from "@quorumkit/schema/internal/workloads.ts";
 import { urlOf } from "../../etcd/plan.ts";
 import { modelKey } from "./model-name.ts";
 

@@ -1,6 +1,6 @@
 /** A process that runs a managed model server and nothing else, to be killed: `DATA_DIRECTORY PORT BINARY`. Writes the pid. */
 import process from "node:process";
-import { ollama } from "@quorumkit/schema";
+import { ollama } from "@quorumkit/schema/internal/workloads.ts";
 import { recordingLog, testConfig } from "../../../node-runtime/node/testing/in-process-node.ts";
 import { EngineSupervisor } from "../../../node-runtime/process/engine-supervisor.ts";
 

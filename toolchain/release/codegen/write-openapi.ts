@@ -1,7 +1,8 @@
 /** Writes the OpenAPI documents of the systems that have a workload to docs/: `node toolchain/release/codegen/write-openapi.ts`. */
 import { writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
-import { configChecksum, getWorkload, readNodeConfig, type SystemName, systemNames } from "@quorumkit/schema";
+import { configChecksum, readNodeConfig, type SystemName, systemNames } from "@quorumkit/schema";
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import pino from "pino";
 import { assemble } from "@quorumkit/node-runtime/internal/node/assemble.ts";
 import { buildApp } from "@quorumkit/node-runtime/internal/api/app.ts";

@@ -1,6 +1,7 @@
 /** A plan of services as a `stack.yaml` for `docker stack deploy`, with the files of its configs and secrets. Pure. */
 import { createHmac } from "node:crypto";
-import { engines, formatDuration, parseDuration, parseSize, show, type Problem } from "@quorumkit/schema";
+import { formatDuration, parseDuration, parseSize, show, type Problem } from "@quorumkit/schema";
+import { engines } from "@quorumkit/schema/internal/workloads.ts";
 import { goTemplateText } from "../../../plan/go-template.ts";
 import type { PlannedService, ServiceGpus, ServicePlan, ServicePort } from "../../../plan/service.ts";
 import {

@@ -1,6 +1,7 @@
 /** Renders the workload's engine as a container of a member's pod. Pure. */
 import type { types } from "@pulumi/kubernetes";
-import { type ClusterSpec, containerDataDirectory, volumePath } from "@quorumkit/schema";
+import type { ClusterSpec } from "@quorumkit/schema";
+import { containerDataDirectory, volumePath } from "@quorumkit/schema/internal/workloads.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import { findSidecar } from "../../../plan/sidecar.ts";
 import { containerSecurity, quantityOf, secondsOf, unexpanded } from "../common.ts";
