@@ -102,7 +102,7 @@ export function loadStack(): StackArgs {
   const { file, text, parsed } = findSource(own, directory, project, given);
   const path = relative(directory, file);
   const shared = openShared(path, given.config[specKey], directory);
-  return readParsedStack({ path, text, ...given, project, shared }, parsed).args;
+  return readParsedStack({ path, text, ...given, project, shared }, parsed ?? readStackText(text, project)).args;
 }
 
 /** The SDK has the function, but leaves it out of its types. Should it go, every key counts as one with a secret. */
