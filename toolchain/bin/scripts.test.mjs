@@ -65,7 +65,7 @@ test("npm test and npm run test:system: what isn't there is rejected with what i
   const step = await run("test.mjs", ["no-such-step"]);
   assert.equal(step.code, 1);
   assert.match(step.stderr, /there is no step no-such-step/);
-  assert.match(step.stderr, /choose from: types, format, lint, unit, smoke/);
+  assert.match(step.stderr, /choose from: types, format, lint, knip, unit, smoke/);
   const part = await run("test-system.mjs", ["store", "no-such-part"]);
   assert.equal(part.code, 1);
   assert.match(part.stderr, /there is no part or test file no-such-part\n/);

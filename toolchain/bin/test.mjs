@@ -9,8 +9,8 @@ import { printTotals, runPhase } from "../testing/run-phase.mjs";
 import { runTwice } from "../testing/run-phase.mjs";
 import { listSteps } from "../testing/parts.mjs";
 
-const help = `npm test [-- STEP…]: installs what is missing, then checks types, format and lint, runs the unit tests, and
-founds a cluster by a real \`pulumi up\` (smoke). Name steps to run only those.
+const help = `npm test [-- STEP…]: installs what is missing, then checks types, format, lint and unused code (knip), runs the unit
+tests, and founds a cluster by a real \`pulumi up\` (smoke). Name steps to run only those.
 
   --help   print this
 

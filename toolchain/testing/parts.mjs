@@ -179,6 +179,7 @@ export function listSteps(root) {
         { name: "types", command: ["typescript-native/bin/tsc", "--noEmit"] },
         { name: "format", command: ["oxfmt/bin/oxfmt", "--check"] },
         { name: "lint", command: ["oxlint/bin/oxlint"] },
+        { name: "knip", command: ["knip/bin/knip.js", "--no-progress"] },
       ],
       [{ name: "unit", files: listTestFiles(root).unit, concurrency: 2, timeoutSeconds: 300 }],
     ],
