@@ -1,6 +1,6 @@
 /**
- * The rules of a cluster. A new alert needs a definition in rules/ or workloads/, test cases of the same key, and a runbook of
- * its name in docs/runbooks/. The compiler and `node --test alerts` report what is missing.
+ * Assembles a cluster's rules. A new alert needs a definition in rules/ or workloads/, test cases with the same key, and a
+ * runbook with the same name in docs/runbooks/. The compiler and `node --test alerts` report what is missing.
  */
 import { type AlertInput, ruleContext } from "./input.ts";
 import { recordingRules as recordingGroups } from "./recordings.ts";
@@ -19,12 +19,11 @@ import { storeAlerts } from "./rules/store.ts";
 import { watchingAlerts } from "./rules/watching.ts";
 import { mergeWorkloads, workloadAlerts } from "./workloads/index.ts";
 
-/** Where the pages of the alerts are; `<AlertName>.md` is added. */
+/** Base URL of the runbooks; `<AlertName>.md` is appended. */
 export const runbookBase = "https://github.com/quorumkit/quorumkit/blob/main/docs/runbooks/";
 
 const workloadGroups = mergeWorkloads("groups");
 
-/** Every group of alerts. */
 export const alertGroups = {
   nodes: nodeAlerts,
   quorum: quorumAlerts,
@@ -46,27 +45,27 @@ export const alertGroups = {
 /** The name of a group of alerts. */
 export type AlertGroup = keyof typeof alertGroups;
 
-/** The key of each alert of a group. */
+/** The alert keys of a group. */
 export type KeysOf<Group extends AlertGroup> = keyof ReturnType<(typeof alertGroups)[Group]>;
 
-/** The key of each alert. */
+/** The keys of all alerts. */
 export type KnownAlertKey = { [Group in AlertGroup]: KeysOf<Group> }[AlertGroup];
 
-/** The name of each alert, which is also that of its runbook. */
+/** The name of an alert, which is also the name of its runbook. */
 export type AlertName = KnownAlertKey extends infer Key
   ? Key extends `${infer Name}/${string}`
     ? Name
     : never
   : never;
 
-/** The recording rules of a cluster alone: dashboards read what they keep, also where there is no alerting. */
+/** Returns only the recording rules. Dashboards need them even if alerting is disabled. */
 export function recordingRules(input: AlertInput): RuleGroup[] {
   return recordingGroups(ruleContext(input));
 }
 
 /**
- * All rules of a cluster: recording rules, and alerts about what it has. Names of alerts are the same on every system;
- * label `system` says which one it is.
+ * Returns a cluster's recording rules and the alerts that apply to it. Alert names are the same on every system; the
+ * `system` label distinguishes them.
  *
  * @example
  * import { readClusterSpec } from "@quorumkit/schema";
@@ -82,7 +81,7 @@ export function alertRules(input: AlertInput): RuleGroup[] {
   return [...recordingRules(input), ...groups.filter(({ rules }) => rules.length > 0)];
 }
 
-/** The alerts that a cluster has, by groups. */
+/** Returns the alerts that apply to a cluster, by group. */
 export function definedAlerts(input: AlertInput): Record<AlertGroup, AlertDefinitions> {
   const context = ruleContext(input);
   const ownGroups = workloadAlerts[context.workload]?.groups ?? {};
@@ -94,7 +93,7 @@ export function definedAlerts(input: AlertInput): Record<AlertGroup, AlertDefini
   return Object.fromEntries(groups) as Record<AlertGroup, AlertDefinitions>;
 }
 
-/** What every alert of a group gets beside what it says itself. */
+/** Returns the labels and links shared by all alerts of a group. */
 export function surroundingsOf(input: AlertInput, group: string): Surroundings {
   const { system, cluster, regions, runbooks = runbookBase, dashboards = {} } = input;
   return {

@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { readAlertKey, rulesYaml, writeAlerts } from "./rule.ts";
 import { absentTarget, burnRateAlerts, burnThreshold, watchdog } from "./blocks.ts";
 
-describe("alerts for an error budget", () => {
+describe("burn-rate alerts", () => {
   const alerts = burnRateAlerts({
     name: "CheckoutBudgetBurn",
     objective: 0.999,
@@ -12,7 +12,7 @@ describe("alerts for an error budget", () => {
     bad: "of the checkouts failed",
   });
 
-  test("have the windows and factors of the SRE workbook", () => {
+  test("use the windows and factors of the SRE workbook", () => {
     assert.deepEqual(
       Object.entries(alerts).map(([key, { expression }]) => [key, expression]),
       [
@@ -27,13 +27,13 @@ describe("alerts for an error budget", () => {
     );
   });
 
-  test("tell of a total failure, however low the objective", () => {
+  test("fire on a total outage even if the SLO is low", () => {
     assert.ok(burnThreshold(0.5, 14.4) < 1);
     assert.equal(burnThreshold(0.999, 1).toFixed(6), "0.001000");
   });
 });
 
-test("blocks make a rule file for a service of one's own", () => {
+test("the building blocks produce a rule file for a custom service", () => {
   const rules = writeAlerts(
     {
       "CheckoutAbsent/critical": absentTarget("checkout", { cluster: "shop" }),
@@ -74,7 +74,7 @@ test("blocks make a rule file for a service of one's own", () => {
   );
 });
 
-test("a key without a severity is refused", () => {
+test("rejects a key without a severity", () => {
   assert.throws(() => readAlertKey("NodeDown"), /not the key of an alert: NodeDown; write it like NodeDown\/critical/);
   assert.throws(() => readAlertKey("NodeDown/urgent"), RangeError);
 });

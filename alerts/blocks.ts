@@ -1,24 +1,24 @@
-/** Alerts that any service needs: for an error budget, and about the alarm itself. */
+/** Reusable alerts for any service: error budget burn rates, and checks of the alerting pipeline itself. */
 import { decimal, type Matchers, select } from "./promql.ts";
 import type { AlertDefinition } from "./rule.ts";
 
-// An error budget that is used up too fast, over several windows: Google's SRE workbook, chapter 5.
+// Multiwindow burn-rate alerts, as in chapter 5 of Google's SRE workbook.
 
-/** The windows that error ratios are needed for. */
+/** The windows for which error ratios are required. */
 export const burnWindows = ["5m", "30m", "1h", "2h", "6h", "1d", "3d"] as const;
 export type BurnWindow = (typeof burnWindows)[number];
 
-/** A pair of windows. Both have to burn: the long one says that it matters, the short one that it still goes on. */
+/** Both windows must exceed the threshold: the long one shows significance, the short one that the burn continues. */
 interface Burn {
   severity: "critical" | "warning";
   long: BurnWindow;
   short: BurnWindow;
-  /** How many times faster than the objective allows. */
+  /** Multiple of the error rate that the SLO allows. */
   factor: number;
   for: string;
 }
 
-/** The pairs, for an objective over 30 days. */
+/** Window pairs for a 30-day SLO. */
 export const burns = [
   { severity: "critical", long: "1h", short: "5m", factor: 14.4, for: "2m" },
   { severity: "critical", long: "6h", short: "30m", factor: 6, for: "15m" },
@@ -26,32 +26,32 @@ export const burns = [
   { severity: "warning", long: "3d", short: "6h", factor: 1, for: "3h" },
 ] as const satisfies readonly Burn[];
 
-/** With a low objective no ratio burns 14.4 times too fast; from this one on it is too fast in any case. */
+/** Caps the threshold. With a low SLO, no error ratio could reach a burn rate of 14.4. */
 const always = 0.9;
 
-/** Keys of the alerts of one objective. */
+/** The alert keys of one SLO. */
 export type BurnKey<Name extends string> =
   | `${Name}/critical/1h`
   | `${Name}/critical/6h`
   | `${Name}/warning/1d`
   | `${Name}/warning/3d`;
 
-/** An objective and the series that say how far it is missed. */
+/** An SLO and the series that measure its error ratio. */
 export interface Objective<Name extends string> {
   /** Name of the alerts. */
   name: Name;
-  /** Share of events that have to be good, for example 0.999. */
+  /** Required fraction of good events, for example 0.999. */
   objective: number;
-  /** The share of bad events within a window, one series for each thing that has the objective. */
+  /** Returns the expression for the fraction of bad events in a window, one series per subject of the SLO. */
   errorRatio: (window: BurnWindow) => string;
-  /** What it is, in a sentence: "Requests of {{ $labels.cluster }} fail". */
+  /** The problem as a sentence: "Requests of {{ $labels.cluster }} fail". */
   summary: string;
-  /** What the bad share is, after its value: "of the requests failed". */
+  /** Text that follows the error ratio in the description: "of the requests failed". */
   bad: string;
   when?: boolean;
 }
 
-/** The error ratio above which a pair of windows burns. */
+/** Returns the error ratio above which a window pair fires. */
 export function burnThreshold(objective: number, factor: number): number {
   return Math.min(factor * (1 - objective), always);
 }
@@ -90,13 +90,13 @@ export function burnRateAlerts<const Name extends string>(
   return Object.fromEntries(alerts) as Record<BurnKey<Name>, AlertDefinition>;
 }
 
-/** How long a budget for 30 days lasts. */
+/** Formats how long a 30-day error budget lasts at this burn rate. */
 function lasts(factor: number): string {
   const hours = (30 * 24) / factor;
   return hours < 72 ? `${decimal(hours)} hours` : `${decimal(hours / 24)} days`;
 }
 
-/** An alert that always fires: whoever gets it regularly knows that the whole way from rule to receiver works. */
+/** Returns an alert that always fires. Receiving it regularly proves that the path from rule to receiver works. */
 export function watchdog(): AlertDefinition {
   return {
     expression: "vector(1)",
@@ -106,15 +106,16 @@ export function watchdog(): AlertDefinition {
 }
 
 /**
- * An alert for a job that no target is known of: a target that is down has `up == 0`, one that is gone has nothing.
+ * Returns an alert for a job without targets. A target that is down has `up == 0`; a missing one has no series.
  *
- * @example absentTarget("checkout", { cluster: "shop" })
+ * @example
+ * absentTarget("checkout", { cluster: "shop" })
  */
 export function absentTarget(job: string, matchers: Matchers = {}, when = true): AlertDefinition {
   return {
     expression: `absent(${select("up", { ...matchers, job })})`,
     for: "5m",
-    // As the expression gives it; said here too, it tells the rules of several jobs apart.
+    // The expression also yields this label. Setting it here distinguishes the rules of different jobs.
     labels: { job },
     summary: `Nothing is collected for job ${job}`,
     description: `Prometheus has no target of job ${job}: no alert about it can fire.`,

@@ -15,7 +15,7 @@ const inputs: Readonly<Record<string, AlertInput>> = {
 };
 
 for (const [name, input] of Object.entries(inputs)) {
-  test(`every expression of ${name} names metrics and labels that exist, and texts name labels of the result`, () => {
+  test(`expressions of ${name} use only existing metrics and labels, and annotations use only result labels`, () => {
     const known = knownMetrics(input.system);
     for (const rule of alertRules(input).flatMap(({ rules }) => rules)) {
       const labels = resultLabels(rule.expression, known) ?? new Set();
@@ -37,7 +37,7 @@ for (const [name, input] of Object.entries(inputs)) {
   });
 }
 
-describe("the reader of expressions finds", () => {
+describe("the expression checker detects", () => {
   const known = new Map([
     ["a", new Set(["cluster", "instance"])],
     ["b_bucket", new Set(["cluster", "le"])],

@@ -1,4 +1,4 @@
-/** Prometheus rules for quorumkit clusters, as typed code, and the blocks that they are made of. */
+/** Prometheus rules for quorumkit clusters as typed code, and their building blocks. */
 export { type AlertGroup, type AlertName, alertRules, recordingRules, runbookBase } from "./alert-rules.ts";
 export {
   absentTarget,

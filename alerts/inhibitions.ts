@@ -1,19 +1,19 @@
-/** Which alerts keep others back: what follows from something that is told already is not told again. */
+/** Alertmanager inhibition rules: an alert is muted while the alert for its cause is firing. */
 import type { AlertName } from "./alert-rules.ts";
 import { oneOf } from "./rule.ts";
 import { workloadAlerts } from "./workloads/index.ts";
 
-/** While a source fires, its targets with the same values of `equal` are not told of. */
+/** While a source alert fires, target alerts with the same values for the `equal` labels are muted. */
 export interface Inhibition {
-  /** Matchers of Alertmanager. */
+  /** Alertmanager matchers. */
   sources: readonly string[];
   targets: readonly string[];
   equal: readonly string[];
 }
 
 /**
- * What a cluster that can't decide does to its nodes and to what stands in front of them. What may be the cause (a full
- * disk, memory, clocks, certificates) is still told, and so is what clients see.
+ * Effects of quorum loss on the nodes and the load balancer. Possible causes (disk, memory, clocks, certificates) and
+ * client-facing alerts are not muted.
  */
 const ofLostQuorum = [
   "NodeDown",
@@ -42,9 +42,9 @@ const ofLostQuorum = [
   "BackupFailing",
 ] as const satisfies readonly AlertName[];
 
-/** A condition that recovery knows, and the alerts that tell of it more exactly. */
+/** Recovery conditions, and the alerts that report them more precisely. */
 const conditions: readonly { condition: string; toldBy: readonly AlertName[] }[] = [
-  // A cluster that can't decide finds little else of itself, and nothing that could be mended before.
+  // Without a quorum, few other conditions are detected, and none can be fixed before the quorum is back.
   {
     condition: "quorum-lost|process-crash|network-partition|slow-follower|deadlock",
     toldBy: ["QuorumLost", "NoLeader"],
@@ -55,7 +55,7 @@ const conditions: readonly { condition: string; toldBy: readonly AlertName[] }[]
   { condition: "resource-exhaustion", toldBy: ["DiskSpace", "MemoryUsage", "QuotaUsage", "OpenFiles"] },
 ];
 
-/** A signal of predictions, and the alerts that tell of the same when it has come. */
+/** Prediction signals, and the alerts that fire once the predicted problem has occurred. */
 const signals: readonly { signal: string; toldBy: readonly AlertName[] }[] = [
   { signal: "disk_used_share", toldBy: ["DiskSpace", "DiskFillingUp"] },
   { signal: "memory_used_share", toldBy: ["MemoryUsage", "MemoryFillingUp"] },
@@ -63,22 +63,22 @@ const signals: readonly { signal: string; toldBy: readonly AlertName[] }[] = [
   { signal: "commit_p99_ms", toldBy: ["SlowCommit", "SlowFsync"] },
 ];
 
-/** The same of the requests of the whole cluster. */
+/** The same for cluster-wide request signals. */
 const requestSignals: readonly { signal: string; toldBy: readonly AlertName[] }[] = [
   { signal: "latency_p95_ms", toldBy: ["HighLatency", "LatencyBudgetBurn"] },
   { signal: "error_share", toldBy: ["AvailabilityBudgetBurn"] },
 ];
 
-/** The inhibitions of every cluster. */
+/** The inhibition rules, which are the same for every cluster. */
 export const inhibitions: readonly Inhibition[] = [
   {
-    // One thing of which the worse is told. Alerts without one of the labels are equal in it.
+    // Only the highest severity of an alert is sent. A label that both alerts lack counts as equal.
     sources: ['severity="critical"'],
     targets: ['severity=~"warning|info"'],
     equal: ["cluster", "alertname", "instance", "use"],
   },
   { sources: [oneOf("QuorumLost", "NoLeader")], targets: [oneOf(...ofLostQuorum)], equal: ["cluster"] },
-  // Both fire where the majority is gone.
+  // Both fire if the majority is lost.
   { sources: [oneOf("QuorumLost")], targets: [oneOf("NoLeader")], equal: ["cluster"] },
   {
     sources: [oneOf("NodeDown")],
@@ -91,15 +91,15 @@ export const inhibitions: readonly Inhibition[] = [
     equal: ["cluster"],
   },
   ...Object.values(workloadAlerts).flatMap((workload) => workload.inhibitions ?? []),
-  // The drill that failed says more than that no drill succeeded of late.
+  // A failed drill is more informative than the lack of a recent successful one.
   {
     sources: [oneOf("DrillFailed")],
     targets: [oneOf("BackupUnverified", "DrillOverTarget")],
     equal: ["cluster"],
   },
-  // The conflict is why every attempt fails.
+  // The conflict is the reason why every attempt fails.
   { sources: [oneOf("BackupTimelineConflict")], targets: [oneOf("BackupFailing")], equal: ["cluster"] },
-  // What can't be backed up at all isn't backed up in parts either.
+  // If a backup is overdue, the alert about its failed attempts is redundant.
   {
     sources: [oneOf("BackupChangesLate")],
     targets: [oneOf("BackupFailing"), 'operation="delta"'],
@@ -110,7 +110,7 @@ export const inhibitions: readonly Inhibition[] = [
     targets: [oneOf("BackupFailing"), 'operation="full"'],
     equal: ["cluster"],
   },
-  // A part that is healed in vain is told of as such.
+  // If self-healing does not help a component, the more specific alert is sent.
   { sources: [oneOf("FaultToleranceFailure")], targets: [oneOf("HealingRepeating")], equal: ["cluster"] },
   {
     sources: [oneOf("EngineRestarting", "NodeRestarting")],

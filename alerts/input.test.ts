@@ -5,7 +5,7 @@ import { alertRules } from "./alert-rules.ts";
 import { alertInputOf } from "./input.ts";
 import { sampleInput } from "./testing/sample.ts";
 
-test("an input without promises of backups and fault tolerance gives rules", () => {
+test("generates rules for an input without backup and fault tolerance targets", () => {
   const { backups, faultTolerance, ...input } = sampleInput("coordinator");
   assert.ok(backups !== undefined && faultTolerance !== undefined);
   const alerts = JSON.stringify(alertRules(input));
@@ -13,7 +13,7 @@ test("an input without promises of backups and fault tolerance gives rules", () 
   assert.doesNotMatch(alerts, /"FaultToleranceOff"/);
 });
 
-test("a spec needs no backups and no fault tolerance", () => {
+test("accepts a spec without backup and fault tolerance sections", () => {
   const { value: spec } = readClusterSpec({ name: "orders", system: "coordinator" });
   assert.ok(spec);
   const { backup, faultTolerance, ...parts } = spec;
@@ -21,13 +21,13 @@ test("a spec needs no backups and no fault tolerance", () => {
   assert.equal(alertInputOf(parts).backups, undefined);
 });
 
-test("autoscaling changes the number of nodes that is expected only where something scales", () => {
+test("autoscaling changes the expected node count only on targets that scale", () => {
   const gatewaysOn = (kind: string) =>
     sampleInput("coordinator", { target: { kind }, autoscaling: { enabled: true, min_gateways: 4 } }).gateways;
   assert.deepEqual(["single-node", "local-cluster", "compose", "kubernetes"].map(gatewaysOn), [0, 0, 0, 4]);
 });
 
-test("regions change the rules only where they have a mode", () => {
+test("regions affect the rules only if a mode is set", () => {
   const { value: spec } = readClusterSpec({ name: "orders", system: "coordinator", members: 3 });
   assert.ok(spec);
   const alertsOf = (regions: Partial<typeof spec.regions>, members = spec.members) =>

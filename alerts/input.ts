@@ -1,4 +1,4 @@
-/** What rules are written with: the names of metrics, and selectors that find those of one cluster. */
+/** The input for rules: metric names, and selectors for the series of one cluster. */
 import {
   type ClusterSpec,
   engineOf,
@@ -16,60 +16,58 @@ import { type Matchers, promDuration, select } from "./promql.ts";
 
 type Alerts = ClusterSpec["observability"]["alerts"];
 
-/** What the rules of a cluster depend on: part of its spec, or written by hand. */
+/** The settings that a cluster's rules depend on, derived from its spec or written by hand. */
 export interface AlertInput {
   system: SystemName;
-  /** Label `cluster` of its series. Without it the rules hold for every cluster of the system in one Prometheus. */
+  /** The `cluster` label. If omitted, the rules apply to every cluster of the system in one Prometheus. */
   cluster?: string;
-  /** Nodes that vote, as the spec has them. */
+  /** Number of voting members in the spec. */
   members: number;
-  /** Nodes beside them that are always there. */
+  /** Minimum number of gateway nodes. */
   gateways: number;
-  /** The store beneath: an etcd that the nodes run, one that is run elsewhere, or SQLite in a lone node. */
+  /** The storage engine: etcd run by the nodes, an external etcd, or SQLite in a single node. */
   engine: "managed" | "external" | "embedded";
   thresholds: Alerts["thresholds"];
   objectives: Alerts["objectives"];
-  /** Without them there are no alerts for changes that are backed up late. */
+  /** If omitted, there are no alerts for late incremental backups. */
   backups?: BackupPromises;
-  /** Without them there are no alerts for parts of fault tolerance. */
+  /** If omitted, there are no alerts for fault tolerance features. */
   faultTolerance?: FaultTolerancePromises;
   /**
-   * Of a cluster over several regions, each of which collects from its own nodes. `here` becomes the label `region` of
-   * alerts, since the cluster has one name everywhere.
+   * For a multi-region cluster, where each region scrapes its own nodes. `here` becomes the `region` label of alerts,
+   * because the cluster has the same name in every region.
    */
   regions?: { mode: NonNullable<ClusterSpec["regions"]["mode"]>; here?: string | undefined };
-  /** How often Prometheus collects the metrics, for example `15s`: windows of rates hold at least four values. */
+  /** The Prometheus scrape interval, for example `15s`. Rate windows cover at least four samples. */
   scrapeInterval: string;
-  /** What stands around the nodes and is collected from. */
+  /** The supporting services that are scraped. */
   parts: { loadBalancer: boolean; nginxExporter: boolean; nodeExporter: boolean; alertmanager: boolean };
-  /** Start of the addresses of runbooks, to which `<AlertName>.md` is added. Default: those of this repository. */
+  /** Base URL of the runbooks; `<AlertName>.md` is appended. Defaults to the runbooks in this repository. */
   runbooks?: string;
-  /** Addresses of dashboards by group of alerts; an alert of such a group has it as `dashboard_url`. */
+  /** Dashboard URLs by alert group, used for the `dashboard_url` annotation. */
   dashboards?: Readonly<Partial<Record<string, string>>>;
 }
 
-/** What the config promises about backups, as durations. */
+/** Backup targets from the config, as durations. */
 export interface BackupPromises {
-  /** How far behind the backed-up changes may be: some intervals of them. Null where changes aren't backed up. */
+  /** Maximum lag of incremental backups: several of their intervals. Null if they are disabled. */
   changesAge: string | null;
-  /** How old the state may be that a drill gives back. */
+  /** Maximum age of the state that a drill restores. */
   recoveryPoint: string;
-  /** How long a restore may take in a drill: half of the time after which it would have failed. */
+  /** Maximum restore time in a drill: half of the drill's timeout. */
   recoveryTime: string;
 }
 
-/** What the config promises about fault tolerance. */
+/** Fault tolerance expectations from the config. */
 export interface FaultTolerancePromises {
-  /** Parts that are to be on, as label `feature` of `fault_tolerance_enabled` has them. */
+  /** Features that should be enabled, as values of the `feature` label of `fault_tolerance_enabled`. */
   features: readonly string[];
-  /** Confidence from which on a prediction counts, 0 to 1. */
+  /** Minimum confidence for a prediction to count, from 0 to 1. */
   confidence: number;
 }
 
-/** An input with its promises. */
 type CompleteInput = AlertInput & Required<Pick<AlertInput, "backups" | "faultTolerance">>;
 
-/** An input that promises nothing of its own gets what holds for every cluster. */
 function withPromises(input: AlertInput): CompleteInput {
   return {
     backups: { changesAge: null, recoveryPoint: input.thresholds.backupAge, recoveryTime: "15m" },
@@ -93,11 +91,11 @@ export type AlertSpec = Pick<
 > &
   Partial<Pick<ClusterSpec, "backup" | "faultTolerance" | "regions" | "target">>;
 
-/** What the rules of a cluster depend on, taken out of its spec. */
+/** Derives the input for a cluster's rules from its spec. */
 export function alertInputOf(spec: AlertSpec): AlertInput {
   const { consensus, loadBalancer, monitoring, observability, regions } = spec;
   const gateways = scalesGateways(spec) ? spec.autoscaling.minGateways : spec.gateways;
-  // The spec of a region has the members that stand there; a stretched cluster has one in each of three at least.
+  // A region's spec counts only local members. A stretched cluster has at least one in each of three regions.
   const members = regions?.mode === "stretched" ? Math.max(3, spec.members) : spec.members;
   return {
     system: spec.system,
@@ -120,7 +118,7 @@ export function alertInputOf(spec: AlertSpec): AlertInput {
   };
 }
 
-/** Intervals by which changes may be late, and the least time: a try that fails once is nothing to tell. */
+/** Allowed lag of incremental backups, in intervals and at least in ms. A single failed attempt should not alert. */
 const late = { intervals: 5, atLeast: 600_000 } as const;
 
 function backupPromises({ delta, drill }: ClusterSpec["backup"], { backupAge }: Alerts["thresholds"]): BackupPromises {
@@ -148,24 +146,22 @@ function faultTolerancePromises(faultTolerance: ClusterSpec["faultTolerance"]): 
   };
 }
 
-/** What rules are written with. */
 export interface RuleContext {
   input: CompleteInput;
   metrics: SystemMetrics;
   workload: WorkloadName;
-  /** Matchers that every selector has: those of the cluster. */
+  /** Matchers for the cluster, included in every selector. */
   cluster: Matchers;
-  /** A series that nodes give; with a window, its values within that. */
+  /** Selects a series exported by the nodes; with a window, a range vector. */
   node: (metric: string, matchers?: Matchers, window?: string) => string;
-  /** A series of what stands around the nodes. */
+  /** Selects a series exported by a supporting service. */
   around: (job: keyof typeof jobs, metric: string, matchers?: Matchers, window?: string) => string;
-  /** A series that a recording rule keeps. */
+  /** Selects a recorded series. */
   recorded: (name: string) => string;
-  /** A window for rates: as long as is asked for, and long enough for four values. */
+  /** Returns a rate window that is at least the given length and covers four samples. */
   window: (atLeast: string) => string;
 }
 
-/** Makes the context of a cluster's rules. */
 export function ruleContext(input: AlertInput): RuleContext {
   const cluster: Matchers = { cluster: input.cluster };
   const smallest = 4 * parseDuration(input.scrapeInterval);

@@ -17,7 +17,7 @@ describe("durations", () => {
     });
   }
 
-  test("mean the same when they are read again", () => {
+  test("survive a round trip", () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 10 ** 11 }), (milliseconds) => {
         const units: Record<string, number> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 };
@@ -38,12 +38,12 @@ test("selectors", () => {
   );
 });
 
-test("numbers leave out what binary fractions add", () => {
+test("formats numbers without floating-point noise", () => {
   assert.equal(decimal(1 - 0.999), "0.001");
   assert.equal(percent(0.8), "80%");
 });
 
-test("growth sees the first event of a counter too", () => {
+test("increaseFromZero counts the first event of a counter", () => {
   assert.equal(
     growth("a_total", { b: "c" }, "5m"),
     '(a_total{b="c"} unless a_total{b="c"} offset 5m or increase(a_total{b="c"}[5m]))',

@@ -1,15 +1,13 @@
-/** Writes parts of PromQL: selectors, durations, numbers. */
+/** Formats PromQL fragments: selectors, durations and numbers. */
 import { parseDuration } from "@quorumkit/schema";
 
-/** What a label has to be. */
+/** A condition on a label value. */
 export type Matcher = string | { not: string } | { matches: string } | { matchesNot: string };
 
-/** Labels and what they have to be; undefined leaves a label out. */
+/** Matchers by label name. Undefined omits the label. */
 export type Matchers = Readonly<Record<string, Matcher | undefined>>;
 
-/**
- * A selector: `select("up", { job: "coordinator" }, "5m")` is `up{job="coordinator"}[5m]`.
- */
+/** Formats a selector: `select("up", { job: "coordinator" }, "5m")` is `up{job="coordinator"}[5m]`. */
 export function select(metric: string, matchers: Matchers = {}, window?: string): string {
   const written = Object.entries(matchers).flatMap(([label, matcher]) =>
     matcher === undefined ? [] : [writeMatcher(label, matcher)],
@@ -34,8 +32,8 @@ const units = [
 ] as const;
 
 /**
- * A duration as Prometheus and Alertmanager write it: whole numbers, each unit once, largest first. Parts of a
- * millisecond are rounded up.
+ * Formats a duration for Prometheus and Alertmanager: integers, each unit once, largest first. Fractions of a millisecond
+ * are rounded up.
  */
 export function promDuration(milliseconds: number): string {
   let rest = Math.ceil(milliseconds);
@@ -48,30 +46,30 @@ export function promDuration(milliseconds: number): string {
   return text === "" ? "0s" : text;
 }
 
-/** A duration of a spec (`1.5h`) as Prometheus writes it (`1h30m`). */
+/** Converts a spec duration (`1.5h`) to Prometheus syntax (`1h30m`). */
 export function rewriteDuration(text: string): string {
   return promDuration(parseDuration(text));
 }
 
-/** Seconds of a duration of a spec, as a number in an expression. */
+/** Formats a spec duration as a number of seconds. */
 export function seconds(text: string): string {
   return decimal(parseDuration(text) / 1_000);
 }
 
-/** A number in an expression, without the digits that binary fractions leave behind. */
+/** Formats a number without floating-point noise. */
 export function decimal(value: number): string {
   return String(Number(value.toPrecision(12)));
 }
 
-/** A share as people write it: `0.8` is `80%`. */
+/** Formats `0.8` as `80%`. */
 export function percent(share: number): string {
   return `${decimal(share * 100)}%`;
 }
 
-/** How much counters have risen within a window, where a series that began within it counts from 0. */
+/** Like `increase()`, but a series that started within the window counts from 0. */
 export function growth(metric: string, matchers: Matchers, window: string): string {
   const now = select(metric, matchers);
-  // increase() can't see a series' first value, and a counter with labels often begins with its first event.
+  // increase() misses the first sample, and a labelled counter often only appears with its first event.
   return `(${now} unless ${now} offset ${window} or increase(${select(metric, matchers, window)}))`;
 }
 

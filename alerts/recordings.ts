@@ -1,4 +1,4 @@
-/** Series that recording rules keep: shared ratios and quantiles, by names that are the same on every system. */
+/** Recording rules for shared ratios and quantiles. Their names are the same on every system. */
 import { burnWindows, type BurnWindow } from "./blocks.ts";
 import type { RuleContext } from "./input.ts";
 import { type Matchers, quantile, rateOf } from "./promql.ts";
@@ -14,20 +14,20 @@ import {
 import type { RecordingRule, RuleGroup } from "./rule.ts";
 import { mergeWorkloads, workloadAlerts } from "./workloads/index.ts";
 
-/** Names of the recorded series. Their labels are `cluster`, and `instance` where the name begins with it. */
+/** Names of the recorded series. All have the `cluster` label, and `instance` if the name starts with it. */
 export const records = {
-  /** Requests of clients a second. */
+  /** Client requests per second. */
   requests: "cluster:quorumkit_requests:rate5m",
-  /** Share of requests that failed. */
+  /** Fraction of requests that failed. */
   requestErrors: (window: BurnWindow) => `cluster:quorumkit_request_errors:ratio_rate${window}`,
-  /** Share of requests that took longer than the objective. */
+  /** Fraction of requests slower than the latency SLO. */
   slowRequests: (window: BurnWindow) => `cluster:quorumkit_slow_requests:ratio_rate${window}`,
-  /** Seconds of a request. */
+  /** Request latency in seconds. */
   requestSeconds: (quantile: "p50" | "p95" | "p99") => `cluster:quorumkit_request_duration_seconds:${quantile}`,
   balancerRequests: "cluster:load_balancer_requests:rate5m",
   balancerErrors: (window: BurnWindow) => `cluster:load_balancer_request_errors:ratio_rate${window}`,
   balancerSlow: (window: BurnWindow) => `cluster:load_balancer_slow_requests:ratio_rate${window}`,
-  /** Further tries for each request. */
+  /** Retries per request. */
   balancerRetries: "cluster:load_balancer_retries:ratio_rate5m",
   /** 99th percentile, seconds. */
   fsyncSeconds: "instance:quorumkit_fsync_seconds:p99",
@@ -38,15 +38,14 @@ export const records = {
   memoryUsed: "instance:quorumkit_memory_used:ratio",
   machineCpuUsed: "instance:machine_cpu_used:ratio_rate5m",
   machineMemoryUsed: "instance:machine_memory_used:ratio",
-  /** Share of attempts of the last hour after which the part was well again. */
+  /** Fraction of self-healing attempts in the last hour that succeeded. */
   healingSuccess: "cluster:quorumkit_healing_success:ratio_increase1h",
   ...mergeWorkloads("records"),
 } as const;
 
-/** Longer windows change slowly and read much: they are evaluated once a minute. */
+/** Long windows change slowly and are expensive, so they are evaluated once a minute. */
 const longWindows: readonly BurnWindow[] = ["2h", "6h", "1d", "3d"];
 
-/** The groups of recording rules that a cluster needs. */
 export function recordingRules(context: RuleContext): RuleGroup[] {
   const { parts } = context.input;
   const short = burnWindows.filter((window) => !longWindows.includes(window));
@@ -73,7 +72,7 @@ export function recordingRules(context: RuleContext): RuleGroup[] {
 
 const rule = (record: string, expression: string): RecordingRule => ({ record, expression });
 
-/** A share of what happened. Where nothing happened there is none, and where no part of it did it is 0. */
+/** The ratio is absent if there were no events, and 0 if only the numerator is absent. */
 function shareOf(part: string, all: string): string {
   return `(${part} or 0 * ${all}) / (${all} > 0)`;
 }

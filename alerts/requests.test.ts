@@ -8,10 +8,10 @@ import type { Matcher } from "./promql.ts";
 const openapi = JSON.parse(readFileSync(join(import.meta.dirname, "..", "docs", "openapi.json"), "utf8")) as {
   paths: Record<string, unknown>;
 };
-/** Patterns of the node's routes, as its metrics have them. */
+/** The node's route patterns, as they appear in its metrics. */
 const routes = Object.keys(openapi.paths).map((path) => path.replaceAll(/\{(\w+)\}/g, ":$1"));
 
-/** Whether a matcher takes a value; Prometheus compares from end to end. */
+/** Prometheus anchors regular expressions at both ends. */
 function takes(matcher: Matcher | undefined, value: string): boolean {
   assert.ok(typeof matcher === "object");
   if ("matches" in matcher) return new RegExp(`^(?:${matcher.matches})$`).test(value);
@@ -19,7 +19,7 @@ function takes(matcher: Matcher | undefined, value: string): boolean {
   return !new RegExp(`^(?:${matcher.matchesNot})$`).test(value);
 }
 
-test("every request counts but probes, and what is asked of regions", () => {
+test("counts all requests except probes and region requests", () => {
   const left = routes.filter((route) => !takes(clientRequests.route, route));
   assert.deepEqual(left.sort(), [
     "/api/health",
@@ -39,7 +39,7 @@ test("every request counts but probes, and what is asked of regions", () => {
   ]);
 });
 
-test("the time of a claim is not the node's own", () => {
+test("excludes task claims from latency", () => {
   const timed = routes.filter(
     (route) => takes(clientRequests.route, route) && !takes(timedRequests("coordinator").route, route),
   );
@@ -47,7 +47,7 @@ test("the time of a claim is not the node's own", () => {
   assert.deepEqual(timedRequests("grape"), clientRequests);
 });
 
-test("the time of an answer of a model, and what nodes pass on, are not the node's own", () => {
+test("excludes model responses and forwarded requests from latency", () => {
   const models = ["/api/generate", "/api/v1/chat", "/api/embed", "/api/pull", "/api/blobs/:digest"];
   const openAi = ["/v1/chat/completions", "/v1/completions", "/v1/embeddings"];
   const passedOn = "/api/v1/inference/backends/:name/forward/*";
@@ -61,7 +61,7 @@ test("the time of an answer of a model, and what nodes pass on, are not the node
   assert.ok(!takes(clientRequests.route, passedOn));
 });
 
-test("what is a failure", () => {
+test("status codes that count as failures", () => {
   const statuses = Array.from({ length: 500 }, (_, index) => 100 + index);
   const failures = statuses.filter((status) => takes(failed, String(status)));
   assert.deepEqual(
@@ -70,7 +70,7 @@ test("what is a failure", () => {
   );
 });
 
-describe("an objective means the bound above it", () => {
+describe("a latency SLO maps to the next bucket bound", () => {
   for (const [latency, bound] of [
     ["1ms", 0.001],
     ["250ms", 0.25],
@@ -82,7 +82,7 @@ describe("an objective means the bound above it", () => {
     });
   }
 
-  test("as every Prometheus writes it", () => {
+  test("matches the bound format of every Prometheus version", () => {
     assert.equal(boundMatcher(0.25), "0.25");
     assert.ok(takes(boundMatcher(1), "1") && takes(boundMatcher(1), "1.0") && !takes(boundMatcher(1), "10"));
   });

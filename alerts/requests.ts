@@ -1,32 +1,32 @@
-/** Which requests count for objectives and latencies, and which bound of a histogram an objective means. */
+/** Selects the requests that count for SLOs and latency, and maps a latency SLO to a histogram bucket. */
 import { parseDuration, requestSeconds, type SystemName } from "@quorumkit/schema";
 import { getUntimedRoutes, uncountedRoutes } from "@quorumkit/schema/internal/workloads.ts";
 import type { Matcher, Matchers } from "./promql.ts";
 
-/** Requests of clients to a node. */
+/** Client requests to a node. */
 export const clientRequests: Matchers = { route: { matchesNot: uncountedRoutes } };
 
-/** Those whose time is the node's own. */
+/** Matches the requests whose latency depends only on the node. */
 export function timedRequests(system: SystemName): Matchers {
   return { route: { matchesNot: getUntimedRoutes(system) } };
 }
 
-/** Answers that are the cluster's fault. 501 is not: it is asked for what this system has not got. */
+/** Status codes that count as server errors. 501 does not: the client requested a feature that the system lacks. */
 export const failed: Matcher = { matches: "50[02-9]|5[1-9]." };
 
-/** Requests of clients to the load balancer. */
+/** Client requests to the load balancer. */
 export const balancedRequests: Matchers = { kind: { not: "health" } };
 
-/** Those that count for latency. Writes do not, because a write may be a long poll. */
+/** Requests that count for latency. Writes do not, because a write may be a long poll. */
 export const timedBalancedRequests: Matchers = { kind: { matches: "read|search" } };
 
-/** The smallest bound of the request histograms within which an objective lies, in seconds. */
+/** Returns the smallest request histogram bound that covers the latency, in seconds. */
 export function boundOf(latency: string): number {
   const wanted = parseDuration(latency) / 1_000;
   return requestSeconds.find((bound) => bound >= wanted) ?? Math.max(...requestSeconds);
 }
 
-/** A bound as label `le`: Prometheus 2 keeps it as the node writes it (`1`), Prometheus 3 writes `1.0`. */
+/** Matches a bound in the `le` label. Prometheus 2 keeps the node's format (`1`); Prometheus 3 writes `1.0`. */
 export function boundMatcher(bound: number): Matcher {
   return Number.isInteger(bound) ? { matches: `${bound}(\\.0)?` } : String(bound);
 }

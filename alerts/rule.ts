@@ -1,66 +1,66 @@
-/** Rules: as this package writes them, as code has them, and as Prometheus reads them. */
+/** Types for alert definitions and rules, and their conversion to the Prometheus format. */
 import { writeYaml } from "@quorumkit/schema";
 import type { AlertName } from "./alert-rules.ts";
 
 /**
- * How urgent an alert is: `critical` wakes somebody, `warning` waits for the day, `info` is for the record, `none` for
- * machines.
+ * `critical` pages the on-call engineer, `warning` can wait for working hours, `info` is for the record, and `none` is for
+ * automation.
  */
 export const severities = ["critical", "warning", "info", "none"] as const;
 export type Severity = (typeof severities)[number];
 
-/** A rule that keeps the result of an expression as a series. */
+/** A rule that stores the result of an expression as a series. */
 export interface RecordingRule {
   record: string;
   expression: string;
 }
 
-/** A rule that raises an alert. Durations are Prometheus's: `5m`, `1h30m`. */
+/** An alerting rule. Durations use Prometheus syntax: `5m`, `1h30m`. */
 export interface AlertRule {
   alert: string;
   expression: string;
-  /** How long the expression has to hold before the alert fires. */
+  /** How long the expression must be true before the alert fires. */
   for?: string;
-  /** How long the alert goes on when the expression no longer holds, for what comes and goes. */
+  /** How long the alert keeps firing after the expression becomes false. Prevents flapping. */
   keepFiringFor?: string;
   labels: Readonly<Record<string, string>>;
-  /** Texts; they may hold templates, for example `{{ $value | humanizePercentage }}`. */
+  /** May contain templates, for example `{{ $value | humanizePercentage }}`. */
   annotations: Readonly<Record<string, string>>;
 }
 
-/** Rules that are evaluated one after another. */
+/** Rules that are evaluated sequentially. */
 export interface RuleGroup {
   name: string;
-  /** How often; that of the Prometheus where none is given. */
+  /** Evaluation interval. Defaults to the global interval of Prometheus. */
   interval?: string;
   rules: readonly (RecordingRule | AlertRule)[];
 }
 
 /**
- * The key of an alert in this package: its name, its severity and, where several rules share both, what tells them
- * apart: `QuorumLost/critical`, `DiskSpace/warning`, `AvailabilityBudgetBurn/critical/1h`.
+ * Identifies an alert by name, severity and, if several rules share both, a suffix: `QuorumLost/critical`,
+ * `DiskSpace/warning`, `AvailabilityBudgetBurn/critical/1h`.
  */
 export type AlertKey = `${string}/${Severity}` | `${string}/${Severity}/${string}`;
 
-/** An alert as this package writes it; name and severity are in its key. */
+/** The definition of an alert. Its name and severity are in its key. */
 export interface AlertDefinition {
   expression: string;
   for?: string;
   keepFiringFor?: string;
-  /** Beside `severity`, `system`, `cluster` and those of the expression. */
+  /** In addition to `severity`, `system`, `cluster` and the labels of the expression. */
   labels?: Readonly<Record<string, string>>;
-  /** One line for a list. */
+  /** A one-line summary. */
   summary: string;
-  /** What is the matter, with the value in its unit. */
+  /** Describes the problem, including the value and its unit. */
   description: string;
-  /** False where the cluster has not got what the alert watches. Default: it has. */
+  /** False if the cluster lacks the monitored component. Defaults to true. */
   when?: boolean;
 }
 
-/** Alerts by their keys. */
+/** Alert definitions by key. */
 export type AlertDefinitions = Readonly<Record<AlertKey, AlertDefinition>>;
 
-/** Name and severity in a key. Throws a RangeError on a text that is no key. */
+/** Returns the name and severity in a key. Throws a RangeError if the key is invalid. */
 export function readAlertKey(key: string): { name: string; severity: Severity } {
   const [name = "", second] = key.split("/");
   const severity = severities.find((known) => known === second);
@@ -75,27 +75,22 @@ export function oneOf(...names: readonly AlertName[]): string {
   return `alertname=~"${names.join("|")}"`;
 }
 
-/** What every alert gets beside what it says itself. */
+/** Labels and links that are added to every alert. */
 export interface Surroundings {
   labels?: Readonly<Record<string, string>>;
-  /** Start of the addresses of runbooks, to which `<AlertName>.md` is added. */
+  /** Base URL of the runbooks; `<AlertName>.md` is appended. */
   runbooks?: string | undefined;
-  /** Address of the dashboard that shows what the alerts are about. */
+  /** URL of the related dashboard. */
   dashboard?: string | undefined;
 }
 
 /**
- * Makes rules of alerts; those whose `when` is false are left out.
+ * Converts alert definitions to rules, omitting those whose `when` is false.
  *
  * @example
- * const rules = writeAlerts(
- *   {
- *     ...burnRateAlerts({ name: "CheckoutBudgetBurn", objective: 0.999, errorRatio, summary, bad }),
- *     "CheckoutAbsent/critical": absentTarget("checkout"),
- *     "Watchdog/none": watchdog(),
- *   },
- *   { labels: { team: "shop" }, runbooks: "https://wiki.example.com/runbooks/" },
- * );
+ * const burn = burnRateAlerts({ name: "CheckoutBudgetBurn", objective: 0.999, errorRatio, summary, bad });
+ * const alerts = { ...burn, "CheckoutAbsent/critical": absentTarget("checkout"), "Watchdog/none": watchdog() };
+ * const rules = writeAlerts(alerts, { labels: { team: "shop" }, runbooks: "https://wiki.example.com/runbooks/" });
  * writeFileSync("checkout.rules.yaml", rulesYaml([{ name: "checkout", rules }]));
  */
 export function writeAlerts(definitions: AlertDefinitions, surroundings: Surroundings = {}): AlertRule[] {
@@ -123,7 +118,7 @@ function writeAlert(key: AlertKey, definition: AlertDefinition, surroundings: Su
   };
 }
 
-/** Rule groups in the names of files: the `groups` of a rule file, and of a PrometheusRule of Kubernetes. */
+/** Converts rule groups to the `groups` of a rule file or of a Kubernetes PrometheusRule. */
 export function wireGroups(groups: readonly RuleGroup[]): Record<string, unknown>[] {
   return groups.map(({ name, interval, rules }) => ({
     name,
@@ -132,7 +127,7 @@ export function wireGroups(groups: readonly RuleGroup[]): Record<string, unknown
   }));
 }
 
-/** A rule file. */
+/** Serializes rule groups as a Prometheus rule file. */
 export function rulesYaml(groups: readonly RuleGroup[]): string {
   // Anchors would be valid YAML, but people and other tools read these files too.
   return writeYaml({ groups: wireGroups(groups) }, { lineWidth: 0 });

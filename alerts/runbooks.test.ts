@@ -14,7 +14,7 @@ const folder = join(docs, "runbooks");
 const pages = readdirSync(folder)
   .filter((file) => file.endsWith(".md") && file !== "README.md")
   .map((file) => ({ name: file.replace(/\.md$/, ""), text: readFileSync(join(folder, file), "utf8") }));
-/** What the nodes of any system serve, by path and method. */
+/** The API operations of all systems, by path and method. */
 const api: Record<string, Record<string, unknown>> = Object.assign(
   {},
   ...["openapi.json", "openapi-ollamamax.json"].map(
@@ -22,12 +22,12 @@ const api: Record<string, Record<string, unknown>> = Object.assign(
   ),
 ) as Record<string, Record<string, unknown>>;
 
-/** Severities of each alert, as its page has to name them. */
+/** The severities that each alert's runbook must list. */
 const severities = Map.groupBy(everyKey(sampleOf(sampleInput("coordinator"))).map(readAlertKey), ({ name }) => name);
 
 const sections = ["Meaning", "Impact", "Diagnosis", "Mitigation", "What not to do"];
 
-/** The text of each section, by its title. */
+/** Returns the text of each section by title. */
 function sectionsOf(text: string): Map<string, string> {
   const parts = text.split(/^## /m).slice(1);
   return new Map(
@@ -41,14 +41,13 @@ function sectionsOf(text: string): Map<string, string> {
 const blocks = (text: string, language: string) =>
   [...text.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, "gm"))].map(([, block = ""]) => block);
 
-/** A path of the API as the OpenAPI document writes it. */
 const pathOf = (path: string) => path.replace(/\/ID(?=\/|$)/, "/{id}");
 
-test("every alert has a page, and every page an alert", () => {
+test("every alert has a runbook, and every runbook has an alert", () => {
   assert.deepEqual(pages.map(({ name }) => name).sort(), [...severities.keys()].sort());
 });
 
-test("rules lead to the pages", () => {
+test("rules link to their runbooks", () => {
   for (const rule of alertRules(sampleInput("coordinator")).flatMap(({ rules }) => rules)) {
     if ("alert" in rule) assert.equal(rule.annotations.runbook_url, `${runbookBase}${rule.alert}.md`);
   }
@@ -71,7 +70,7 @@ for (const { name, text } of pages) {
       }
     });
 
-    test("names paths and methods of the API that exist", () => {
+    test("uses only existing API paths and methods", () => {
       for (const [path] of text.matchAll(/(?<![\w.*])\/(?:api|admin)\/[\w/-]+/g)) {
         assert.ok(api[pathOf(path)] !== undefined, `${path} is no path of the API`);
       }
@@ -80,7 +79,7 @@ for (const { name, text } of pages) {
       }
     });
 
-    test("asks Prometheus what it can answer", () => {
+    test("has only valid Prometheus queries", () => {
       for (const query of blocks(text, "promql").flatMap((block) => block.trim().split("\n"))) {
         const errors = systemNames.map((system) => {
           const input = sampleInput(system);
@@ -101,7 +100,7 @@ for (const { name, text } of pages) {
   });
 }
 
-test("pages don't repeat one another", () => {
+test("runbooks do not duplicate each other", () => {
   const seen = new Map<string, string>();
   for (const { name, text } of pages) {
     for (const paragraph of text.split("\n\n").slice(2)) {

@@ -1,26 +1,24 @@
-/** Backups that are missing, old, or never tried; only where the cluster is to make any. */
+/** Alerts for missing, old or unverified backups. They fire only if backups are enabled. */
 import { nodeJobs, parseDuration } from "@quorumkit/schema";
 import type { RuleContext } from "../input.ts";
 import { decimal, growth, rewriteDuration, seconds } from "../promql.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
-/** Share of the size of two days ago below which a backup has shrunk. */
+/** A backup has shrunk if it is below this fraction of the largest size in the last two days. */
 const shrunk = 0.5;
-/** Bytes below which sizes of backups say nothing. */
 const worthComparing = 1_048_576;
-/** Failures within an hour of what is tried often. */
+/** Failures per hour at which a frequent operation alerts. */
 const repeated = 3;
-/** Seconds by which a backup may be dated ahead of Prometheus' clock. */
+/** Seconds by which a backup may be dated ahead of the Prometheus clock. */
 const clockTolerance = 300;
 
-/** The alerts. */
 export function backupAlerts({ node, metrics, input, cluster, window }: RuleContext) {
   const { backupAge, verificationAge } = input.thresholds;
   const { changesAge } = input.backups;
   const { backupEnabled, backupLastSuccess, backupLastVerified, backupCoveredUntil, backupFailures, backupSize } =
     metrics.node;
   const { backupTimelineConflict } = metrics.node;
-  // One node makes a backup for all.
+  // One node takes the backup for the whole cluster.
   const latest = (metric: string, condition: string) => `max by (cluster) (${node(metric)}) ${condition}`;
   const wanted = `and on (cluster) ${latest(backupEnabled, "== 1")}`;
   const older = (metric: string, age: string, times: number) =>
@@ -67,7 +65,7 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
       summary: "Cluster {{ $labels.cluster }} has no backup",
       description: `Cluster {{ $labels.cluster }} is to be backed up, and has had no backup for ${rewriteDuration(backupAge)}.`,
     },
-    // A missing series is no sign of health (cloudnative-pg/charts#331).
+    // A missing series does not mean healthy (cloudnative-pg/charts#331).
     "BackupMissing/warning": {
       expression: `${latest(backupEnabled, "== 1")} unless on (cluster) ${latest(backupLastSuccess, ">= 0")}`,
       for: "1h",
@@ -98,7 +96,7 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
       description: `The latest changes of {{ $labels.cluster }} that are backed up were made {{ $value | humanizeDuration }} ago (limit ${changesAge ?? rewriteDuration(backupAge)}).`,
       when: changesAge !== null,
     },
-    // A full backup is tried seldom, so that one failure counts.
+    // Full backups are infrequent, so a single failure counts.
     "BackupFailing/warning/full": {
       ...failing("full", 1, "failed"),
       summary: "A backup of {{ $labels.cluster }} failed",
@@ -120,13 +118,13 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
   } satisfies AlertDefinitions;
 }
 
-// Restore drills: whether what was backed up can be given back, and how fast.
+// Restore drills: whether backups can be restored, and how fast.
 
-/** The alerts. A drill that is overdue is a backup that nobody has tried: BackupUnverified tells of it. */
+/** An overdue drill is reported by BackupUnverified. */
 export function drillAlerts({ node, metrics, input }: RuleContext) {
   const { backupEnabled, drillSucceeded, drillRecoveryPoint, drillRecoveryTime } = metrics.node;
   const { recoveryPoint, recoveryTime } = input.backups;
-  // Every node shows the result that the cluster has written down; one may be a moment behind.
+  // Every node exports the result stored in the cluster, but a node may lag briefly.
   const result = (metric: string) => `max by (cluster) (${node(metric)})`;
   const wanted = `and on (cluster) ${result(backupEnabled)} == 1`;
   const over = (metric: string, limit: string, reason: string) => ({

@@ -1,18 +1,17 @@
-/** What fault tolerance foresees, and where its limits keep it from acting. */
+/** Alerts for fault predictions, and for self-healing that is blocked by its limits. */
 import { nodeJobs } from "@quorumkit/schema";
 import type { RuleContext } from "../input.ts";
 import { decimal, growth, percent } from "../promql.ts";
 import { records } from "../recordings.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
-/** Share of the predictions of a day that should come true, and how many of them say something about it. */
+/** Minimum fraction of a day's predictions that must come true, and the minimum sample size. */
 const accuracy = { atLeast: 0.5, judged: 10 } as const;
-/** Attempts within an hour to heal one part, from which on healing doesn't reach the cause. */
+/** This many attempts per hour on one component indicate that self-healing does not fix the cause. */
 const again = 6;
-/** Suspicion (phi) of 8 is wrong once in a hundred million times. */
+/** A suspicion level (phi) of 8 is wrong once in a hundred million times. */
 const suspicious = 8;
 
-/** The alerts. */
 export function faultToleranceAlerts({ node, metrics, input, cluster, window }: RuleContext) {
   const own = metrics.node;
   const { features, confidence } = input.faultTolerance;
@@ -20,7 +19,7 @@ export function faultToleranceAlerts({ node, metrics, input, cluster, window }: 
   const outcomes = (outcome: string) =>
     `sum by (cluster) (${growth(own.predictionOutcomes, { ...mine, outcome: { matches: outcome } }, "1d")})`;
   const copies = (metric: string) => `max by (cluster, component) (${node(metric)})`;
-  // That nobody hears of a node which is down is no news.
+  // Excludes nodes that are down, which are expected to be suspected.
   const down = `label_replace(${node(metrics.exporter.up)} == 0, "peer", "$1", "instance", "(.+)")`;
   return {
     "TroublePredicted/warning": {
@@ -68,7 +67,7 @@ export function faultToleranceAlerts({ node, metrics, input, cluster, window }: 
       summary: "Cluster {{ $labels.cluster }} has too few copies of its {{ $labels.component }}",
       description:
         "There are {{ $value }} copies of the {{ $labels.component }} of {{ $labels.cluster }}, fewer than are wanted.",
-      // Whoever runs a lone node wants the one copy.
+      // A single node has one copy by design.
       when: features.includes("redundancy") && input.members > 1,
     },
     "FaultToleranceOff/info": {
@@ -82,12 +81,11 @@ export function faultToleranceAlerts({ node, metrics, input, cluster, window }: 
   } satisfies AlertDefinitions;
 }
 
-// What a node does about faults by itself, and where that does not help.
+// Alerts for circuit breakers and failed self-healing.
 
-/** The alerts. */
 export function faultAlerts({ node, recorded, metrics, input }: RuleContext) {
   const { healingSuccess } = input.thresholds;
-  // Targets are a way and a node: `api/orders-2`. That nobody calls a node which is down is no news.
+  // A target is a transport and a node: `api/orders-2`. An open breaker is expected if that node is down.
   const open = `max by (cluster, instance, target) (${node(metrics.node.breakerOpen)}) == 1`;
   const down = `${node(metrics.exporter.up)} == 0`;
   return {

@@ -1,4 +1,4 @@
-/** The load balancer in front of the nodes. */
+/** Alerts for the load balancer. */
 import { growth, percent } from "../promql.ts";
 import { records } from "../recordings.ts";
 import { jobs } from "@quorumkit/schema";
@@ -6,10 +6,8 @@ import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 import { expiryAlerts } from "./settings.ts";
 
-/** Further tries for each request that are a sign of trouble. */
 const manyRetries = 0.05;
 
-/** The alerts. */
 export function loadBalancerAlerts(context: RuleContext) {
   const { node, around, recorded, metrics, input, window, cluster } = context;
   const { backendReady, backendLeads, reloads, certificateExpiry } = metrics.loadBalancer;
@@ -54,7 +52,7 @@ export function loadBalancerAlerts(context: RuleContext) {
       summary: "The load balancer of {{ $labels.cluster }} knows no leader",
       description:
         "The load balancer has found no ready node of {{ $labels.cluster }} that leads for more than two minutes: writes take a detour.",
-      // There the leader may be in another region.
+      // In a stretched cluster the leader may be in another region.
       when: when && input.regions?.mode !== "stretched",
     },
     "LoadBalancerBackendOut/warning": {

@@ -1,11 +1,10 @@
-/** Nodes that are gone, not ready, or not what they should be. */
+/** Alerts for nodes that are down, not ready, restarting or on different versions. */
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
-/** The alerts. */
 export function nodeAlerts({ node, metrics, input, window }: RuleContext) {
   const expected = input.members + input.gateways;
-  // How many stand in other regions, only the nodes know.
+  // Only the nodes report how many members other regions have.
   const stretched = input.regions?.mode === "stretched";
   const voters = `max by (cluster) (${node(metrics.node.clusterMembers, { role: "voter" })})`;
   return {

@@ -1,16 +1,15 @@
-/** Whether the cluster can decide: its quorum, its leader, its members. */
+/** Alerts for the quorum, the leader and the members. */
 import { rewriteDuration, seconds } from "../promql.ts";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
-/** The alerts. */
 export function quorumAlerts(context: RuleContext) {
   const { node, metrics, input, window } = context;
   const { thresholds } = input;
   const leaders = node(metrics.node.leaderStatus);
   return {
     "QuorumLost/critical": {
-      // Where no node gives any metric, none is up.
+      // If no node exports the metric, falls back to the number of nodes that are up.
       expression: `(max by (cluster) (${node(metrics.node.quorumOk)}) or sum by (cluster) (${node(metrics.exporter.up)})) == 0`,
       for: "30s",
       summary: "Cluster {{ $labels.cluster }} has lost its quorum",
@@ -28,7 +27,7 @@ export function quorumAlerts(context: RuleContext) {
       for: "30s",
       summary: "Cluster {{ $labels.cluster }} has no leader",
       description: "No node of {{ $labels.cluster }} has led for more than 30 seconds: writes are refused.",
-      // There the leader may be in another region. QuorumLost tells where no node knows of one.
+      // In a stretched cluster the leader may be in another region. QuorumLost fires if no node sees a leader.
       when: input.regions?.mode !== "stretched",
     },
     "MultipleLeaders/critical": {
@@ -38,7 +37,7 @@ export function quorumAlerts(context: RuleContext) {
       description:
         "{{ $value }} nodes say that they lead {{ $labels.cluster }}: there may be two clusters of one name.",
     },
-    // An election now and then is nothing to act on.
+    // An occasional election needs no action.
     "LeaderFlapping/warning": {
       expression: `max by (cluster) (increase(${node(metrics.node.leadershipChanges, {}, window("1h"))})) >= ${thresholds.leaderChanges}`,
       summary: "The leader of {{ $labels.cluster }} keeps changing",
@@ -66,11 +65,11 @@ export function quorumAlerts(context: RuleContext) {
   } satisfies AlertDefinitions;
 }
 
-/** How many more voters may fail. Members alone have an etcd; gateways don't count. */
+/** Returns how many more voters may fail. Only members run etcd, so gateways do not count. */
 function spareVoters({ node, metrics, input }: RuleContext): string {
   const { hasLeader, isLearner } = metrics.engine;
   const others = node(metrics.node.clusterMembers, { role: { matches: "gateway|learner" } });
-  // Of the members in other regions there is only what the nodes here say.
+  // Members in other regions are visible only through the metrics of local nodes.
   const healthy =
     input.regions?.mode === "stretched"
       ? `max by (cluster) (${node(metrics.node.clusterSize)} - on (cluster, instance) sum by (cluster, instance) (${others}))`

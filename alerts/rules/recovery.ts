@@ -1,8 +1,8 @@
-/** Conditions to recover from, which the nodes find on their cluster. */
+/** Alerts for recovery conditions that the nodes detect. */
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
-/** What endangers data, or stops the cluster for good. */
+/** Conditions that endanger data or stop the cluster permanently. */
 const severe = [
   "quorum-lost",
   "split-brain",
@@ -13,10 +13,10 @@ const severe = [
   "deadlock",
 ] as const;
 
-/** What the cluster bears for a while. */
+/** Conditions that the cluster tolerates for a while. */
 const bearable = ["process-crash", "network-partition", "resource-exhaustion", "slow-follower"] as const;
 
-/** The alerts. Where another one says the same more exactly, an inhibition keeps these back. */
+/** These alerts are inhibited while a more specific alert is firing. */
 export function recoveryAlerts({ node, metrics }: RuleContext) {
   const found = (conditions: readonly string[]) => ({
     expression: `max by (cluster, condition) (${node(metrics.node.recoveryConditions, { condition: { matches: conditions.join("|") } })}) == 1`,

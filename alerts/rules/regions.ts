@@ -1,11 +1,13 @@
-/** A cluster with standbys in other regions, as one region sees it. The limits are metrics, since they change while nodes run. */
+/**
+ * Alerts for a cluster with standby regions, as seen from one region. Thresholds are metrics because they can change at
+ * runtime.
+ */
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
-/** The alerts. */
 export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleContext) {
   const when = input.regions?.mode === "standby";
-  // One node may be cut off or behind: the region is as well as the best of them.
+  // A single node may be partitioned or lagging, so the healthiest node represents the region.
   const most = (metric: string) => `max by (cluster) (${node(metric)})`;
   const lag = `(min by (cluster) (${node(metrics.regionLag)}) < +Inf)`;
   const late = `${lag} > ${most(metrics.regionLagThreshold)}`;
@@ -17,7 +19,7 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
     when,
   });
   return {
-    // Without the witnesses nobody sees a lease: the next alert tells of that.
+    // The lease cannot be read without the witnesses. The next alert covers that case.
     "RegionNoPrimary/critical": {
       expression: `${most(metrics.regionPrimaryAlive)} == 0 and ${most(metrics.regionWitnessed)} == 1`,
       for: "1m",
@@ -63,7 +65,7 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
       description:
         "This region's copy of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old, more than rpo_target: it won't take over by itself.",
     },
-    // A missing series is no sign of health.
+    // A missing series does not mean healthy.
     "RegionLagUnknown/critical": {
       expression: `${most(metrics.nodeStatus)} == 1 unless ${lag}`,
       for: "5m",

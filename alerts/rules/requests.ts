@@ -1,4 +1,4 @@
-/** What clients see: latency, and the error budgets of the objectives. */
+/** Client-facing alerts: latency and SLO error budgets. */
 import { burnRateAlerts } from "../blocks.ts";
 import { rewriteDuration, seconds } from "../promql.ts";
 import { records } from "../recordings.ts";
@@ -6,7 +6,6 @@ import { boundOf } from "../requests.ts";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
-/** The alerts. */
 export function requestAlerts({ recorded, input }: RuleContext) {
   const { thresholds, objectives, parts } = input;
   const slow = `took longer than ${boundOf(objectives.latency)}s`;

@@ -1,27 +1,24 @@
-/** Disk, memory, processor, files and watches: used up, or about to be. */
+/** Alerts for exhaustion of disk, memory, CPU, file descriptors and watches. */
 import { decimal, percent } from "../promql.ts";
 import { records } from "../recordings.ts";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
-/** A share that is critical where `warning` is the one to be warned of: three quarters of the way to full. */
+/** Returns the critical threshold: three quarters of the way from `warning` to full. */
 export function nearlyFull(warning: number): number {
   return warning + (1 - warning) * 0.75;
 }
 
-/** A share from which on a prediction counts: a disk that is nearly empty fills up fast, and by far not to the end. */
+/** Fraction of the threshold above which predictions count. A nearly empty disk grows fast at first but does not fill up. */
 const worthPredicting = 0.75;
 
-/** Open files from which on a process may soon get no more. */
 const manyFiles = 0.8;
 
-/** Share of the watches that a node allows from which on it may soon refuse new ones. */
 const manyWatches = 0.8;
 
-/** File systems that live in memory or are layers of others. */
+/** Excludes in-memory and overlay file systems. */
 const notDisks = { fstype: { matchesNot: "tmpfs|ramfs|overlay|squashfs|nsfs|iso9660" } };
 
-/** The alerts. */
 export function resourceAlerts({ node, around, recorded, metrics, input, window }: RuleContext) {
   const { diskUsage, memoryUsage, cpuUsage } = input.thresholds;
   const { diskFree, memoryUsage: memory, memoryLimit, watches, watchLimit } = metrics.node;

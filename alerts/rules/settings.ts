@@ -1,10 +1,9 @@
-/** Configs that nodes refuse, and certificates that end. */
+/** Alerts for rejected config reloads and expiring certificates. */
 import { parseDuration } from "@quorumkit/schema";
 import { decimal } from "../promql.ts";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinition, AlertDefinitions } from "../rule.ts";
 
-/** The alerts. */
 export function settingAlerts({ node, metrics, input }: RuleContext) {
   const certificate = expiryAlerts({
     ends: `min by (cluster, instance, use) (${node(metrics.node.certificateExpiry)})`,
@@ -25,18 +24,17 @@ export function settingAlerts({ node, metrics, input }: RuleContext) {
   } satisfies AlertDefinitions;
 }
 
-/** A certificate, and when to tell of its end. */
 interface Expiry {
-  /** Expression of when it ends, in seconds since the epoch. */
+  /** Expression for the expiry time, in seconds since the epoch. */
   ends: string;
-  /** Time before the end; at a third of it the alert is critical. */
+  /** Time before expiry at which to warn. The alert becomes critical at a third of it. */
   warning: string;
   summary: string;
   description: string;
   when?: boolean;
 }
 
-/** Two alerts about the end of a certificate. */
+/** Returns a warning and a critical alert for a certificate's expiry. */
 export function expiryAlerts(expiry: Expiry): Record<"warning" | "critical", AlertDefinition> {
   const { ends, warning, summary, description, when = true } = expiry;
   const left = (share: number) => decimal((parseDuration(warning) * share) / 1_000);

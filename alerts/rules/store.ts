@@ -1,11 +1,10 @@
-/** The store and the etcd beneath it. */
+/** Alerts for the store and etcd. */
 import { decimal, rewriteDuration, seconds } from "../promql.ts";
 import { records } from "../recordings.ts";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 import { nearlyFull } from "./resources.ts";
 
-/** The alerts. */
 export function storeAlerts({ node, recorded, metrics, input, window }: RuleContext) {
   const { thresholds, engine } = input;
   const when = engine === "managed";

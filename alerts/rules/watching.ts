@@ -1,11 +1,10 @@
-/** What watches: Prometheus, Alertmanager, the exporters. */
+/** Alerts for the monitoring stack: Prometheus, Alertmanager and the exporters. */
 import { jobs, nodeJobs } from "@quorumkit/schema";
 import { absentTarget, watchdog } from "../blocks.ts";
 import { select } from "../promql.ts";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
-/** The alerts. */
 export function watchingAlerts({ around, metrics, input, window, cluster }: RuleContext) {
   const { parts } = input;
   const { exporter } = metrics;

@@ -1,4 +1,4 @@
-/** The cases of all alerts. */
+/** The test cases of all alerts. */
 import type { AlertGroup, KnownAlertKey } from "../alert-rules.ts";
 import type { CasesOf, RuleCases, WatchdogCases } from "./case.ts";
 import { backupCases, drillCases } from "./cases/backups.ts";
@@ -40,7 +40,7 @@ const groups: { readonly [Group in AlertGroup]: CasesOf<Group> } = {
   watching: watchingCases,
 };
 
-/** The cases of every alert in a sample, by keys; also of those that the sample has not got. */
+/** Returns the test cases of every alert by key, including alerts that do not apply to the sample. */
 export function allCases(sample: Sample): Readonly<Record<KnownAlertKey, RuleCases | WatchdogCases>> {
   return Object.assign({}, ...Object.values(groups).map((cases) => cases(sample))) as Record<
     KnownAlertKey,

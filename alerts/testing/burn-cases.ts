@@ -1,16 +1,16 @@
-/** Cases for the alerts of an objective: each pair of windows just above its limit, just below it, and when it is over. */
+/** Test cases for burn-rate alerts: each window pair just above its threshold, just below it, and after recovery. */
 import { burns, burnThreshold, type BurnKey } from "../blocks.ts";
 import type { AlertCase, FiringCase, RuleCases } from "./case.ts";
 import type { SeriesValues } from "./sample.ts";
 import { parseDuration } from "@quorumkit/schema";
 
-/** Events between two values of a series. */
+/** Events between two samples. */
 const events = 1_000_000;
 
-/** How far values are apart: the short window of each pair holds several. */
+/** Sample intervals, chosen so that the short window of each pair contains several samples. */
 const intervals = { "1h": "1m", "6h": "5m", "1d": "10m", "3d": "30m" } as const;
 
-/** Events that are bad, and all of them, as values of series. */
+/** Event counters in promtool's series notation. */
 export interface Events {
   good: string;
   bad: string;
@@ -58,14 +58,14 @@ export function burnCases<const Name extends string>(
   return Object.fromEntries(cases) as Record<BurnKey<Name>, RuleCases>;
 }
 
-/** Counters that rise by the same in each stretch. */
+/** Returns counters that increase at a constant rate within each phase. */
 function eventsOf(stretches: readonly { bad: number; times: number }[]): Events {
   const write = (share: (bad: number) => number): string => {
     let from = 0;
     const parts = stretches.map(({ bad, times }) => {
       const step = Math.round(share(bad) * events);
       const text = `${from}+${step}x${times}`;
-      // The next stretch begins one step on.
+      // The next phase starts one step later.
       from += step * (times + 1);
       return text;
     });

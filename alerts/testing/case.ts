@@ -1,27 +1,26 @@
-/** The tests that every alert has: where it fires, and where it stays silent. */
+/** Every alert has test cases in which it fires and in which it stays silent. */
 import type { AlertGroup, KeysOf } from "../alert-rules.ts";
 import type { Sample, SeriesValues } from "./sample.ts";
 
-/** What a Prometheus sees, and when it is asked. */
+/** Input series and the evaluation time. */
 export interface AlertCase {
-  /** What is going on, for the output of a test that fails. */
+  /** Describes the case in the output of a failing test. */
   about: string;
   series: SeriesValues;
-  /** Time between two values of a series. Default `1m`. */
+  /** Sample interval. Defaults to `1m`. */
   interval?: string;
-  /** When the alert is looked at, from the first value on. */
+  /** Evaluation time, relative to the first sample. */
   at: string;
 }
 
-/** An alert that fires. */
+/** An expected alert. */
 export interface Firing {
-  /** Labels beside `alertname` and those that the rule itself gives. */
+  /** Labels other than `alertname` and those set by the rule. */
   labels?: Readonly<Record<string, string>>;
-  /** The value as it stands in the texts, in its unit. */
+  /** The formatted value as it appears in the annotations. */
   value?: string;
 }
 
-/** A case in which the alert fires, once or more. */
 export interface FiringCase extends AlertCase {
   alerts: readonly [Firing, ...Firing[]];
 }
@@ -29,17 +28,17 @@ export interface FiringCase extends AlertCase {
 /** At least one case of each kind. */
 export interface RuleCases {
   fires: readonly [FiringCase, ...FiringCase[]];
-  /** Near the limit where there is one. */
+  /** Close to the threshold, if there is one. */
   silent: readonly [AlertCase, ...AlertCase[]];
 }
 
-/** The cases of the one alert that is never silent. */
+/** Cases for the Watchdog alert, which is never silent. */
 export interface WatchdogCases {
   fires: RuleCases["fires"];
   silent: readonly [];
 }
 
-/** The cases of every alert of a group: one that is missing does not compile. */
+/** The cases of every alert in a group. A missing case is a compile error. */
 export type CasesOf<Group extends AlertGroup> = (sample: Sample) => {
   readonly [Key in KeysOf<Group>]: Key extends "Watchdog/none" ? WatchdogCases : RuleCases;
 };

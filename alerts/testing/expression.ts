@@ -1,15 +1,14 @@
-/** Reads an expression and works out which labels its result has; throws where a metric or a label does not exist. */
+/** Parses a PromQL expression and infers the labels of its result. */
 import { listMetrics, type SystemName } from "@quorumkit/schema";
 import { parser } from "@prometheus-io/lezer-promql";
 import type { SyntaxNode } from "@lezer/common";
 
-/** Labels that each series has by itself, by its name in expressions. */
+/** The labels of each series, by series name. */
 export type KnownSeries = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** Labels that every target has. */
 const ofTargets = ["cluster", "job", "instance"];
 
-/** The series that a system's metrics make: a histogram makes three. */
+/** Returns the series of a system's metrics. A histogram has three. */
 export function knownMetrics(system: SystemName): Map<string, ReadonlySet<string>> {
   const known = new Map<string, ReadonlySet<string>>();
   for (const { name, definition } of listMetrics(system)) {
@@ -23,10 +22,10 @@ export function knownMetrics(system: SystemName): Map<string, ReadonlySet<string
   return known;
 }
 
-/** The labels of a result; undefined for a number, which has none and fits everything. */
+/** Undefined for a scalar, which has no labels and matches everything. */
 export type ResultLabels = ReadonlySet<string> | undefined;
 
-/** Works out the labels of an expression's result. Throws on what is no PromQL, and on metrics and labels that don't exist. */
+/** Infers the labels of an expression's result. Throws on invalid PromQL and on unknown metrics or labels. */
 export function resultLabels(expression: string, known: KnownSeries): ResultLabels {
   const tree = parser.parse(expression);
   tree.iterate({
@@ -53,7 +52,7 @@ export function resultLabels(expression: string, known: KnownSeries): ResultLabe
     if (name === "FunctionCall") return readCall(node);
     if (name === "BinaryExpr") return readBinary(node);
     if (name === "NumberDurationLiteral") return undefined;
-    // Parentheses, windows, offsets: what they enclose.
+    // Parentheses, ranges and offsets have the labels of their inner expression.
     const inner = children(node)[0];
     if (inner === undefined) throw new Error(`${name} is not known to this test: ${text(node)}`);
     return read(inner);
@@ -87,13 +86,13 @@ export function resultLabels(expression: string, known: KnownSeries): ResultLabe
       case "vector":
         return new Set();
       case "absent":
-        // Only those with one value; which ones is in the expression.
+        // absent() keeps only the labels of equality matchers.
         return new Set(["cluster", "job"]);
       case "histogram_quantile":
         require(["le"], of, text(node));
         return new Set([...(of ?? [])].filter((label) => label !== "le"));
       case "label_replace":
-        // The label that is made is the first text; the others are the replacement, and where it comes from.
+        // The first string is the destination label; the others are the replacement and its source.
         return new Set([...(of ?? []), ...textsIn(body).slice(0, 1)]);
       default:
         return of;
@@ -138,12 +137,12 @@ const expressions = new Set([
   "NumberDurationLiteral",
 ]);
 
-/** The expressions directly beneath a node. */
+/** Returns the direct subexpressions of a node. */
 function children(node: SyntaxNode): SyntaxNode[] {
   const found: SyntaxNode[] = [];
   for (let child = node.firstChild; child !== null; child = child.nextSibling) {
     if (expressions.has(child.type.name)) found.push(child);
-    // Arguments after the first are in a body of their own.
+    // Arguments after the first are in a nested body.
     else if (child.type.name === "FunctionCallBody") found.push(...children(child));
   }
   return found;

@@ -1,4 +1,4 @@
-/** Writes the cases of an alert as files for `promtool test rules`. */
+/** Generates files for `promtool test rules` from the test cases. */
 import { stringify } from "yaml";
 import {
   alertGroups,
@@ -13,15 +13,15 @@ import { allCases } from "./all-cases.ts";
 import type { AlertCase, Firing } from "./case.ts";
 import type { Sample } from "./sample.ts";
 
-/** A rule file that holds one alert and what it needs, and the test file that goes with it. */
+/** A rule file with one alert and the recording rules it needs, and its test file. */
 export interface PromtoolFiles {
   key: KnownAlertKey;
   rules: string;
-  /** @param ruleFile where the rules are written to */
+  /** @param ruleFile path of the rule file */
   tests: (ruleFile: string) => string;
 }
 
-/** One pair of files for each alert that a sample has. */
+/** Returns one pair of files for each alert that applies to the sample. */
 export function promtoolFiles(sample: Sample): PromtoolFiles[] {
   const { input } = sample;
   const cases = allCases(sample);
@@ -31,7 +31,7 @@ export function promtoolFiles(sample: Sample): PromtoolFiles[] {
       writeAlerts({ [key]: definition }, surroundingsOf(input, group)).map((rule): PromtoolFiles => {
         const known = key as KnownAlertKey;
         const { fires, silent } = cases[known];
-        // Tests over days have values, and evaluations, half an hour apart.
+        // Tests that span days sample and evaluate every half hour.
         const intervals = new Set([...fires, ...silent].map(({ interval = "1m" }) => interval));
         if (intervals.size > 1) throw new Error(`the cases of ${key} have different intervals`);
         return {
@@ -55,7 +55,7 @@ export function promtoolFiles(sample: Sample): PromtoolFiles[] {
   );
 }
 
-/** The keys of every alert of every group, whether or not the sample has it. */
+/** Returns the keys of all alerts, including those that do not apply to the sample. */
 export function everyKey(sample: Sample): string[] {
   return (Object.keys(alertGroups) as AlertGroup[]).flatMap((group) => Object.keys(alertGroups[group](sample.context)));
 }
@@ -78,7 +78,7 @@ function testOf(
         alertname: rule.alert,
         eval_time: at,
         exp_alerts: alerts.map(({ labels = {}, value }) => {
-          // Only the labels of the series can be named in texts, and those of a cluster's rules have `cluster`.
+          // Templates can only refer to series labels, and a cluster's rules always have `cluster`.
           const all = { ...labels, ...rule.labels };
           const annotations = Object.entries(rule.annotations).map(([name, text]) => [name, render(text, all, value)]);
           return { exp_labels: all, exp_annotations: Object.fromEntries(annotations) as unknown };
@@ -88,7 +88,7 @@ function testOf(
   };
 }
 
-/** A text as Prometheus would fill it in. Throws where it asks for what the case does not say. */
+/** Expands a template as Prometheus would. Throws if the case lacks a value that the template uses. */
 function render(text: string, labels: Readonly<Record<string, string>>, value: string | undefined): string {
   return text.replaceAll(/\{\{ \$(?:labels\.(\w+)|value)(?: \|[^}]*)? \}\}/g, (template, label: string | undefined) => {
     const found = label === undefined ? value : labels[label];

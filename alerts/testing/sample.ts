@@ -1,4 +1,4 @@
-/** A cluster for tests, and its series in the notation of promtool. */
+/** A sample cluster for tests, and its series in promtool notation. */
 import { jobs, nodeJobs, readClusterSpec, type SystemName } from "@quorumkit/schema";
 import { type AlertInput, alertInputOf, ruleContext, type RuleContext } from "../input.ts";
 import { select } from "../promql.ts";
@@ -6,35 +6,33 @@ import { select } from "../promql.ts";
 /** A series without its values: `up{cluster="orders",job="coordinator",instance="orders-1"}`. */
 export type Series = string;
 
-/** Names and values of series, as promtool takes them: `0+1x10` begins at 0 and rises by 1 ten times. */
+/** Series values in promtool notation: `0+1x10` starts at 0 and increases by 1 ten times. */
 export type SeriesValues = Readonly<Record<Series, string>>;
 
-/** A cluster called `orders` with everything around it. */
+/** A cluster named `orders` with all supporting services. */
 export interface Sample {
   input: AlertInput;
   context: RuleContext;
   metrics: RuleContext["metrics"];
-  /** Label `job` of its nodes. */
+  /** The `job` label of its nodes. */
   job: string;
-  /** A series of a node; of `orders-1` where no other is named. */
+  /** A series of a node, by default of `orders-1`. */
   node: (metric: string, labels?: Readonly<Record<string, string>>) => Series;
-  /** A series of what stands around the nodes. */
+  /** A series of a supporting service. */
   around: (job: keyof typeof jobs, metric: string, labels?: Readonly<Record<string, string>>) => Series;
 }
 
-/** The input of a sample: the defaults of a spec, with some of them replaced as in a file. */
+/** Returns the alert input for a default spec, with overrides in file (snake_case) format. */
 export function sampleInput(system: SystemName, wire: Readonly<Record<string, unknown>> = {}): AlertInput {
   const { value, errors } = readClusterSpec({ name: "orders", system, members: 3, ...wire });
   if (value === undefined) throw new Error(errors.map(({ message }) => message).join("\n"));
   return alertInputOf(value);
 }
 
-/** The input of one region of a sample. */
 export function regionInput(mode: NonNullable<AlertInput["regions"]>["mode"]): AlertInput {
   return { ...sampleInput("coordinator"), regions: { mode, here: "west" } };
 }
 
-/** A sample cluster. */
 export function sampleOf(input: AlertInput): Sample {
   const context = ruleContext(input);
   const job = nodeJobs[input.system];
@@ -50,9 +48,8 @@ export function sampleOf(input: AlertInput): Sample {
 }
 
 /**
- * A histogram all of whose observations, 60 between two values of a series, lie between two of its bounds.
- *
- * @param of the series of a suffix (`_bucket`, `_count`) with further labels
+ * Returns a histogram with 60 observations per sample interval, all in one bucket.
+ * @param of returns the series for a suffix (`_bucket`, `_count`) and extra labels
  */
 export function histogram(
   of: (suffix: string, labels: Readonly<Record<string, string>>) => Series,

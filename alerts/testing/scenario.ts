@@ -1,12 +1,11 @@
-/** Every series of a cluster of three over some time, well or with a node that is gone: what the rules together say of it. */
+/** All series of a three-node cluster, either healthy or with one node down, for testing the rules together. */
 import { jobs, listMetrics, type MetricDefinition } from "@quorumkit/schema";
 import { recordingRules } from "../alert-rules.ts";
 import type { Sample, SeriesValues } from "./sample.ts";
 
-/** The instances of a cluster whose every part runs. */
 const nodes = ["orders-1", "orders-2", "orders-3"];
 
-/** What a metric of a healthy cluster is; anything else is 0 all the time. `minutes` is how long it is watched. */
+/** Generates the values of a metric in a healthy cluster for `minutes`. Metrics without a generator stay at 0. */
 type Healthy = (at: { instance: string; minutes: number }) => string;
 
 const always =
@@ -22,7 +21,7 @@ const onlyOn =
   ({ instance, minutes }) =>
     `${instance === leader ? 1 : 0}x${minutes}`;
 
-/** By names without prefix, with the values of labels where they matter. */
+/** Keyed by metric name without prefix, followed by label values if they matter. */
 const healthy: Readonly<Record<string, Healthy>> = {
   up: always(1),
   node_status: always(1),
@@ -41,7 +40,7 @@ const healthy: Readonly<Record<string, Healthy>> = {
   tls_certificate_expiry_timestamp_seconds: always(31_536_000),
   load_balancer_certificate_expiry_timestamp_seconds: always(31_536_000),
   backup_enabled: always(1),
-  // A backup every minute, each tried at once.
+  // One backup per minute, each verified immediately.
   backup_last_success_timestamp_seconds: rising(60),
   backup_last_verified_timestamp_seconds: rising(60),
   build_info: always(1),
@@ -88,7 +87,7 @@ const healthy: Readonly<Record<string, Healthy>> = {
   load_balancer_requests_total: rising(600),
 };
 
-/** Labels of one series of a metric; `node_id` and `peer` become those of the instance. */
+/** Label sets by metric. `node_id` and `peer` are set to the instance. */
 const labelsOf: Readonly<Record<string, readonly Readonly<Record<string, string>>[]>> = {
   request_total: [{ method: "GET", route: "/api/v1/kv/:key", status: "200" }],
   request_duration_seconds: [{ method: "GET", route: "/api/v1/kv/:key", status: "200" }],
@@ -119,7 +118,7 @@ const labelsOf: Readonly<Record<string, readonly Readonly<Record<string, string>
   load_balancer_reloads_total: [{ outcome: "done" }],
 };
 
-/** The series of a cluster that is well for some minutes. */
+/** Returns the series of a cluster that stays healthy for `minutes`. */
 export function healthySeries(sample: Sample, minutes: number): SeriesValues {
   const { input, node, around } = sample;
   const series: Record<string, string> = {};
@@ -147,7 +146,7 @@ export function healthySeries(sample: Sample, minutes: number): SeriesValues {
       }
     }
   }
-  // The load balancer knows one leader.
+  // The load balancer sees one leader.
   for (const id of nodes) {
     series[around("loadBalancer", "load_balancer_backend_leads", { node_id: id })] =
       `${id === "orders-1" ? 1 : 0}x${minutes}`;
@@ -163,7 +162,7 @@ const prefixOfJob: Readonly<Record<keyof typeof jobs, string>> = {
   alertmanager: "alertmanager_",
 };
 
-/** What a metric's series are called, and their values: a histogram has all its observations in the smallest bucket. */
+/** Returns the series of a metric with their values. All histogram observations fall into the smallest bucket. */
 function seriesOf(
   { type, buckets = [0.001] }: MetricDefinition,
   value: string,
@@ -181,7 +180,7 @@ function seriesOf(
   ];
 }
 
-/** The same cluster, of which the last node is gone from the middle on, and the others see it. */
+/** Like `healthySeries`, but the last node goes down halfway through and the others detect it. */
 export function withoutOneNode(sample: Sample, minutes: number): SeriesValues {
   const half = Math.floor(minutes / 2);
   const gone = "orders-3";
@@ -202,7 +201,7 @@ export function withoutOneNode(sample: Sample, minutes: number): SeriesValues {
   };
 }
 
-/** Names of all series that recording rules keep for a sample. */
+/** Returns the names of all recorded series for a sample. */
 export function recordedNames({ input }: Sample): string[] {
   return recordingRules(input).flatMap(({ rules }) => rules.flatMap((rule) => ("record" in rule ? [rule.record] : [])));
 }

@@ -7,7 +7,6 @@ import { vectors } from "./vectors/index.ts";
 
 const registry = { inference, tasks, vectors };
 
-/** The alerts of each workload that has any. */
 export const workloadAlerts: Readonly<Partial<Record<WorkloadName, WorkloadAlerts>>> = registry;
 
 type Intersection<Union> = (Union extends unknown ? (each: Union) => void : never) extends (all: infer All) => void

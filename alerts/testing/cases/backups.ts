@@ -4,11 +4,11 @@ export const backupCases: CasesOf<"backups"> = ({ node, metrics }) => {
   const { backupEnabled, backupLastSuccess, backupLastVerified, backupCoveredUntil, backupFailures, backupSize } =
     metrics.node;
   const interval = "30m";
-  /** Values for some hours; what they hold are seconds since the first. */
+  /** Series that span `hours`. Timestamps are seconds since the first sample. */
   const during = (hours: number, enabled: 0 | 1, made: string, verified = "0") => ({
     [node(backupEnabled)]: `${enabled}x${hours * 2}`,
     [node(backupLastSuccess)]: made,
-    // Another node has made none.
+    // A second node has taken no backup.
     [node(backupLastSuccess, { instance: "orders-2" })]: `0x${hours * 2}`,
     [node(backupLastVerified)]: verified,
   });

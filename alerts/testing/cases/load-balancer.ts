@@ -1,6 +1,6 @@
 import type { CasesOf } from "../case.ts";
 
-/** Seconds of a day. */
+/** In seconds. */
 const day = 86_400;
 
 export const loadBalancerCases: CasesOf<"loadBalancer"> = ({ node, around, metrics }) => {

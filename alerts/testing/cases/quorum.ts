@@ -7,7 +7,7 @@ export const quorumCases: CasesOf<"quorum"> = ({ node, metrics, input }) => {
   const on = (number: number) => ({ instance: `orders-${number}` });
   const leads = (number: number) => node(leaderStatus, { ...on(number), node_id: `orders-${number}` });
   const changes = input.thresholds.leaderChanges;
-  /** The etcds of a cluster of some voters, of which the last ones are gone. In mode stretched only the first one is here. */
+  /** Series for a cluster of `voters` etcd members whose last ones are down. In stretched mode only the first is local. */
   const etcds = (voters: number, gone: number): SeriesValues => ({
     [node(clusterMembers, { ...on(1), role: "voter" })]: `${voters}x10`,
     [node(clusterMembers, { ...on(1), role: "gateway" })]: "2x10",

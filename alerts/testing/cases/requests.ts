@@ -14,7 +14,7 @@ export const requestCases: CasesOf<"requests"> = ({ node, around, metrics, input
     node(`${requestDuration}${suffix}`, { ...route, status: "200", ...labels });
   const probed = (suffix: string, labels: Labels) =>
     node(`${requestDuration}${suffix}`, { method: "GET", route: "/api/v1/health/detailed", status: "200", ...labels });
-  /** Beside probes, which are many and always refused: they must not count. */
+  /** Includes many failing probes, which must not count. */
   const failures = ({ good, bad, all }: Events): SeriesValues => ({
     [node(requests, { ...route, status: "200" })]: good,
     [node(requests, { ...route, status: "503" })]: bad,

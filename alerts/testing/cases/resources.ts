@@ -10,7 +10,7 @@ export const resourceCases: CasesOf<"resources"> = ({ node, around, metrics, job
   const memory = (used: string, times = 20) => ({ [node(memoryUsage)]: used, [node(memoryLimit)]: `1000x${times}` });
   const files = (open: string) => ({ [node(openFiles)]: open, [node(maximumFiles)]: "1000x30" });
   const watching = (open: string) => ({ [node(watches)]: open, [node(watchLimit)]: "1000x20" });
-  /** Seconds that the machine's two processors are idle within a minute. */
+  /** Idle seconds per minute for each of the host's two CPUs. */
   const idle = (seconds: number) => ({
     [around("nodeExporter", machineCpu, { cpu: "0", mode: "idle" })]: `0+${seconds}x20`,
     [around("nodeExporter", machineCpu, { cpu: "1", mode: "idle" })]: `0+${seconds}x20`,

@@ -22,7 +22,7 @@ export const watchingCases: CasesOf<"watching"> = ({ node, around, metrics, job 
     silent: [{ about: "refused, then taken", series: { [series]: "1 0 0 1x10" }, at: "8m" }],
   });
   return {
-    // It has no case in which it is silent: it must never be.
+    // The Watchdog must always fire, so it has no silent case.
     "Watchdog/none": {
       fires: [{ about: "always", series: { [node(exporter.up)]: "1x5" }, at: "0m", alerts: [{}] }],
       silent: [],

@@ -21,7 +21,6 @@ const causedByOutage: readonly AlertName[] = [
   "InferenceRetryBudgetSpent",
 ];
 
-/** The rules of the workload `inference`. */
 export const inference: WorkloadAlerts<typeof groups, never> = {
   groups,
   inhibitedByQuorumLoss: ["InferenceModelCopiesMissing"],

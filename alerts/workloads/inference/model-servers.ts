@@ -1,24 +1,23 @@
-/** Model servers and the copies of models on them. */
+/** Alerts for model servers and model replicas. */
 import { nodeJobs } from "@quorumkit/schema";
 import { growth, type Matchers } from "../../promql.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
 
-/** Changes of a breaker within 15 minutes: it opens, probes and closes again more than once. */
+/** Breaker state changes in 15 minutes: more than one cycle of open, half-open and closed. */
 const flaps = 6;
-/** Restarts of a model server within half an hour. */
+/** Restarts of a model server in 30 minutes. */
 const restarts = 3;
-/** Loads of one model on one node within a quarter of an hour, from which on models push each other out of memory. */
+/** This many loads of one model on one node in 15 minutes indicate that models evict each other from memory. */
 const loads = 12;
-/** Failed copies of models within half an hour. */
+/** Failed model transfers in 30 minutes. */
 const failedTransfers = 3;
 
-/** The alerts. */
 export function modelServerAlerts({ node, metrics, input, cluster, window }: RuleContext) {
   const names = metrics.inference;
   const healthy = node(names.backendHealthy);
   const best = (metric: string, by: string) => `max by (cluster, ${by}) (${node(metric)})`;
-  // A backend is `<node>/<name>`. With its node as `instance`, NodeDown explains it.
+  // A backend is `<node>/<name>`. Setting `instance` to its node lets NodeDown inhibit the alert.
   const atNode = (vector: string) => `label_replace(${vector}, "instance", "$1", "backend", "(.+)/.*")`;
   const risen = (metric: string, matchers: Matchers, atLeast: string) =>
     growth(metric, { ...cluster, job: nodeJobs[input.system], ...matchers }, window(atLeast));
@@ -32,7 +31,7 @@ export function modelServerAlerts({ node, metrics, input, cluster, window }: Rul
         "Model server {{ $labels.backend }} of {{ $labels.cluster }} has not been healthy for more than two minutes.",
     },
     "InferenceAllBackendsDown/critical": {
-      // Also where no node knows of any.
+      // Also fires if no node reports any model server.
       expression: `max by (cluster) (${node(metrics.exporter.up)}) == 1 unless on (cluster) (${healthy} == 1 unless on (cluster, instance, backend) ${node(names.backendDraining)} == 1)`,
       for: "1m",
       summary: "Cluster {{ $labels.cluster }} has no model server",
@@ -46,7 +45,7 @@ export function modelServerAlerts({ node, metrics, input, cluster, window }: Rul
       description: "Model server {{ $labels.backend }} has had no requests for more than four hours: it is drained.",
     },
     "InferenceBreakerOpen/warning": {
-      // One that is down has an alert of its own.
+      // A model server that is down has its own alert.
       expression: `max by (cluster, instance, backend) (${node(names.breakerOpen)}) > 0 and on (cluster, backend) max by (cluster, backend) (${healthy}) == 1`,
       for: "2m",
       keepFiringFor: "5m",

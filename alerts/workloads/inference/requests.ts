@@ -1,25 +1,23 @@
-/** The workload `inference`: what becomes of requests to models. */
+/** Alerts for inference requests. */
 import { decimal, percent, rewriteDuration, seconds } from "../../promql.ts";
 import { failed } from "../../requests.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
 
-/** Share of the queue from which on it is nearly full. */
 const nearlyFull = 0.8;
-/** Share of requests that may be refused because model servers are busy or missing. */
+/** Thresholds for the fraction of requests rejected because model servers are busy or missing. */
 const refusedSome = 0.01;
 const refusedMany = 0.1;
-/** Share of the requests of an operation that may fail. */
+/** Per operation. */
 const errors = 0.05;
-/** Share of the answers of a node that may break off. */
+/** Fraction of a node's response streams that may be aborted. */
 const cut = 0.01;
-/** Seconds that the gateway itself may add to 99 of 100 requests. */
+/** The p99 latency that the gateway itself may add. */
 const overhead = 0.025;
 
-/** Refusals that say something about the cluster; the others are about the request or who sent it. */
+/** Rejection reasons caused by the cluster. The others are caused by the request or its sender. */
 const lacking = "queue-full|queue-timeout|no-backend";
 
-/** The alerts. */
 export function inferenceAlerts({ node, metrics, input, window }: RuleContext) {
   const { requests, refused, queued, queueLimit, firstTokenSeconds, overheadSeconds, cutStreams, retriesDenied } =
     metrics.inference;
@@ -32,7 +30,7 @@ export function inferenceAlerts({ node, metrics, input, window }: RuleContext) {
     description:
       "{{ $value | humanizePercentage }} of the requests to models of {{ $labels.cluster }} are refused: no model server had room for them.",
   };
-  // The node that worked on a request; its own name is that of its target, so that NodeDown explains what it cut off.
+  // Sets `instance` to the node that served the request, so that NodeDown inhibits the alert for its aborted streams.
   const byWorker = (metric: string) =>
     `sum by (cluster, instance) (label_replace(rate(${node(metric, { node: { not: "" } }, window("10m"))}), "instance", "$1", "node", "(.+)"))`;
   return {
@@ -62,7 +60,7 @@ export function inferenceAlerts({ node, metrics, input, window }: RuleContext) {
       summary: "Requests to models of {{ $labels.cluster }} fail ({{ $labels.operation }})",
       description: `{{ $value | humanizePercentage }} of the requests "{{ $labels.operation }}" are answered with 5xx (limit ${percent(errors)}).`,
     },
-    // Not the whole answer: the time it takes depends on its length.
+    // Uses time to first token, because the total latency depends on the response length.
     "InferenceFirstTokenSlow/warning": {
       expression: `histogram_quantile(0.95, sum by (cluster, model, le) (rate(${node(`${firstTokenSeconds}_bucket`, {}, within)}))) > ${seconds(requestLatency)}`,
       for: "10m",

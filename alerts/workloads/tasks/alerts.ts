@@ -1,19 +1,17 @@
-/** The workload `tasks`. */
+/** Alerts for the `tasks` workload. */
 import { rewriteDuration, seconds } from "../../promql.ts";
 import { records } from "./recordings.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
 
-/** Share of the queue's limit from which on it is nearly full. */
 const nearlyFull = 0.9;
-/** Share of the tasks that may fail for good. */
+/** Fraction of tasks that may fail permanently. */
 const failures = 0.1;
 
-/** The alerts. */
 export function taskAlerts({ node, recorded, metrics, input, window }: RuleContext) {
   const { tasks, queueLimit, rejected, claimed, maintenance } = metrics.tasks;
   const { queueWait } = input.thresholds;
-  // Gauges are of the whole cluster, the same on every node.
+  // The gauges are cluster-wide, so every node reports the same value.
   const inCluster = (selector: string) => `max by (cluster) (${selector})`;
   const waiting = `sum by (cluster) (max by (cluster, status) (${node(tasks, { status: { matches: "pending|scheduled" } })}))`;
   const within = window("10m");
@@ -25,7 +23,7 @@ export function taskAlerts({ node, recorded, metrics, input, window }: RuleConte
       description: `1 of 20 tasks waits longer than {{ $value | humanizeDuration }} until a worker takes it (limit ${rewriteDuration(queueWait)}).`,
     },
     "TasksNotClaimed/warning": {
-      // The time in the queue is measured when a task is claimed: where nobody claims, it says nothing.
+      // Queue wait is measured on claim, so QueueTimeHigh cannot fire if no worker claims tasks.
       expression: `${inCluster(node(tasks, { status: "pending" }))} > 0 and on (cluster) sum by (cluster) (rate(${node(claimed, {}, within)})) == 0 and on (cluster) ${inCluster(node(maintenance))} == 0`,
       for: "5m",
       summary: "Nobody works on the tasks of {{ $labels.cluster }}",

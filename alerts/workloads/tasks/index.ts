@@ -4,5 +4,5 @@ import { recordingRules, records } from "./recordings.ts";
 
 const groups = { tasks: taskAlerts };
 
-/** The rules of the workload `tasks`. */
+/** The rules of the `tasks` workload. */
 export const tasks: WorkloadAlerts<typeof groups, typeof records> = { groups, records, recordingRules };

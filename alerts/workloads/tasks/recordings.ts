@@ -10,7 +10,6 @@ export const records = {
   taskFailures: "cluster:quorumkit_task_failures:ratio_rate15m",
 } as const;
 
-/** Returns the rules that record them. */
 export function recordingRules({ node, metrics: { tasks }, window }: RuleContext): RecordingRule[] {
   const waits = node(`${tasks.queueSeconds}_bucket`, {}, window("5m"));
   const failed = rateOf(node(tasks.failed, {}, window("15m")));

@@ -1,10 +1,9 @@
-/** The workload `vectors`. */
+/** Alerts for the `vectors` workload. */
 import { rewriteDuration, seconds } from "../../promql.ts";
 import { records } from "./recordings.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
 
-/** The alerts. */
 export function vectorAlerts({ recorded, input }: RuleContext) {
   const { searchLatency } = input.thresholds;
   return {

@@ -4,5 +4,5 @@ import { recordingRules, records } from "./recordings.ts";
 
 const groups = { vectors: vectorAlerts };
 
-/** The rules of the workload `vectors`. */
+/** The rules of the `vectors` workload. */
 export const vectors: WorkloadAlerts<typeof groups, typeof records> = { groups, records, recordingRules };

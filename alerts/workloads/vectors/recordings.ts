@@ -8,7 +8,6 @@ export const records = {
   searchSeconds: "cluster:quorumkit_search_duration_seconds:p95",
 } as const;
 
-/** Returns the rules that record them. */
 export function recordingRules({ node, metrics, window }: RuleContext): RecordingRule[] {
   const buckets = node(`${metrics.vectors.searchDuration}_bucket`, {}, window("5m"));
   return [{ record: records.searchSeconds, expression: quantile(0.95, "cluster", buckets) }];

@@ -18,7 +18,7 @@ export const inferenceCases: CasesOf<"inference"> = ({ node, metrics }) => {
   const outcomes = (failed: number) => ({
     [answered("502")]: `0+${failed}x30`,
     [answered("200")]: `0+${100 - failed}x30`,
-    // Another operation that goes well does not hide it.
+    // A healthy second operation must not mask the failures.
     [answered("200", "orders-2", "embed")]: "0+1000x30",
   });
   const firstToken = (suffix: string, labels: object) =>

@@ -13,7 +13,7 @@ export const taskCases: CasesOf<"tasks"> = ({ node, metrics }) => {
   const queue = (pending: number, scheduled: number) => ({
     [tasks("pending")]: `${pending}x20`,
     [tasks("scheduled")]: `${scheduled}x20`,
-    // Every node gives the figures of the whole cluster.
+    // Every node reports the cluster-wide values.
     [tasks("pending", "orders-2")]: `${pending}x20`,
     [tasks("scheduled", "orders-2")]: `${scheduled}x20`,
     [node(names.queueLimit)]: "1000x20",
