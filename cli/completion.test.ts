@@ -38,7 +38,7 @@ test("bash completes commands, options, choices and stacks", async (t) => {
   assert.deepEqual(stdout.trimEnd().split("\n"), Object.values(asked).join("\n").trimEnd().split("\n"));
 });
 
-test("zsh and fish are told the same words", async () => {
+test("zsh and fish get the same completions", async () => {
   for (const [shell, choice] of [
     ["zsh", ":value:(single-node local-cluster compose kubernetes)'"],
     ["fish", "-l target -d 'where the cluster runs' -x -a 'single-node local-cluster compose kubernetes'"],

@@ -1,26 +1,24 @@
-/** `quorumkit completion`: a script by which a shell completes commands, options, choices and stacks. */
+/** `quorumkit completion`: prints a shell script that completes commands, options, choices and stacks. */
 import { Argument, type Command, type Option } from "commander";
 import type { Surroundings } from "./options.ts";
 
-/** One option, and what may follow it. */
 interface OptionWords {
-  /** `--stack`, `-c`. */
+  /** For example `--stack`, `-c`. */
   names: string[];
   description: string;
-  /** `stacks`: the stacks of the project. Undefined where no value follows. */
+  /** `stacks` means the project's stack names. Undefined if the option takes no value. */
   value: "stacks" | "files" | readonly string[] | undefined;
 }
 
-/** One command. */
 interface CommandWords {
   name: string;
   description: string;
   options: OptionWords[];
-  /** What its first argument may be. */
+  /** Candidates for the first argument. */
   argument: "files" | readonly string[];
 }
 
-/** The commands of a program, and its own options under an empty name. */
+/** Returns the program's commands, and its top-level options under an empty command name. */
 function wordsOf(program: Command): { own: CommandWords; commands: CommandWords[] } {
   const help = program.createHelp();
   const read = (command: Command): CommandWords => ({
@@ -48,9 +46,7 @@ function firstSentence(text: string): string {
   return plain.split(/[.;:] |\.$/)[0] ?? "";
 }
 
-/**
- * Prints the stacks of the project around, for any POSIX shell: the files beside Pulumi.yaml, or in its stackConfigDir.
- */
+/** POSIX shell code that lists the enclosing project's stacks: the files next to Pulumi.yaml or in its stackConfigDir. */
 const listStacks = [
   "d=$PWD",
   'while [ ! -f "$d/Pulumi.yaml" ] && [ "$d" != / ]; do d=$(dirname "$d"); done',
@@ -59,7 +55,6 @@ const listStacks = [
   `ls "$d/\${s:-.}" 2>/dev/null | sed -n "s/^Pulumi\\.\\(.*\\)\\.yaml\\$/\\1/p"`,
 ].join("; ");
 
-/** The script for bash. */
 function bashScript(name: string, own: CommandWords, commands: readonly CommandWords[]): string {
   const all = [own, ...commands];
   const values = all.flatMap((command) => command.options.flatMap((option) => valueCase(command.name, option)));
@@ -82,7 +77,7 @@ complete -o default -F _${name} ${name}
 `;
 }
 
-/** Without words bash completes the names of files. */
+/** If there are no candidates, bash completes file names. */
 function valueCase(command: string, { names, value }: OptionWords): string[] {
   if (value === undefined) return [];
   const words = value === "stacks" ? "$(_quorumkit_stacks)" : value === "files" ? "" : value.join(" ");
@@ -93,7 +88,6 @@ function wordsAfter({ argument, options }: CommandWords): string {
   return [...(argument === "files" ? [] : argument), ...options.flatMap(({ names }) => names.slice(0, 1))].join(" ");
 }
 
-/** The script for fish. */
 function fishScript(name: string, own: CommandWords, commands: readonly CommandWords[]): string {
   const start = `complete -c ${name} -n __fish_use_subcommand`;
   return [
@@ -125,7 +119,6 @@ function fishQuote(text: string): string {
   return `'${text.replaceAll("\\", "\\\\").replaceAll("'", "\\'")}'`;
 }
 
-/** The script for zsh. */
 function zshScript(name: string, own: CommandWords, commands: readonly CommandWords[]): string {
   const described = commands.map((command) => `    ${zshQuote(`${command.name}:${command.description}`)}`);
   const cases = commands.map(
@@ -174,7 +167,7 @@ function zshQuote(text: string): string {
 
 const scripts = { bash: bashScript, zsh: zshScript, fish: fishScript } as const;
 
-/** Adds it. The script is made from the commands that `program` has when it is asked for. */
+/** Adds `completion`. The script is generated from the commands that `program` has when it runs. */
 export function addCompletionCommand(program: Command, { print }: Surroundings): void {
   program
     .command("completion")

@@ -24,7 +24,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** What a spec of these tests may differ in. */
+/** The parts of the spec that these tests vary. */
 interface Spec {
   name?: string;
   members?: number;
@@ -62,7 +62,7 @@ async function runAt(now: number, ...args: string[]) {
 
 const usual = () => ["--stack", "test", "--output", output];
 
-/** Every file below a directory with its text, by its path. */
+/** Returns the contents of every file under a directory, by path. */
 function tree(directory: string): Record<string, string> {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
   const paths = files.map((entry) => join(entry.parentPath, entry.name)).sort();
@@ -73,7 +73,7 @@ function exists(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false }) !== undefined;
 }
 
-/** Permissions of a path below the output, as in chmod. */
+/** Returns the permission bits of a path under the output directory. */
 function modeOf(path: string): number {
   return statSync(join(output, path)).mode & 0o777;
 }
@@ -111,7 +111,7 @@ describe("a first run", () => {
     assert.match(out, /\nStart:\n {2}docker compose --file \/.*\/out\/compose\.yaml up --detach --wait\n/);
   });
 
-  test("shows no secret, neither on the terminal nor in the compose file", async () => {
+  test("exposes no secret on the terminal or in the compose file", async () => {
     writeStack("test", { more: ["    observability:", `      grafana: { admin_password: ${adminPassword} }`] });
     const { out, errors } = await run(...usual());
     const files = tree(output);
@@ -125,7 +125,7 @@ describe("a first run", () => {
     assert.ok(Object.values(files).some((text) => text.includes(adminPassword)));
   });
 
-  test("address-with-query: a receiver's address is whole in Alertmanager's secret file, and nowhere else", async () => {
+  test("address-with-query: a receiver's full URL appears only in Alertmanager's secret file", async () => {
     const url = "https://ada:pass@alert_hub.example.com/incoming?token=6f9c3a52&team=$a%20b";
     writeStack("test", {
       more: [`    observability: { alertmanager: { receivers: [{ name: on-call, url: "${url}" }] } }`],
@@ -144,7 +144,7 @@ describe("a first run", () => {
     );
   });
 
-  test("cores-as-number: they are the quota of a node's container", async () => {
+  test("cores-as-number: a numeric CPU limit becomes the quota of the node's container", async () => {
     writeStack("test", { more: ["    resources: { limits: { cpu: 0.25 } }"] });
     assert.equal((await run(...usual())).code, 0);
     const { services } = parse(tree(output)["compose.yaml"] ?? "") as {
@@ -153,14 +153,14 @@ describe("a first run", () => {
     assert.equal(Number(services["orders-1"]?.cpu_quota) / Number(services["orders-1"]?.cpu_period), 0.25);
   });
 
-  test("closes secrets to others, and leaves the rest open to the accounts in containers", async () => {
+  test("keeps secrets private, and other files readable by container users", async () => {
     await run(...usual());
     assert.equal(modeOf("compose.yaml"), 0o644);
     assert.equal(modeOf("secrets"), 0o700);
     assert.equal(modeOf("materials"), 0o700);
     for (const path of Object.keys(tree(output))) {
       const mode = path.startsWith("config/") || path === "compose.yaml" ? 0o644 : 0o600;
-      // Only root can give a file to the account that reads it.
+      // Only root can chown a file to the user that reads it.
       const shared = process.getuid?.() !== 0 && path.startsWith("secrets/");
       assert.equal(modeOf(path), shared ? 0o644 : mode, path);
       if (process.getuid?.() === 0 && path.startsWith("secrets/orders-1/")) {
@@ -169,7 +169,7 @@ describe("a first run", () => {
     }
   });
 
-  test("names a key of this host that the container's account can't read", async () => {
+  test("reports a key on this host that the container's user cannot read", async () => {
     const [cert, key] = ["fullchain.pem", "privkey.pem"].map((name) => join(folder, name)) as [string, string];
     writeFileSync(cert, "", { mode: 0o644 });
     writeFileSync(key, "", { mode: 0o600 });
@@ -181,7 +181,7 @@ describe("a first run", () => {
     ]);
   });
 
-  test("can be repeated where it broke off", async () => {
+  test("can be repeated after an interruption", async () => {
     await run(...usual());
     const files = tree(output);
     rmSync(join(output, "compose.yaml"));
@@ -190,7 +190,7 @@ describe("a first run", () => {
     assert.deepEqual(tree(output), files);
   });
 
-  test("tells as JSON what it did", async () => {
+  test("reports the result as JSON", async () => {
     const { out } = await run(...usual(), "--json");
     const report = JSON.parse(out) as {
       directory: string;
@@ -213,8 +213,8 @@ describe("a first run", () => {
   });
 });
 
-describe("a further run", () => {
-  test("changes nothing where the spec is the same", async () => {
+describe("a later run", () => {
+  test("changes nothing if the spec is unchanged", async () => {
     await run(...usual());
     const files = tree(output);
     const { code, out } = await runAt(start + 100 * day, ...usual());
@@ -223,7 +223,7 @@ describe("a further run", () => {
     assert.doesNotMatch(out, /Notes:/);
   });
 
-  test("keeps the token, the authority and the certificates, and adds those of new nodes", async () => {
+  test("keeps the token, the CA and the certificates, and adds certificates for new nodes", async () => {
     await run(...usual());
     const before = tree(output);
     writeStack("test", { members: 5 });
@@ -241,7 +241,7 @@ describe("a further run", () => {
     assert.notEqual(files["secrets/orders-5/etc/quorumkit/node.key"], undefined);
   });
 
-  test("removes files of what is gone, and nothing that it didn't write", async () => {
+  test("removes obsolete files, but only those that it wrote", async () => {
     writeStack("test", { members: 5 });
     await run(...usual());
     writeFileSync(join(output, "compose.override.yaml"), "services: {}\n");
@@ -254,7 +254,7 @@ describe("a further run", () => {
     assert.ok(exists(join(output, "compose.override.yaml")));
   });
 
-  test("renews certificates that end soon", async () => {
+  test("renews certificates that expire soon", async () => {
     await run(...usual());
     const before = tree(output);
     const { out } = await runAt(start + 340 * day, ...usual());
@@ -270,7 +270,7 @@ describe("a further run", () => {
     );
   });
 
-  test("stops at materials that are damaged, and names the file", async () => {
+  test("fails on corrupted materials and names the file", async () => {
     for (const [name, pattern] of [
       ["join-token", /materials\/join-token holds no secret: restore it/],
       ["certificates.json", /materials\/certificates\.json can't be read: restore it/],
@@ -287,7 +287,7 @@ describe("a further run", () => {
   });
 });
 
-describe("a directory of others is left alone", () => {
+describe("a foreign output path is left untouched", () => {
   async function refuses(pattern: RegExp, ...args: string[]): Promise<void> {
     const before = exists(output) && statSync(output).isDirectory() ? tree(output) : undefined;
     const { code, out, errors } = await run(...usual(), ...args);
@@ -297,7 +297,7 @@ describe("a directory of others is left alone", () => {
     if (before !== undefined) assert.deepEqual(tree(output), before);
   }
 
-  test("one with other files", async () => {
+  test("a directory with other files", async () => {
     mkdirSync(output);
     writeFileSync(join(output, "notes.txt"), "mine");
     await refuses(/out has files that aren't written by this command: name an empty directory/);
@@ -305,7 +305,7 @@ describe("a directory of others is left alone", () => {
     await refuses(/out has files that aren't written by this command/);
   });
 
-  test("one of another cluster, and of the other kind", async () => {
+  test("a directory of a different cluster or kind", async () => {
     await run(...usual());
     await refuses(/out holds the compose files of cluster orders, not the swarm files of cluster orders/, "--swarm");
     writeStack("test", { name: "bills" });
@@ -319,7 +319,7 @@ describe("a directory of others is left alone", () => {
   });
 });
 
-describe("a bad stack file", () => {
+describe("an invalid stack file", () => {
   async function refuses(lines: readonly string[]): Promise<string[]> {
     writeStack("test", { more: lines });
     const { code, out, errors } = await run(...usual());
@@ -329,19 +329,19 @@ describe("a bad stack file", () => {
     return errors.trimEnd().split("\n");
   }
 
-  test("is told all problems at once, each with its place", async () => {
+  test("gets all problems reported at once, each with its location", async () => {
     const [title, ...problems] = await refuses(["    api: { port: 0 }", "    storage: { data_dirs: /x }"]);
     assert.equal(title, "compose-file: Pulumi.test.yaml has 2 problems:");
     assert.match(problems[0] ?? "", /^ {2}Pulumi\.test\.yaml:8:12 api\.port: port must be between 1 and 65535, got 0/);
     assert.match(problems[1] ?? "", /^ {2}Pulumi\.test\.yaml:9:16 storage\.data_dirs: .*did you mean data_dir\?/);
   });
 
-  test("is told what only the target refuses", async () => {
+  test("gets target-specific errors reported", async () => {
     const [, problem] = await refuses(["    gateways: 1"]);
     assert.match(problem ?? "", /Pulumi\.test\.yaml:8:5 gateways: gateways must be 0 where target\.kind is compose/);
   });
 
-  test("is told that an encrypted value needs Pulumi, and what to do", async () => {
+  test("is rejected with a suggested fix if an encrypted value needs Pulumi", async () => {
     assert.deepEqual(await refuses(["    security:", "      admin_token:", "        secure: v1:abc:def"]), [
       "compose-file: Pulumi.test.yaml can't be read without Pulumi:",
       "  Pulumi.test.yaml:9:7 security.admin_token is encrypted (secure: …), and only Pulumi has its key",
@@ -350,13 +350,13 @@ describe("a bad stack file", () => {
     ]);
   });
 
-  test("is told where it is no YAML", async () => {
+  test("gets the location of a YAML syntax error reported", async () => {
     const [title, problem] = await refuses(["    api: { port: 1"]);
     assert.equal(title, "compose-file: Pulumi.test.yaml is no YAML:");
     assert.match(problem ?? "", /^ {2}Pulumi\.test\.yaml:\d+:\d+ /);
   });
 
-  test("of another target is refused", async () => {
+  test("is rejected if it is for a different target", async () => {
     const path = join(folder, "Pulumi.test.yaml");
     writeFileSync(path, readFileSync(path, "utf8").replace("kind: compose", "kind: local-cluster"));
     const { code, errors } = await run(...usual());
@@ -365,7 +365,7 @@ describe("a bad stack file", () => {
     assert.equal(exists(output), false);
   });
 
-  test("without a cluster, and one that isn't there, are named", async () => {
+  test("is reported if it has no cluster or does not exist", async () => {
     writeFileSync(join(folder, "Pulumi.test.yaml"), "config: {}\n");
     assert.match((await run(...usual())).errors, /quorumkit:cluster is required/);
     const { code, errors } = await run("--stack", "nobody", "--output", output);
@@ -373,7 +373,7 @@ describe("a bad stack file", () => {
     assert.match(errors, /there is no Pulumi\.nobody\.yaml/);
   });
 
-  test("that a swarm can't follow is refused", async () => {
+  test("is rejected if Swarm cannot support it", async () => {
     const path = join(folder, "Pulumi.test.yaml");
     writeFileSync(
       path,
@@ -389,7 +389,7 @@ describe("a bad stack file", () => {
   });
 });
 
-test("overrides of Pulumi's resources are said to be left out", async () => {
+test("gets a warning that Pulumi resource overrides are ignored", async () => {
   const path = join(folder, "Pulumi.test.yaml");
   writeFileSync(path, `${readFileSync(path, "utf8")}  quorumkit:overrides: { network: { merge: {} } }\n`);
   const { code, errors } = await run(...usual());
@@ -397,7 +397,7 @@ test("overrides of Pulumi's resources are said to be left out", async () => {
   assert.match(errors, /warning: Pulumi\.test\.yaml: quorumkit:overrides change resources of Pulumi, not this file/);
 });
 
-test("a swarm gets a stack, the labels that it needs, and is told what isn't published", async () => {
+test("--swarm writes a stack, and lists the required labels and the unpublished ports", async () => {
   const { code, out } = await run(...usual(), "--swarm");
   assert.equal(code, 0);
   const files = tree(output);
@@ -415,7 +415,7 @@ test("a swarm gets a stack, the labels that it needs, and is told what isn't pub
 });
 
 describe("the command line", () => {
-  test("wrong usage ends with 2 and says what is wrong", async () => {
+  test("a usage error exits with 2 and explains the problem", async () => {
     for (const [args, pattern] of [
       [[], /required option '--output <directory>' not specified/],
       [
@@ -435,14 +435,14 @@ describe("the command line", () => {
     assert.equal(exists(output), false);
   });
 
-  test("help needs nothing else", async () => {
+  test("--help needs no other options", async () => {
     const { code, out } = await run("--help");
     assert.equal(code, 0);
     for (const option of ["--stack", "--output", "--swarm", "--json", "--help"])
       assert.ok(out.includes(option), option);
   });
 
-  test("somebody else than root gets files that containers can read, in a directory that others can't enter", () => {
+  test("a non-root user gets files that containers can read, in a private directory", () => {
     const root = process.getuid?.() === 0;
     const nobody = 65_534;
     if (root) chownSync(folder, nobody, nobody);
@@ -470,8 +470,8 @@ describe("the command line", () => {
   });
 });
 
-describe("the file is read as Pulumi reads it", () => {
-  test("merge-key: what it brings is there", async () => {
+describe("the file is parsed as Pulumi parses it", () => {
+  test("merge-key: merged values are applied", async () => {
     const resources = '{ requests: &small { cpu: "1", memory: 3Gi }, limits: { <<: *small, cpu: "2" } }';
     writeStack("test", { more: [`    resources: ${resources}`] });
     assert.equal((await run(...usual())).code, 0);
@@ -481,7 +481,7 @@ describe("the file is read as Pulumi reads it", () => {
     assert.deepEqual(tree(output), merged);
   });
 
-  test("key-without-project-name: it is of the project, and its mistakes have their line", async () => {
+  test("key-without-project-name: the key belongs to the project, and its errors have line numbers", async () => {
     const stack = (members: string) => {
       const cluster = `    name: orders\n    system: coordinator\n    members: ${members}\n    target: { kind: compose }`;
       writeFileSync(join(folder, "Pulumi.test.yaml"), `config:\n  cluster:\n${cluster}\n`);
@@ -495,7 +495,7 @@ describe("the file is read as Pulumi reads it", () => {
     assert.match((await run(...usual())).errors, /quorumkit:cluster is required \(shop:cluster is another key/);
   });
 
-  test("a number with a 0 before it is octal, and that is said", async () => {
+  test("parses a number with a leading 0 as octal, with a warning", async () => {
     writeStack("test", { more: ["    api: { port: 07001 }"] });
     const { code, errors } = await run(...usual());
     assert.equal(code, 0);

@@ -1,4 +1,4 @@
-/** `quorumkit compose-file`: writes the cluster of a stack file as a compose file, or as a stack of a Docker swarm. */
+/** `quorumkit compose-file`: writes a stack file's cluster as a Compose file or a Docker Swarm stack. */
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { shellQuote, writeYaml } from "@quorumkit/schema";
@@ -23,19 +23,18 @@ import { type OutputDirectory, takeDirectory, writeDirectory } from "./output-di
 import { openPlainStack } from "./stack.ts";
 import { block, type Surroundings } from "./options.ts";
 
-/** What a run did, as `--json` prints it. */
+/** The result of a run, as `--json` prints it. */
 interface Report {
   directory: string;
   main: string;
   files: { path: string; secret: boolean }[];
-  /** Lines for a shell. */
+  /** Shell commands. */
   commands: { start: string; update: string[]; stop: string };
-  /** What has to be done by hand before the start. */
+  /** Manual steps required before the first start. */
   before: string[];
   notes: string[];
 }
 
-/** What the command is told. */
 export interface ComposeFileOptions {
   stack: string;
   output: string;
@@ -43,7 +42,6 @@ export interface ComposeFileOptions {
   json: boolean;
 }
 
-/** Runs the command. */
 export async function composeFileCommand(options: ComposeFileOptions, surroundings: Surroundings): Promise<void> {
   const report = await write(options, surroundings);
   surroundings.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : describe(report));
@@ -97,7 +95,7 @@ async function write({ stack, output, swarm }: ComposeFileOptions, surroundings:
   };
 }
 
-/** What the services refer to beyond the plan. */
+/** Returns the secrets and certificates that the services reference but the plan does not contain. */
 function wantedOf({ spec, services: { cluster, services } }: ComposePlan): WantedMaterials {
   const files = services.flatMap((service) => service.files.flatMap((directory) => directory.files));
   const names = new Set(files.flatMap(({ content }) => ("from" in content ? [content.from] : [])));
@@ -114,11 +112,11 @@ function wantedOf({ spec, services: { cluster, services } }: ComposePlan): Wante
   };
 }
 
-/** Files of this host, which may be the one that the cluster is for, that a container's account can't read. */
+/** Finds mounted host files that the container's user cannot read. This host may be the deployment host. */
 async function unreadableFiles({ services }: ServicePlan): Promise<string[]> {
   const wanted = services.flatMap(({ hostPaths, user }) => hostPaths.map(({ host }) => ({ host, user })));
   const looked = wanted.map(async ({ host, user: { uid, gid } }) => {
-    // On another host it may be there.
+    // The file may exist on a different host.
     const found = await stat(host).catch(() => undefined);
     if (found?.isFile() !== true) return [];
     const bit = found.uid === uid ? 0o400 : found.gid === gid ? 0o040 : 0o004;
@@ -169,7 +167,7 @@ function describe({ directory, files, commands, before, notes }: Report): string
   ].join("\n");
 }
 
-/** Commands of which each is run only where the one before it went well. */
+/** Joins commands with `&&`, so that each runs only if the previous command succeeded. */
 function chained(commands: readonly string[]): string[] {
   return commands.map((command, index) => (index === commands.length - 1 ? command : `${command} &&`));
 }

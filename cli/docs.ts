@@ -1,10 +1,10 @@
-/** The documentation is in the package, and not in the directory that a command runs in. */
+/** Locates the documentation, which is in the package and not in the working directory. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 
-/** The absolute path of a page of `docs/`, for messages. */
+/** Returns the absolute path of a page in `docs/`, for use in messages. */
 export function docsPath(page = ""): string {
-  // The package has this directory below dist/kit.
+  // In the published package, this directory is under dist/kit.
   const inCheckout = join(import.meta.dirname, "..", "docs");
   return join(existsSync(inCheckout) ? inCheckout : join(import.meta.dirname, "..", "..", "..", "docs"), page);
 }

@@ -13,7 +13,7 @@ function call(args: readonly string[], input: string) {
   return spawnSync(process.execPath, [program, "hash-password", ...args], { encoding: "utf8", input });
 }
 
-/** Problems of a config with these users or keys. */
+/** Returns the problems of a config with these users or keys. */
 function problemsOf(security: object): string[] {
   const providers = [{ type: "jwt", secret: "a-secret-of-the-tests-with-more-than-32-bytes" }];
   const read = readNodeConfig({
@@ -24,7 +24,7 @@ function problemsOf(security: object): string[] {
   return [...read.errors, ...read.warnings].map(({ message }) => message);
 }
 
-test("a password from a pipe becomes a hash that a node takes", () => {
+test("hashes a piped password into a form that a node accepts", () => {
   const { stdout, stderr, status } = call([], "pass wörd\n");
   assert.deepEqual([stderr, status], ["", 0]);
   const hash = stdout.trimEnd();
@@ -32,7 +32,7 @@ test("a password from a pipe becomes a hash that a node takes", () => {
   assert.deepEqual(problemsOf({ users: [{ username: "ada", password_hash: hash, roles: [] }] }), []);
 });
 
-test("no password and several lines are refused", () => {
+test("rejects an empty password and multi-line input", () => {
   const refusals = ["", "\n", "one\ntwo\n"].map((input) => {
     const { stdout, stderr, status } = call([], input);
     return [stdout, status, stderr];
@@ -45,7 +45,7 @@ test("no password and several lines are refused", () => {
   ]);
 });
 
-test("a new API key comes with its hash", () => {
+test("prints a new API key with its hash", () => {
   const { key, key_hash } = JSON.parse(call(["--api-key", "--json"], "").stdout) as Record<string, string>;
   assert.equal(createHash("sha256").update(String(key)).digest("hex"), key_hash);
   for (const given of [{ key }, { key_hash }]) {
@@ -53,7 +53,7 @@ test("a new API key comes with its hash", () => {
   }
 });
 
-test("at a terminal nothing that is typed is seen, and two that differ are refused", async () => {
+test("does not echo input on a terminal, and rejects passwords that differ", async () => {
   const type = async (...keys: string[]) => {
     const raw: boolean[] = [];
     const terminal = Object.assign(new PassThrough(), { isTTY: true, setRawMode: (mode: boolean) => raw.push(mode) });

@@ -1,4 +1,4 @@
-/** `quorumkit hash-password`: what a config has in the place of a password or an API key. */
+/** `quorumkit hash-password`: prints the hash that a config stores instead of a password or API key. */
 import { createHash, randomBytes, scryptSync } from "node:crypto";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
@@ -11,10 +11,9 @@ interface HashOptions {
   json: boolean;
 }
 
-/** What is typed at a terminal, or comes from a pipe. */
+/** A terminal or a pipe. */
 export type PasswordInput = NodeJS.ReadableStream & { isTTY?: boolean };
 
-/** Adds it. */
 export function addHashCommand(program: Command, surroundings: Surroundings): void {
   program
     .command("hash-password")
@@ -42,7 +41,7 @@ function drawKey(): { key: string; keyHash: string } {
   return { key, keyHash: createHash("sha256").update(key).digest("hex") };
 }
 
-/** As much as OWASP asks for, in 32 MiB: a node has to have them for each login. */
+/** Meets the OWASP recommendation within 32 MiB, which a node needs for each login. */
 const cost = { ln: 15, r: 8, p: 3 };
 
 function hashPassword(password: string): string {
@@ -53,10 +52,10 @@ function hashPassword(password: string): string {
   return `$scrypt$ln=${ln},r=${r},p=${p}$${shown(salt)}$${shown(hash)}`;
 }
 
-/** Longer ones are refused at the login. */
+/** Login rejects longer passwords. */
 const mostCharacters = 1_024;
 
-/** Asks twice at a terminal, where nothing of it is seen. */
+/** Reads the password. On a terminal, prompts twice without echo. */
 export async function readPassword(input: PasswordInput, printError: (text: string) => void): Promise<string> {
   const [password, again] = input.isTTY === true ? await askTwice(input, printError) : [await oneLine(input)];
   if (again !== undefined && again !== password) throw new Error("these were two different passwords; try again");
@@ -77,7 +76,7 @@ async function askTwice(input: PasswordInput, printError: (text: string) => void
       done();
     },
   });
-  // As a terminal it echoes what is typed itself, to its output.
+  // In terminal mode, readline echoes the input to its output stream.
   const lines = createInterface({ input, output: nowhere, terminal: true, historySize: 0 });
   const typed = lines[Symbol.asyncIterator]();
   const ask = async (question: string): Promise<string> => {

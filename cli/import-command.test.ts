@@ -23,7 +23,7 @@ async function importText(text: string, ...args: string[]) {
   }
 }
 
-test("the stack file is the output, and what became of each key is told beside it", async () => {
+test("prints the stack file, and reports separately how each key was converted", async () => {
   const { code, out, errors } = await importText(
     "\u{feff}node: { id: node-1, region: us-west-2 }\r\n",
     "--name",
@@ -36,7 +36,7 @@ test("the stack file is the output, and what became of each key is told beside i
   assert.match(errors, /^import-config: dropped: node\.id: .* \(docs\/guide-rulings\.md: import\.node-identity\)$/m);
 });
 
-test("a file that is rejected gives no stack file, and the exit code of quorumkit-node", async () => {
+test("prints no stack file for a rejected file, and uses the exit code of quorumkit-node", async () => {
   const { code, out, errors } = await importText("api: { prot: 1 }\n");
   assert.deepEqual([code, out], [78, ""]);
   assert.match(errors, /^import-config: error: old\.yaml: api\.prot: .*did you mean/);
@@ -44,14 +44,14 @@ test("a file that is rejected gives no stack file, and the exit code of quorumki
   assert.equal((JSON.parse(json.out) as { ok: boolean }).ok, false);
 });
 
-test("import-without-quotes: texts that Pulumi would take for something else are written in quotes", async () => {
+test("import-without-quotes: quotes strings that Pulumi would parse as another type", async () => {
   const { code, out } = await importText('node: { id: node-1, region: "2024-01-01", zone: "1_2" }\n');
   assert.equal(code, 0);
   assert.match(out, / "2024-01-01"\n/);
   assert.match(out, / "1_2"\n/);
 });
 
-test("import-error-shows-secret: a file with its Markdown fence gets one error, without content", async () => {
+test("import-error-shows-secret: a file with a Markdown fence gets one error that omits its content", async () => {
   const fence = "```";
   const { code, errors } = await importText(`${fence}yaml\napi_keys:\n  - key: "k7Qx2mVt9LpR4sWz"\n${fence}\n`);
   assert.equal(code, 78);

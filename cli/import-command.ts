@@ -1,11 +1,11 @@
-/** `quorumkit import-config`: turns a config file of one of the guides' systems into a stack file. */
+/** `quorumkit import-config`: converts a config file of one of the guides' systems to a stack file. */
 import { resolve } from "node:path";
 import { defineImportCommand } from "@quorumkit/schema/import-command";
 import { InvalidArgumentError, type Command } from "commander";
 import { examples, type Surroundings } from "./options.ts";
 import { readTextFile, whyUnreadable } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 
-/** EX_CONFIG of sysexits.h, as quorumkit-node has it for a file that is rejected. */
+/** EX_CONFIG from sysexits.h. quorumkit-node uses the same exit code for a rejected file. */
 const badConfig = 78;
 
 export function addImportCommand(program: Command, surroundings: Surroundings): void {

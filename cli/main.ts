@@ -1,9 +1,9 @@
-/** The program `quorumkit`. */
+/** Entry point of the `quorumkit` CLI. */
 import process from "node:process";
 import { Command } from "commander";
 import { run } from "./program.ts";
 
-// Whoever reads has enough, as in `quorumkit … | head`: there is nobody left to tell.
+// EPIPE means that the reader has closed the pipe, as in `quorumkit … | head`, so exit silently.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on("error", (error: NodeJS.ErrnoException) => {
     if (error.code !== "EPIPE") throw error;
@@ -11,7 +11,7 @@ for (const stream of [process.stdout, process.stderr]) {
   });
 }
 
-// It goes by the terminal, NO_COLOR and FORCE_COLOR.
+// Commander detects colour support from the terminal, NO_COLOR and FORCE_COLOR.
 const seen = new Command().configureOutput();
 const code = await run(process.argv.slice(2), {
   directory: process.cwd(),

@@ -1,6 +1,6 @@
 /**
- * What a cluster has beyond its spec: a join token, an authority with certificates, passwords. It is made once and kept
- * in `materials/` of the output directory, which nothing mounts: whoever has it can add nodes to the cluster.
+ * Generated secrets of a cluster: join token, CA with certificates, and passwords. They are created once and stored in
+ * `materials/` in the output directory. No container mounts it, because its contents allow adding nodes to the cluster.
  */
 import { join } from "node:path";
 import type { Materials } from "@quorumkit/components/internal/targets/compose/file/index.ts";
@@ -10,30 +10,29 @@ import { readIfThere, writePrivately } from "@quorumkit/components/internal/prov
 import { clusterCertificates } from "@quorumkit/components/internal/provider/security/cluster-certificates.ts";
 import { randomToken } from "@quorumkit/components/internal/provider/security/random-token.ts";
 
-/** What a cluster needs. */
 export interface WantedMaterials {
-  /** Secrets that are drawn, by the name that plans have for them: `join-token`, `grafana-password`. */
+  /** Secrets to generate, by their names in the plan: `join-token`, `grafana-password`. */
   drawn: readonly string[];
-  /** The authority and its certificates; none where nodes need none. */
+  /** The CA and its certificates. Omitted if the nodes need none. */
   certificates?: { clusterName: string; nodes: CertificateSubject[] };
-  /** The name of the file that keeps them. */
+  /** Name of the file that stores the certificates. */
   certificatesFile?: string;
 }
 
 export const defaultCertificatesFile = "certificates.json";
 
-/** Texts by the name that plans have for them, and lines that say what was made. */
+/** Contents by their names in the plan, and notes on what was created. */
 interface ProvidedMaterials extends Pick<Materials, "texts"> {
   notes: string[];
 }
 
-/** The pair of what a certificate resource gives. */
+/** The part of the certificate resource's outputs that is used here. */
 interface CertificatesState {
   caCertificate: string;
   certificates: Record<string, { certificate: string; key: string }>;
 }
 
-/** Makes what is missing in `directory`, renews certificates that end soon, and leaves all else as it is. */
+/** Creates missing materials in `directory`, renews certificates that expire soon, and keeps the rest. */
 export async function provideMaterials(
   directory: string,
   { drawn, certificates, certificatesFile = defaultCertificatesFile }: WantedMaterials,
@@ -54,7 +53,7 @@ export async function provideMaterials(
   return { texts, notes };
 }
 
-/** The key of the names of a swarm's secrets. */
+/** Returns the key from which the names of Swarm secrets are derived. */
 export function provideNameKey(directory: string): Promise<string> {
   return provideToken(join(directory, "name-key"), "name-key", []);
 }
@@ -72,7 +71,7 @@ async function provideToken(path: string, name: string, notes: string[]): Promis
   return token;
 }
 
-/** Pulumi's own resource does it: what `pulumi up` would record in its state is kept in a file. */
+/** Reuses the Pulumi resource handler, and stores in a file what `pulumi up` would record in its state. */
 async function provideCertificates(
   path: string,
   wanted: { clusterName: string; nodes: CertificateSubject[] },
@@ -109,7 +108,7 @@ function parseState(path: string, text: string | undefined): Properties | undefi
   }
 }
 
-/** The resources speak to Pulumi's engine through it; there is none. */
+/** Stub context: handlers use it to reach the Pulumi engine, which is not running here. */
 const context: Context = {
   urn: "",
   log: () => Promise.resolve(),

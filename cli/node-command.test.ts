@@ -6,7 +6,7 @@ import { requireNode } from "./node-command.ts";
 
 const quorumkit = join(import.meta.dirname, "quorumkit.mjs");
 
-test("words, output and exit code are those of quorumkit-node", () => {
+test("passes arguments, output and exit code through to and from quorumkit-node", () => {
   const args = [quorumkit, "node", "validate-config", "--config", "/no/such.yaml"];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
   assert.equal(
@@ -17,7 +17,7 @@ test("words, output and exit code are those of quorumkit-node", () => {
   assert.equal(status, 78);
 });
 
-test("an older Node.js is told, with the remedy", () => {
+test("reports an outdated Node.js version, with the fix", () => {
   requireNode("24.0.0");
   requireNode("25.1.0");
   assert.throws(() => {

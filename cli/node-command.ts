@@ -1,27 +1,26 @@
-/** `quorumkit node …`: the program of a node, quorumkit-node, in the place of this one. */
+/** `quorumkit node …`: replaces this process with quorumkit-node. */
 import process from "node:process";
 import type { Command } from "commander";
 import { locateRuntime } from "@quorumkit/components/internal/provider/process/programs.ts";
 import type { Surroundings } from "./options.ts";
 
-/** The Node.js that the node program is written for. */
+/** The Node.js major version that the node runtime requires. */
 const neededNode = 24;
 
-/** Adds `node`. */
 export function addNodeCommand(program: Command, surroundings: Surroundings): void {
   passOn(program.command("node"), [], surroundings).description(
     "Run a node, or look after one that runs: all commands of quorumkit-node. `node --help` lists them.",
   );
 }
 
-/** Adds `regions`. It is a command of the node's program, so that pods have it too. */
+/** Adds `regions`. The node runtime implements it, so that it is also available in pods. */
 export function addRegionsCommand(program: Command, surroundings: Surroundings): void {
   passOn(program.command("regions"), ["regions"], surroundings).description(
     "Look at the regions of a cluster with standbys, and move its primary: status, switch, fail-over, fail-back, drill.",
   );
 }
 
-/** The words of the command are for the other program, `--help` too. */
+/** Forwards all arguments, including `--help`, to quorumkit-node. */
 function passOn(command: Command, first: readonly string[], surroundings: Surroundings): Command {
   return command
     .usage("<command> [options]")
@@ -35,7 +34,7 @@ function passOn(command: Command, first: readonly string[], surroundings: Surrou
     });
 }
 
-/** Throws where this Node.js is too old for a node. */
+/** Throws if this Node.js version is too old to run a node. */
 export function requireNode(version: string): void {
   if (Number(version.split(".")[0]) >= neededNode) return;
   throw new Error(
@@ -44,7 +43,7 @@ export function requireNode(version: string): void {
   );
 }
 
-/** The same process goes on as the node, so its id, its signals and its exit code are the node's own. */
+/** Replaces this process with the node, so the PID, signals and exit code are the node's own. */
 async function become(words: readonly string[], { exitWith }: Surroundings): Promise<void> {
   const { node, entry } = locateRuntime(undefined);
   const args = [...process.execArgv, entry, ...words];

@@ -1,14 +1,13 @@
-/** What the definitions of commands have in common. */
+/** Shared helpers for command definitions. */
 import type { styleText } from "node:util";
 import { type Command, InvalidArgumentError } from "commander";
 
-/** Reads the name of a stack. */
 export function stackName(text: string): string {
   if (!/^\w[\w.-]*$/.test(text)) throw new InvalidArgumentError("It must be the name of a stack.");
   return text;
 }
 
-/** `--stack`, of a command that is for one stack. */
+/** Adds `--stack` to a command that operates on one stack. */
 export function withStack(command: Command): Command {
   return command.option(
     "--stack <stack>",
@@ -18,18 +17,17 @@ export function withStack(command: Command): Command {
   );
 }
 
-/** Reads the name of a directory. */
 export function directoryName(text: string): string {
   if (text === "") throw new InvalidArgumentError("It must be a directory.");
   return text;
 }
 
-/** Examples at the end of a help text. */
+/** Formats the examples at the end of a help text. */
 export function examples(lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ npx quorumkit ${line}`).join("\n")}\n`;
 }
 
-/** `--no-color`, which every command takes. It speaks to the programs that a command starts, too. */
+/** Adds `--no-color`, which every command accepts. It also applies to child processes. */
 export function addColourOption(command: Command): void {
   command.option("--no-color", "print no colours, as with NO_COLOR=1");
   command.on("option:no-color", () => {
@@ -38,7 +36,7 @@ export function addColourOption(command: Command): void {
   });
 }
 
-/** A title with lines beneath it; nothing where there are none. */
+/** Formats a title with indented lines, or nothing if there are no lines. */
 export function block(title: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : ["", title, ...lines.map((line) => `  ${line}`)];
 }
@@ -48,28 +46,28 @@ export function count(number: number, noun: string): string {
   return `${number} ${noun}${number === 1 ? "" : "s"}`;
 }
 
-/** Colours and weights of a text, as `node:util` has them. */
+/** Applies a `node:util` text style. */
 export type Style = (format: Parameters<typeof styleText>[0], text: string) => string;
 
 export interface Surroundings {
-  /** Directory in which the command was given. */
+  /** The working directory. */
   directory: string;
   print: (text: string) => void;
   printError: (text: string) => void;
-  /** A line that is no error, named after the command. */
+  /** Prints a warning, prefixed with the command name. */
   warn: (line: string) => void;
-  /** Styles what is printed; the text as it is where nobody sees colours. */
+  /** Styles text for stdout. Returns it unchanged if colours are off. */
   style: Style;
-  /** The same for what goes to standard error. */
+  /** Like `style`, for stderr. */
   styleError: Style;
-  /** Ends the command with this exit code once it has returned: it said itself what is wrong. */
+  /** Sets the exit code for when the command returns. The command has already printed the error. */
   exitWith: (code: number) => void;
   /** Milliseconds since the epoch. */
   now: () => number;
 }
 
-/** What the caller of the program gives: the rest follows from it. */
+/** The part of the context that the caller supplies. The rest is derived from it. */
 export interface Terminal extends Pick<Surroundings, "directory" | "print" | "printError" | "now"> {
-  /** Whether colours are seen on standard output, and on standard error. None are where it is left out. */
+  /** Whether stdout and stderr support colours. If omitted, colours are off. */
   colours?: { output: () => boolean; error: () => boolean };
 }

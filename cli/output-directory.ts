@@ -1,4 +1,4 @@
-/** The output directory: recognized as one's own, written file by file, and rid of what is no longer planned. */
+/** Manages the output directory: verifies ownership, writes files and removes those no longer planned. */
 import { chmod, mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { WrittenFile, WrittenFiles } from "@quorumkit/components/internal/targets/compose/file/index.ts";
@@ -6,13 +6,13 @@ import { readIfThere, writePrivately } from "@quorumkit/components/internal/prov
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
-/** The directory, below that of the output, of what was drawn and issued once. */
+/** Subdirectory of the output that holds the secrets and certificates that are generated once. */
 export const materialsDirectory = "materials";
 
-/** Says whose directory it is, and which files were written there. */
+/** The marker file records which cluster owns the directory and which files were written. */
 const markerName = ".quorumkit.json";
 
-/** Its name among Kubernetes manifests, where `kubectl apply --filename` would take a .json file for one. */
+/** Marker name for Kubernetes output, because `kubectl apply --filename` treats .json files as manifests. */
 const kubernetesMarkerName = ".quorumkit";
 
 const marker = z.object({
@@ -21,25 +21,24 @@ const marker = z.object({
   files: z.array(z.string().regex(/^(?!\/)(?!(?:.*\/)?\.\.(?:\/|$))/, "a path below the directory")),
 });
 
-/** What a directory is for. */
 type Purpose = Omit<z.output<typeof marker>, "files">;
 
-/** A directory that may be written to. */
+/** A directory that is safe to write to. */
 export interface OutputDirectory {
   path: string;
   purpose: Purpose;
-  /** Files of the last run. */
+  /** Files written by the previous run. */
   before: string[];
 }
 
-/** A directory that can't be written to, for a reason that its user can do something about. */
+/** The directory cannot be used, for a reason that the user can fix. */
 class ForeignDirectory extends Error {
   override readonly name = "ForeignDirectory";
 }
 
 /**
- * Takes a directory for the files of a cluster, before anything else is in it, so that a run that breaks off can be repeated.
- * `kept` is a closed one below it, for what is drawn and issued once.
+ * Claims a directory for a cluster before anything else is written, so that an interrupted run can be repeated. `kept` is a
+ * private subdirectory for the materials that are generated once.
  */
 export async function takeDirectory(path: string, purpose: Purpose): Promise<OutputDirectory & { kept: string }> {
   const directory = await openDirectory(path, purpose);
@@ -50,7 +49,7 @@ export async function takeDirectory(path: string, purpose: Purpose): Promise<Out
   return { ...directory, kept };
 }
 
-/** Looks at a directory, and refuses one with anything in it that isn't of this cluster and kind. Writes nothing. */
+/** Rejects a non-empty directory that does not belong to this cluster and kind. Writes nothing. */
 async function openDirectory(path: string, purpose: Purpose): Promise<OutputDirectory> {
   const names = await listNames(path);
   if (names.length === 0) return { path, purpose, before: [] };
@@ -68,13 +67,13 @@ async function openDirectory(path: string, purpose: Purpose): Promise<OutputDire
   return { path, purpose, before: known.files };
 }
 
-/** Makes a directory that only its owner enters. */
+/** Creates a directory that only its owner can enter. */
 async function closeDirectory(path: string): Promise<void> {
   await mkdir(path, { recursive: true, mode: 0o700 });
   await chmod(path, 0o700);
 }
 
-/** Writes everything, what Docker is given last, and removes files of earlier runs that are no longer planned. */
+/** Writes all files, the main file last, and removes files of earlier runs that are no longer planned. */
 export async function writeDirectory(directory: OutputDirectory, { main, files }: WrittenFiles): Promise<void> {
   const { path, purpose, before } = directory;
   const planned = new Set(files.map((file) => file.path));
@@ -97,12 +96,12 @@ async function writeFile(root: string, { path, text, secret, reader }: WrittenFi
   }
   const own = process.getuid?.();
   await writePrivately(place, text, own === 0 ? reader : undefined);
-  // Only root can give it to the account in the container. That reads it as one of the others; on this machine others
-  // don't get to it, because the directory of all secrets is closed.
+  // Only root can chown the file to the container's user, so make it world-readable instead. Other users on this host still
+  // cannot reach it, because the secrets directory is private.
   if (own !== 0 && reader !== undefined && reader.uid !== own) await chmod(place, 0o644);
 }
 
-/** Folders that are mounted into containers can be entered by every account there, whatever the umask is. */
+/** Creates folders that every user in a container can enter, regardless of the umask. */
 async function openFolders(root: string, folder: string): Promise<void> {
   const names = folder === "." ? [] : folder.split("/");
   for (const [index, name] of names.entries()) {
@@ -118,7 +117,7 @@ async function removeFile(root: string, path: string): Promise<void> {
     try {
       await rmdir(join(root, folder));
     } catch {
-      // Something else is in it.
+      // The folder is not empty.
       return;
     }
   }

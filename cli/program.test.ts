@@ -15,24 +15,24 @@ async function call(args: readonly string[], coloured = false) {
   return { code, out, errors };
 }
 
-test("the help has colours only where they are seen", async () => {
+test("colours the help only if the terminal supports it", async () => {
   const { code, out, errors } = await call(["--help"]);
   assert.deepEqual([code, errors], [0, ""]);
   assert.match(out, /^Usage: quorumkit /);
   assert.ok((await call(["--help"], true)).out.startsWith("\u001b[1mUsage:"));
 });
 
-test("the version is that of the package", async () => {
+test("prints the package version", async () => {
   assert.match((await call(["--version"])).out, /^\d+\.\d+\.\d+\S*\n$/);
 });
 
-test("an unknown command is told the nearest one", async () => {
+test("suggests the closest match for an unknown command", async () => {
   const { code, out, errors } = await call(["rendr"]);
   assert.deepEqual([code, out], [2, ""]);
   assert.equal(errors, "error: unknown command 'rendr'\n(Did you mean render?)\n(--help says more)\n");
 });
 
-test("outside a project the way to one is named", async () => {
+test("explains how to get a project if run outside a project", async () => {
   const { code, errors } = await call(["start"]);
   assert.equal(code, 1);
   assert.equal(
@@ -41,7 +41,7 @@ test("outside a project the way to one is named", async () => {
   );
 });
 
-test("the help names documentation that exists", async () => {
+test("the help links to documentation that exists", async () => {
   for (const args of [["--help"], ["compose-file", "--help"]]) {
     const { out } = await call(args);
     assert.ok(existsSync(/(?:Documentation:|See)\s+(\/.+)/.exec(out)?.[1] ?? ""), out);

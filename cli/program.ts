@@ -1,4 +1,4 @@
-/** The commands of `quorumkit`, in the order in which a newcomer needs them. */
+/** The `quorumkit` commands, in the order in which a new user needs them. */
 import { styleText } from "node:util";
 import { Command, CommanderError, Option } from "commander";
 import { version } from "@quorumkit/components/internal/version.ts";
@@ -28,7 +28,6 @@ import type { RenderOptions } from "./render.ts";
 import { addToolCommands } from "./tool-commands.ts";
 import type { ValidateOptions } from "./validate.ts";
 
-/** Adds it. */
 function addDoctorCommand(program: Command, surroundings: Surroundings): void {
   program
     .command("doctor")
@@ -45,7 +44,6 @@ function addDoctorCommand(program: Command, surroundings: Surroundings): void {
     );
 }
 
-/** Adds it. */
 function addInitCommand(program: Command, surroundings: Surroundings): void {
   program
     .command("init")
@@ -84,7 +82,7 @@ function addOutputCommands(program: Command, surroundings: Surroundings): void {
       ]),
     )
     .action(async (options: RenderOptions) => (await import("./render.ts")).renderCommand(options, surroundings))
-    // What earlier releases call it.
+    // The option's name in earlier releases.
     .addOption(new Option("--out <directory>").hideHelp())
     .on("option:out", (directory: string) => render.setOptionValue("output", directoryName(directory)));
 
@@ -102,7 +100,6 @@ function addOutputCommands(program: Command, surroundings: Surroundings): void {
     );
 }
 
-/** Adds it. */
 function addValidateCommand(program: Command, surroundings: Surroundings): void {
   program
     .command("validate")
@@ -120,7 +117,7 @@ function addValidateCommand(program: Command, surroundings: Surroundings): void 
     );
 }
 
-/** Runs a command line. Gives the exit code: 0, 1 where the command failed, 2 where it was called wrongly. */
+/** Runs a command line. Returns the exit code: 0, 1 if the command failed, or 2 for a usage error. */
 export async function run(args: readonly string[], terminal: Terminal): Promise<number> {
   const { printError, colours } = terminal;
   let name = "quorumkit";
@@ -151,7 +148,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
   }
 }
 
-/** What a command is made of is loaded when it runs. */
+/** Builds the CLI. A command's implementation is loaded only when it runs. */
 export function buildProgram(surroundings: Surroundings, colours: Terminal["colours"]): Command {
   const program = new Command("quorumkit")
     .description("Clusters that must not lose data: starts a project for one, checks it, and runs its nodes.")

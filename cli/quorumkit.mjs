@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// In the repository the program is TypeScript, which Node.js 24 runs itself; published it is JavaScript.
+// In the repository the CLI is TypeScript, which Node.js 24 runs directly. The published CLI is JavaScript.
 import { existsSync } from "node:fs";
 import process from "node:process";
 

@@ -42,7 +42,7 @@ async function render(...more: string[]): Promise<{ code: number; out: string; e
 const files = () => readdirSync(output, { recursive: true, encoding: "utf8" }).filter((name) => /\.yaml$/.test(name));
 const read = (name: string) => parse(readFileSync(join(output, name), "utf8")) as Record<string, unknown>;
 
-test("writes every object of the plan, and what kustomize needs", async () => {
+test("writes every planned object and the kustomization", async () => {
   const { code, out, errors } = await render();
   assert.equal(errors, "");
   assert.equal(code, 0);
@@ -63,7 +63,7 @@ test("writes every object of the plan, and what kustomize needs", async () => {
   assert.match(out, /kubectl apply --server-side --filename \S+out --filename \S+secrets/);
 });
 
-test("secrets are drawn once, are for their owner alone, and nowhere else", async () => {
+test("generates secrets once, keeps them private and writes them nowhere else", async () => {
   const { out } = await render();
   const token = readFileSync(join(output, "materials/join-token"), "utf8").trim();
   assert.match(token, /^[A-Za-z0-9]{48}$/);
@@ -86,7 +86,7 @@ test("secrets are drawn once, are for their owner alone, and nowhere else", asyn
   assert.deepEqual(Object.fromEntries(files().map((file) => [file, readFileSync(join(output, file), "utf8")])), before);
 });
 
-test("a token that is adopted is nowhere, and the Secret has a name all the same", async () => {
+test("does not write an adopted token, but still names the Secret", async () => {
   writeStack({ target: { kind: "kubernetes", kubernetes: { join_token_secret: "join" } } });
   assert.equal((await render()).code, 0);
   const secret = read("secrets/secret.yaml");
@@ -95,7 +95,7 @@ test("a token that is adopted is nowhere, and the Secret has a name all the same
   assert.ok(statSync(join(output, "materials/name-key")).isFile());
 });
 
-test("a directory of an earlier release keeps its CA, and loses the files that kubectl rejects", async () => {
+test("keeps the CA in a directory from an earlier release, and removes the files that kubectl rejects", async () => {
   await render();
   const tls = read("secrets/tls.yaml");
   renameSync(join(output, "materials/certificates"), join(output, "materials/certificates.json"));
@@ -109,7 +109,7 @@ test("a directory of an earlier release keeps its CA, and loses the files that k
   assert.deepEqual(others.sort(), [".quorumkit", "Kustomization"]);
 });
 
-test("an object that is no longer planned goes", async () => {
+test("removes an object that is no longer planned", async () => {
   await render();
   assert.ok(files().includes("grafana.yaml"));
   writeStack({ observability: { grafana: { enabled: false } } });
@@ -117,7 +117,7 @@ test("an object that is no longer planned goes", async () => {
   assert.ok(!files().includes("grafana.yaml"));
 });
 
-test("what is wrong with the stack file is told with its place, and nothing is written", async () => {
+test("reports stack file errors with their locations, and writes nothing", async () => {
   writeStack({ members: 2 });
   const { code, errors } = await render();
   assert.equal(code, 1);
@@ -127,13 +127,13 @@ test("what is wrong with the stack file is told with its place, and nothing is w
   assert.throws(() => statSync(output), { code: "ENOENT" });
 });
 
-test("--json gives one document", async () => {
+test("--json prints one document", async () => {
   const { out } = await render("--json");
   const { objects } = JSON.parse(out) as { objects: { kind: string; file: string }[] };
   assert.ok(objects.some(({ kind, file }) => kind === "StatefulSet" && file === "nodes.yaml"));
 });
 
-test("the directory may be named by --out, as earlier releases had it", async () => {
+test("accepts --out, as earlier releases did", async () => {
   let errors = "";
   const terminal = {
     directory: folder,

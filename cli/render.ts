@@ -1,4 +1,4 @@
-/** `quorumkit render`: writes the objects of a Kubernetes stack as plain manifests, for those who use GitOps. */
+/** `quorumkit render`: writes the objects of a Kubernetes stack as plain manifests, for GitOps. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellQuote, writeYaml } from "@quorumkit/schema";
@@ -14,7 +14,6 @@ import { materialsDirectory, takeDirectory, writeDirectory } from "./output-dire
 import { openPlainStack } from "./stack.ts";
 import { block, type Surroundings } from "./options.ts";
 
-/** What the command is told. */
 export interface RenderOptions {
   stack: string;
   output: string;
@@ -22,7 +21,7 @@ export interface RenderOptions {
   json: boolean;
 }
 
-/** What a run did, as `--json` prints it. */
+/** The result of a run, as `--json` prints it. */
 interface Report {
   directory: string;
   objects: { kind: string; name: string; file: string; secret: boolean }[];
@@ -30,16 +29,16 @@ interface Report {
   notes: string[];
 }
 
-/** The file by which kustomize finds the others. `kubectl apply --filename` would take kustomization.yaml for a manifest. */
+/** The kustomize entry point. `kubectl apply --filename` would treat kustomization.yaml as a manifest. */
 const mainFile = "Kustomization";
 
 /** A copy of namespace.yaml: `kubectl apply --filename` applies a directory in alphabetical order. */
 const firstFile = "00-namespace.yaml";
 
-/** What must not be committed as it is. */
+/** Lists the files that must not be committed unencrypted. */
 const ignoredFile = ".gitignore";
 
-/** Tokens and certificates that are drawn for one directory would fit no other region. */
+/** Tokens and certificates generated for one directory would not match those of any other region. */
 const regionsNeedPulumi = {
   severity: "error",
   path: "regions.mode",
@@ -48,7 +47,6 @@ const regionsNeedPulumi = {
   rule: "render-makes-no-region",
 } as const;
 
-/** Runs the command. */
 export async function renderCommand(options: RenderOptions, surroundings: Surroundings): Promise<void> {
   const report = await render(options, surroundings);
   surroundings.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : describe(report));
@@ -69,7 +67,8 @@ async function render({ stack, output, discover }: RenderOptions, surroundings: 
   const { drawn, certificates } = materialsOf(plan);
   const wanted = {
     drawn,
-    // `kubectl apply --recursive` would take a .json file for a manifest. A directory of an earlier release keeps its CA in one.
+    // `kubectl apply --recursive` would treat a .json file as a manifest. Directories from earlier releases keep their CA in
+    // a .json file.
     ...(existsSync(join(kept, defaultCertificatesFile)) ? {} : { certificatesFile: "certificates" }),
     ...(certificates ? { certificates: { clusterName, nodes: certificateSubjects(plan) } } : {}),
   };

@@ -7,7 +7,7 @@ import { openStack, readStack } from "./stack.ts";
 
 const directory = join(import.meta.dirname, "..");
 
-test("no stack of the kit sets an option that nothing acts on, and no plan does so for a node", async () => {
+test("no shipped stack, and no node config planned from it, sets an option that has no effect", async () => {
   const stacks = readdirSync(join(directory, "stacks")).flatMap((file) => /^Pulumi\.(.+)\.yaml$/.exec(file)?.[1] ?? []);
   assert.ok(stacks.includes("dev"));
   for (const stack of stacks) {

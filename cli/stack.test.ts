@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { describePlan, openStack, readStack } from "./stack.ts";
 
-/** A stack file of a cluster, and what it says. */
+/** Parses a stack file with this cluster. */
 async function read(cluster: string, more = "") {
   const { problems, ...rest } = await readStack({ text: `config:\n  quorumkit:cluster: ${cluster}\n${more}` });
   return { ...rest, places: problems.map(({ line, column, path, rule }) => `${line}:${column} ${path} ${rule}`) };
 }
 
-test("every problem has its place, in the order of the file", async () => {
+test("reports every problem with its location, in file order", async () => {
   const cluster = "{ name: orders, system: cordinator, api: { port: 0, prot: 1 } }";
   assert.deepEqual((await read(cluster, "  quorumkit:overides: {}\n")).places, [
     "2:38 system type",
@@ -19,7 +19,7 @@ test("every problem has its place, in the order of the file", async () => {
   ]);
 });
 
-test("what only the target refuses is said, too", async () => {
+test("also reports target-specific errors", async () => {
   const cluster = "{ name: orders, system: coordinator, gateways: 1 }";
   assert.deepEqual((await read(cluster)).places, ["2:59 gateways single-node-is-one-node"]);
   const overrides = "  quorumkit:overrides: { proces: {} }\n";
@@ -27,7 +27,7 @@ test("what only the target refuses is said, too", async () => {
   assert.deepEqual(places, ["3:26 overrides.proces override"]);
 });
 
-test("encrypted values count as given, and all else is checked", async () => {
+test("treats encrypted values as set, and validates everything else", async () => {
   const keys = "api_keys: [{ name: a, permissions: [read], key: { secure: v1:a } }]";
   const security = `security: { admin_token: { secure: v1:a }, ${keys} }`;
   const right = await read(`{ name: orders, system: coordinator, ${security} }`);
@@ -38,7 +38,7 @@ test("encrypted values count as given, and all else is checked", async () => {
   assert.deepEqual(wrong.places, ["2:59 members range"]);
 });
 
-test("a cluster that is encrypted as a whole is not refused", async () => {
+test("does not reject a fully encrypted cluster", async () => {
   assert.deepEqual(await read("{ secure: v1:a }"), {
     places: [],
     hasCluster: true,
@@ -47,11 +47,11 @@ test("a cluster that is encrypted as a whole is not refused", async () => {
   });
 });
 
-test("a cluster that `pulumi config set` wrote is JSON in a text", async () => {
+test("parses the JSON string that `pulumi config set` writes for a cluster", async () => {
   assert.equal((await read(`'{"name":"orders","system":"coordinator"}'`)).plan?.name, "orders");
 });
 
-test("what a parser quotes stays out of the message", async () => {
+test("omits source text quoted by the parser from the message", async () => {
   const broken = await readStack({ text: "config: { a: 1\n  b: pa55word }}\n" });
   assert.ok(broken.problems.length > 0);
   assert.ok(!JSON.stringify(broken.problems).includes("pa55word"));

@@ -1,6 +1,6 @@
 /**
- * The ways to read a stack file without Pulumi: as far as that goes, with all problems and a plan, or as a whole, for commands
- * that write its cluster. What takes long to load, as Pulumi and the targets do, is loaded when it is needed.
+ * Reads stack files without Pulumi: either best-effort, with all problems and a plan, or completely, for commands that write
+ * the cluster's files. Slow modules, such as Pulumi and the targets, are loaded lazily.
  */
 import { relative } from "node:path";
 import { type ClusterSpec, layer, nearest, type Problem, readClusterSpec, type Validation } from "@quorumkit/schema";
@@ -36,7 +36,7 @@ import {
 } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { count, type Surroundings } from "./options.ts";
 
-/** The file of a stack: its path for people, its text, and the spec that it names. */
+/** Returns a stack file's display path, its text, and the shared spec that it references. */
 export function openStack(
   stack: string,
   { directory }: Pick<Surroundings, "directory">,
@@ -51,7 +51,7 @@ export function openStack(
   }
 }
 
-/** The text of a stack file with the spec that it names; `path` starts at `directory`. */
+/** Returns a stack file's text with the shared spec that it references. `path` is relative to `directory`. */
 export function withShared(path: string, text: string, directory: string): StackTexts {
   const project = projectNameAt(directory);
   return { text, project, shared: openShared(path, readStackText(text, project).config[specKey], directory) };
@@ -63,8 +63,8 @@ function describeStacks(stacks: readonly string[]): string {
 }
 
 /**
- * The same for commands that write a cluster for other tools: its args, and what tells problems of a plan with their places.
- * Throws where only Pulumi could read all of it, or where it is for another target.
+ * Opens a stack for commands that write a cluster for other tools. Returns its args and functions that report plan problems
+ * with their locations. Throws if only Pulumi can read all of it, or if it is for a different target.
  */
 export async function openPlainStack(stack: string, wanted: "compose" | "kubernetes", surroundings: Surroundings) {
   const plain = await import("@quorumkit/components/internal/plan/stack-file/plain-stack.ts");
@@ -82,7 +82,7 @@ export async function openPlainStack(stack: string, wanted: "compose" | "kuberne
     cluster: { ...read.cluster },
     overrides: read.overrides,
     warnOf,
-    /** The value, or one error with everything that is in its way. */
+    /** Returns the value, or throws one error that lists all problems. */
     accept: <Value>({ value, errors }: Pick<Validation<Value>, "value" | "errors">): Value => {
       if (value === undefined) throw placedError(path, errors.map(placed));
       return value;
@@ -90,26 +90,24 @@ export async function openPlainStack(stack: string, wanted: "compose" | "kuberne
   };
 }
 
-/** What a stack file says. */
 interface StackReading {
   problems: PlacedProblem[];
-  /** Whether it has a cluster. */
   hasCluster: boolean;
-  /** Options whose values are encrypted: they count as given, and nothing is known of them. */
+  /** Options with encrypted values. They count as set, but their values are unknown. */
   encrypted: string[];
-  /** Undefined where there are errors, no cluster, or where what decides is encrypted. */
+  /** Undefined if there are errors, there is no cluster, or a value that determines the plan is encrypted. */
   plan: TargetPlan | undefined;
 }
 
-/** A stack file, and the spec that it names. */
+/** A stack file and the shared spec that it references. */
 export interface StackTexts {
   text: string;
-  /** The name of its project. */
+  /** The project name. */
   project?: string | undefined;
   shared?: SharedFile | undefined;
 }
 
-/** Reads it. `directory` is where the cluster would have its files on this machine. */
+/** Parses and plans a stack file. `directory` is where the cluster would store its files on this host. */
 export async function readStack({ text, project, shared }: StackTexts, directory = "/"): Promise<StackReading> {
   const file = readStackText(text, project);
   const nothing = { hasCluster: false, encrypted: [], plan: undefined };
@@ -131,7 +129,7 @@ export async function readStack({ text, project, shared }: StackTexts, directory
   return { problems: inOrder, hasCluster, encrypted, plan: refused.length > 0 ? undefined : plan };
 }
 
-/** The problems and the plan of a cluster as files have it. */
+/** Validates and plans a cluster that is given in the file format. */
 async function planWire(wire: unknown, overrides: unknown, directory: string): Promise<PlannedTarget> {
   const { value, errors, warnings } = readClusterSpec(wire);
   if (value === undefined) return { problems: [...errors, ...warnings], plan: undefined };
@@ -154,14 +152,14 @@ const secretMissing: Problem = {
   rule: "regions-share-a-secret",
 };
 
-/** Whether it is the stack that joins regions, and has no nodes. */
+/** Whether this is the global stack, which connects regions and has no nodes. */
 export function isGlobal({ regions: { mode, here } }: ClusterSpec): boolean {
   return mode !== undefined && here === undefined;
 }
 
-/** A key that was meant to be one of ours. Pulumi takes it for something of the program, and says nothing. */
+/** Detects a misspelled quorumkit key. Pulumi would silently accept it as program config. */
 function misspelledKey(key: string, file: StackText): PlacedProblem[] {
-  // Not quorumkit:spec: every short key that people have of their own is near to it.
+  // Excludes quorumkit:spec, because any short user-defined key is similar to it.
   const known = [clusterKey, overridesKey];
   const near = [...known, specKey].includes(key) || !key.startsWith("quorumkit:") ? undefined : nearest(key, known);
   if (near === undefined) return [];
@@ -169,22 +167,21 @@ function misspelledKey(key: string, file: StackText): PlacedProblem[] {
   return [{ severity: "error", path: key, message, want: near, rule: "unknown-key", ...file.locate(key) }];
 }
 
-/** What a cluster is made of. */
 export interface TargetPlan extends Plan {
   spec: ClusterSpec;
-  /** The containers of a compose target; none elsewhere. */
+  /** The containers of a compose target. Empty for other targets. */
   services: readonly PlannedService[];
 }
 
-/** A plan where there are no errors, and all problems in any case. */
+/** All problems, and a plan if there are no errors. */
 interface PlannedTarget {
   problems: Problem[];
   plan: TargetPlan | undefined;
 }
 
 /**
- * Plans a cluster as the component of its target does. `args` have the names of the components; `directory` is where the
- * cluster would have its files on this machine.
+ * Plans a cluster as its target's component does. `args` uses the components' property names. `directory` is where the
+ * cluster would store its files on this host.
  */
 async function planTarget(
   kind: ClusterSpec["target"]["kind"],
@@ -214,7 +211,7 @@ async function planTarget(
   }
 }
 
-/** A component's own plan, with what is wrong with the overrides of its children. */
+/** Returns a component's plan, adding any problems with the overrides of its children. */
 async function withOverrides(
   { value, errors, warnings }: Validation<{ spec: ClusterSpec; plan: Plan; services?: ServicePlan }>,
   overrides: unknown,
@@ -228,16 +225,16 @@ async function withOverrides(
   };
 }
 
-/** `coordinator, local-cluster, 3 nodes`. */
+/** For example `coordinator, local-cluster, 3 nodes`. */
 export function describePlan({ system, spec, nodes }: TargetPlan): string {
   const { here, list, mode } = spec.regions;
   if (isGlobal(spec)) return `${system}, what joins ${count(list.length, "region")}`;
   return `${system}, ${spec.target.kind}, ${count(nodes.length, "node")}${mode === undefined ? "" : ` in ${here ?? ""}`}`;
 }
 
-// Encrypted values of stack files (`secure: …`). Only Pulumi has their key, so another text stands in for each. Pure.
+// Only Pulumi can decrypt stack file values (`secure: …`), so each is replaced with a placeholder. Pure.
 
-/** A cluster with a text that fits in the place of each encrypted value, and where those are. */
+/** Replaces each encrypted value with a valid placeholder, and returns the replaced paths. */
 function withStandIns(cluster: unknown): { value: unknown; encrypted: string[] } {
   const optionAt = optionsOf(cluster);
   const encrypted: string[] = [];
@@ -250,12 +247,12 @@ function withStandIns(cluster: unknown): { value: unknown; encrypted: string[] }
   return { value, encrypted };
 }
 
-/** Whether a path leads to one of these places, or into it. */
+/** Whether `path` equals one of the given paths or is nested under it. */
 function leadsInto(path: string, places: readonly string[]): boolean {
   return places.some((place) => path === place || path.startsWith(`${place}.`) || path.startsWith(`${place}[`));
 }
 
-/** Texts of which one fits each secret option. No two options get the same: some must differ. */
+/** Returns candidates, one of which is valid for each secret option. They are unique because some options must differ. */
 function standIns(number: number): string[] {
   const digits = String(number).padStart(53, "0");
   return [`encrypted${digits}`, `https://encrypted-${number}.example`, `$2b$12$${digits}`, digits.slice(-32)];

@@ -1,4 +1,4 @@
-/** The commands of `quorumkit` that run Pulumi, and get what it needs: the scripts of the toolchain, in any project. */
+/** The `quorumkit` commands that run Pulumi and install its prerequisites. They expose the toolchain scripts to any project. */
 import { Option, type Command } from "commander";
 import type { ImageTarget } from "@quorumkit/toolchain/image/names.ts";
 import { type Surroundings, withStack } from "./options.ts";
@@ -98,7 +98,7 @@ function withConfirmation(command: Command): Command {
     );
 }
 
-/** A command as its user types it. */
+/** Formats a command as the user would type it. */
 function typed(command: string, stack: string): string {
   return `npx quorumkit ${command}${stack === "dev" ? "" : ` --stack ${stack}`}`;
 }
@@ -112,7 +112,7 @@ async function projectAround(directory: string): Promise<string> {
   );
 }
 
-/** Pulumi needs it for `destroy` and `refresh`, too, which run no program that would put it in its place. */
+/** Installs the provider. `destroy` and `refresh` need it too, but do not run the program that would install it. */
 async function provideProvider(warn: Surroundings["warn"]): Promise<void> {
   const { placeProvider } = await import("@quorumkit/components/internal/resources/host/provider-plugin.ts");
   const { pulumiHome } = await script("locate.mjs");
@@ -120,7 +120,7 @@ async function provideProvider(warn: Surroundings["warn"]): Promise<void> {
   if (warning !== undefined) warn(warning);
 }
 
-/** Containers of a stack look for images that nobody has published. */
+/** Builds missing images, because the stack's containers use images that are not published. */
 async function provideImages(project: string, stack: string): Promise<void> {
   const { checkStackFile, needsNamedIn, stackText } = await script("project.mjs");
   checkStackFile(stack, project);
@@ -135,7 +135,7 @@ async function script<Name extends keyof Scripts>(name: Name): Promise<Scripts[N
   return loadScript(name);
 }
 
-/** A failure says what to do, too. */
+/** Adds a suggested fix to any error. */
 async function explained<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();

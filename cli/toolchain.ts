@@ -1,2 +1,2 @@
-/** The scripts of the toolchain, which the commands load when they run. */
+/** Toolchain scripts, which commands load lazily. */
 export { load as loadScript, type Scripts } from "@quorumkit/toolchain/installer/scripts.ts";

@@ -37,7 +37,7 @@ async function validate(...args: string[]) {
   return { code, out, errors };
 }
 
-test("without a name every stack file of the project is checked", async () => {
+test("checks every stack file in the project if none is named", async () => {
   writeStack("dev", 1);
   writeStack("prod", 9);
   const { code, out, errors } = await validate();
@@ -52,7 +52,7 @@ test("without a name every stack file of the project is checked", async () => {
   assert.equal((await validate("--stack", "dev")).code, 0);
 });
 
-test("a stack without a cluster is a mistake only where it was named", async () => {
+test("a stack without a cluster is an error only if it was named explicitly", async () => {
   write("stacks/Pulumi.new.yaml", "encryptionsalt: v1:a\n");
   assert.equal((await validate()).code, 0);
   const { code, out } = await validate("stacks/Pulumi.new.yaml");
@@ -60,7 +60,7 @@ test("a stack without a cluster is a mistake only where it was named", async () 
   assert.match(out, /^stacks\/Pulumi\.new\.yaml:1:1: error: quorumkit:cluster is missing/);
 });
 
-test("files are read as editors save them", async () => {
+test("reads files with a BOM, CRLF or UTF-16, as editors save them", async () => {
   const text = "system: coordinator\r\nnode: { id: node-1 }\r\n";
   write("marked.yaml", `\u{feff}${text}`);
   write("wide.yaml", Buffer.from(`\u{feff}${text}`, "utf16le"));
@@ -69,14 +69,14 @@ test("files are read as editors save them", async () => {
   assert.equal(code, 0);
 });
 
-test("an alias that leads nowhere is not quoted: it may be a part of a secret", async () => {
+test("does not quote an unresolved alias, which may be part of a secret", async () => {
   write("node.yaml", "system: *pa55word\n");
   const { out } = await validate("node.yaml");
   assert.match(out, /^node\.yaml:1:9: error: \* begins an alias/);
   assert.ok(!out.includes("pa55word"));
 });
 
-test("--json has the mistakes of all files, those that can't be read among them", async () => {
+test("--json lists the errors of all files, including unreadable files", async () => {
   write("node.yaml", "system: coordinator\nnode: { id: node-1 }\napi: { port: 0 }\n");
   const { code, out } = await validate("node.yaml", "none.yaml", "Pulumi.yaml", "--json");
   assert.equal(code, 1);
@@ -100,14 +100,14 @@ test("--json has the mistakes of all files, those that can't be read among them"
   ]);
 });
 
-test("a stack that isn't there is told those that are", async () => {
+test("lists the existing stacks if the named stack does not exist", async () => {
   writeStack("dev", 1);
   const { code, errors } = await validate("--stack", "prod");
   assert.equal(code, 1);
   assert.match(errors, /^validate: there is no stacks\/Pulumi\.prod\.yaml: .*\. Here are: dev\n$/);
 });
 
-test("a mistake of a shared spec is told once, with its place in that file", async () => {
+test("reports an error in a shared spec once, with its location in that file", async () => {
   write("stacks/prod.yaml", "name: orders\nsystem: coordinator\nmembers: 9\n");
   for (const name of ["eu", "us"]) write(`stacks/Pulumi.${name}.yaml`, "config:\n  quorumkit:spec: prod.yaml\n");
   const { code, out } = await validate();

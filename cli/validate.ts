@@ -1,4 +1,4 @@
-/** `quorumkit validate`: every mistake of stack files and config files of nodes at once. */
+/** `quorumkit validate`: reports all errors in stack files and node config files at once. */
 import { basename, relative, resolve } from "node:path";
 import { describeProblem, dialectOf, readLocated, readNodeConfig, show } from "@quorumkit/schema";
 import { describePlan, openStack, readStack, type StackTexts, withShared } from "./stack.ts";
@@ -16,24 +16,21 @@ import {
 } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { count, type Surroundings } from "./options.ts";
 
-/** What the command is told. */
 export interface ValidateOptions {
   stack?: string;
   json: boolean;
 }
 
-/** What was found in a file. */
 interface CheckedFile {
   file: string;
   kind: "stack" | "node" | "unreadable";
   problems: PlacedProblem[];
   /** Options that only Pulumi can read. */
   encrypted: string[];
-  /** What it describes, in a few words; undefined where there are errors. */
+  /** A short summary of the file's contents. Undefined if there are errors. */
   describes?: string | undefined;
 }
 
-/** Runs the command. */
 export async function validateCommand(
   files: readonly string[],
   { stack, json }: ValidateOptions,
@@ -54,7 +51,7 @@ export async function validateCommand(
   print(json ? `${JSON.stringify(documentOf(checked), null, 2)}\n` : describe(checked, surroundings));
 }
 
-/** `wanted` says that somebody named the file: then it must have a cluster. */
+/** `explicit` means that the user named the file, in which case it must define a cluster. */
 async function checkFile(directory: string, file: string, wanted: boolean): Promise<CheckedFile> {
   const path = resolve(directory, file);
   const whole = (message: string, want: string): PlacedProblem[] => [
@@ -77,7 +74,7 @@ async function checkFile(directory: string, file: string, wanted: boolean): Prom
   }
 }
 
-/** By its name, or by what only stack files have. */
+/** Detects a stack file by its name, or by keys that only stack files have. */
 function isStackFile(path: string, text: string): boolean {
   if (/^Pulumi\..+\.\w+$/.test(basename(path))) return true;
   if (/^Pulumi\.\w+$/.test(basename(path))) {
@@ -162,7 +159,7 @@ function describe(checked: readonly CheckedFile[], { style }: Surroundings): str
       ...summary,
     ];
   });
-  // A mistake of a shared spec is found by each of its stacks, and told once.
+  // Every stack that uses a shared spec finds the same error in it. Report it once.
   const errors = checked.flatMap(({ file, problems }) =>
     problems.filter(({ severity }) => severity === "error").map((problem) => ({ file, ...problem })),
   );

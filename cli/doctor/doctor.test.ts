@@ -12,7 +12,7 @@ async function doctor(context: TestContext, stackFile: string): Promise<string> 
   return output;
 }
 
-test("doctor says that it checked the stack file, and not the program", async (context) => {
+test("doctor reports that it checked the stack file but not the program", async (context) => {
   const [port, metricsPort] = await freePorts(2);
   const cluster = { name: "shop", system: "coordinator", api: { port }, monitoring: { metrics_port: metricsPort } };
   const output = await doctor(context, `config:\n  quorumkit:cluster: ${JSON.stringify(cluster)}\n`);
@@ -20,7 +20,7 @@ test("doctor says that it checked the stack file, and not the program", async (c
   assert.match(output, /^Not checked: clusters that are defined or changed in code.*pulumi preview --stack dev/m);
 });
 
-test("a stack file without a cluster is no mistake, and no cluster is checked", async (context) => {
+test("a stack file without a cluster is not an error, and no cluster is checked", async (context) => {
   const output = await doctor(context, "config:\n  shop:region: eu\n");
   assert.doesNotMatch(output, /^missing +Stack file/m);
   assert.match(output, /^Checked: the tools that every stack needs\..*\nNot checked: the programs, ports and disks/m);

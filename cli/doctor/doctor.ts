@@ -1,4 +1,4 @@
-/** `quorumkit doctor`: what a stack needs of this machine, and the command that mends what is missing. */
+/** `quorumkit doctor`: checks this host for a stack's prerequisites, and prints the command that fixes each gap. */
 import { dirname } from "node:path";
 import process from "node:process";
 import { readLocated } from "@quorumkit/schema";
@@ -9,16 +9,14 @@ import { count, type Surroundings } from "../options.ts";
 import { examine, type Examined } from "./examine.ts";
 import type { Finding } from "./judge.ts";
 
-/** What the command is told. */
 export interface DoctorOptions {
   stack?: string;
   json: boolean;
 }
 
-/** The stack of `quorumkit start`, where none is named. */
+/** The stack that `quorumkit start` uses by default. */
 const usualStack = "dev";
 
-/** Runs the command. */
 export async function doctorCommand(options: DoctorOptions, surroundings: Surroundings): Promise<void> {
   const { print, exitWith, directory } = surroundings;
   const stack = options.stack ?? chooseStack(listStacks(directory));
@@ -30,7 +28,7 @@ export async function doctorCommand(options: DoctorOptions, surroundings: Surrou
     if (!options.json) print(describe(finding, surroundings));
   };
   if (mistakes !== undefined) tell(mistakes);
-  // Each is told as soon as it is known: some take seconds.
+  // Print each finding immediately, because some checks take seconds.
   for await (const finding of examine(examined)) tell(finding);
   const missing = findings.filter(({ state }) => state === "missing").length;
   if (missing > 0) exitWith(1);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Problem } from "../../toolchain/installer/scripts.ts";
 import { examineProgram } from "./examine.ts";
 
-test("a program that the environment names wrongly is mended there", async () => {
+test("suggests fixing the environment variable if it names an unusable program", async () => {
   const finding = await examineProgram("etcd 3.6", "npx quorumkit tools", () =>
     Promise.reject(new Problem("Finding etcd", "QUORUMKIT_ETCD is /no, but it doesn't run", ["set it", "unset it"])),
   );

@@ -1,4 +1,4 @@
-/** Everything that a stack needs of this machine, one finding after the other. */
+/** Checks a stack's prerequisites on this host and yields the findings one at a time. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type Engine, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
@@ -32,25 +32,24 @@ import {
 } from "./look.ts";
 import { needsOf, type Needs } from "./needs.ts";
 
-/** The stack that is looked at. */
 export interface Examined {
-  /** Directory of the project. */
+  /** The project directory. */
   project: string;
-  /** `<project>/<stack>`, as its containers are labelled. */
+  /** `<project>/<stack>`, the label on its containers. */
   label: string;
-  /** Where its nodes have their files on this machine. */
+  /** The directory on this host that holds the nodes' files. */
   directory: string;
-  /** Who keeps the keys of its secrets, where its file says so. */
+  /** The secrets provider, if the stack file names one. */
   secretsProvider: string | undefined;
-  /** Undefined where its file has mistakes: then only what every stack needs is looked at. */
+  /** Undefined if the stack file has errors. In that case only the common prerequisites are checked. */
   plan: TargetPlan | undefined;
-  /** `--stack NAME`, or nothing for the usual one. */
+  /** `--stack NAME`, or empty for the default stack. */
   option: string;
   env: NodeJS.ProcessEnv;
   now: number;
 }
 
-/** Looks at one thing after the other. */
+/** Runs all checks in sequence. */
 export async function* examine(stack: Examined): AsyncGenerator<Finding> {
   const { plan } = stack;
   const env = await withOwnTools(stack.env);
@@ -63,7 +62,7 @@ export async function* examine(stack: Examined): AsyncGenerator<Finding> {
   yield* examineMachine(needs, stack, docker);
 }
 
-/** What every stack needs. */
+/** Checks the tools that every stack needs. */
 async function* examineTools(stack: Examined, env: NodeJS.ProcessEnv): AsyncGenerator<Finding> {
   const { project, option, secretsProvider } = stack;
   const { version, path } = await findNode(project);
@@ -119,7 +118,7 @@ async function examineEngine(declared: Engine, tools: string, env: NodeJS.Proces
   return judgeProgram(name, env[engineVariable(declared)] || programsOnPath(binary, env)[0], [], installHint);
 }
 
-/** One that nodes start. */
+/** Checks a program that nodes start. */
 export async function examineProgram(
   name: string,
   tools: string,
@@ -130,12 +129,12 @@ export async function examineProgram(
     return judgeProgram(name, await locate((message) => rejected.push(message)), rejected, tools);
   } catch (error) {
     if (!(error instanceof Problem)) throw error;
-    // The environment names one that won't do: no other is looked for.
+    // An environment variable names an unusable program, and there is no fallback in that case.
     return { name, state: "missing", found: error.reason, fix: error.remedies.join(", or ") };
   }
 }
 
-/** Gives the engine and its containers, where it answers. */
+/** Returns the Docker engine and its containers, if it responds. */
 async function* examineDocker({
   host,
   images,
@@ -180,12 +179,12 @@ async function* examineMachine(
 ): AsyncGenerator<Finding> {
   const directories = [directory, ...needs.dataDirectories];
   const ports = await tryPorts(needs.ports, { stack: label, directories, containers: docker?.containers ?? [] });
-  // Low ports of containers are the engine's to bind, which may do it where this process may not.
+  // Docker binds the containers' privileged ports, and may be allowed to even if this process is not.
   yield* judgePorts(ports.filter(({ code }) => code !== "EACCES" || needs.docker === undefined));
   const unknown = needs.docker !== undefined && docker === undefined;
   if (needs.resources !== undefined && !unknown)
     yield judgeCapacity(docker?.capacity ?? machineCapacity(), needs.resources);
-  // The engine of Docker Desktop has a disk of its own.
+  // Docker Desktop has its own disk.
   const volumes = docker !== undefined && existsSync(docker.directory) ? [docker.directory] : [];
   const disks = await Promise.all([...needs.dataDirectories, ...volumes].map(freeDisk));
   const [fullest] = disks.sort((a, b) => a.free - b.free);

@@ -13,7 +13,7 @@ import {
 
 const gibibyte = 1024 ** 3;
 
-test("a program is there, or told with what mends it", () => {
+test("reports a program as present, or as missing with a fix", () => {
   assert.deepEqual(judgeNode("24.1.0", "/bin/node"), { name: "Node.js 24", state: "ok", found: "24.1.0, /bin/node" });
   assert.equal(judgeNode("22.20.0", "/bin/node").fix, "npm install --save-dev node@24");
   assert.deepEqual(judgeProgram("etcd 3.6", undefined, ["/bin/etcd is not used: it is 3.5.1, not 3.6"], "get it"), {
@@ -24,7 +24,7 @@ test("a program is there, or told with what mends it", () => {
   });
 });
 
-test("a passphrase is needed only where the backend keeps no keys", () => {
+test("requires a passphrase only if the backend holds no keys", () => {
   const states = (login: Parameters<typeof judgeLogin>[0]) =>
     judgeLogin(login, "start").map(({ name, state }) => `${name} ${state}`);
   const backend = "file:///srv/state";
@@ -37,7 +37,7 @@ test("a passphrase is needed only where the backend keeps no keys", () => {
   ]);
 });
 
-test("a taken port is told with who has it, unless that is the stack itself", () => {
+test("reports a port in use with its listener, unless that is the stack itself", () => {
   const port = { address: "127.0.0.1", port: 8080, option: "api.port" };
   const metrics = { ...port, port: 9090, code: undefined };
   const holder = "nginx (process 812)";
@@ -57,7 +57,7 @@ test("a taken port is told with who has it, unless that is the stack itself", ()
   assert.deepEqual(judgePorts([]), []);
 });
 
-test("too few cores are a warning, too little disk is not", () => {
+test("too few cores is a warning, but too little disk space is an error", () => {
   const asked = { cores: 3, memory: 6 * gibibyte };
   assert.equal(judgeCapacity({ cores: 4, memory: 5.8 * gibibyte }, asked).state, "ok");
   assert.deepEqual(judgeCapacity({ cores: 1, memory: 8 * gibibyte }, asked), {
@@ -70,7 +70,7 @@ test("too few cores are a warning, too little disk is not", () => {
   assert.equal(judgeDisk("/srv", gibibyte / 2).state, "missing");
 });
 
-test("certificates are told a month before they end", () => {
+test("reports certificates a month before they expire", () => {
   const now = Date.parse("2026-01-01T00:00:00Z");
   const certificate = (ends: string | undefined, renewed = true) => ({
     file: "/srv/node.crt",
@@ -90,7 +90,7 @@ test("certificates are told a month before they end", () => {
   assert.deepEqual(judgeCertificates([], now, "start"), []);
 });
 
-test("only the kit's own images have to be there", () => {
+test("requires only the kit's own images to be present", () => {
   assert.equal(
     judgeImages(["prom/prometheus:v3"], 3).found,
     "2 of 3 are there; pulled at the start: prom/prometheus:v3",

@@ -1,30 +1,30 @@
-/** Judges what was found on a machine. Pure: everything that was gathered comes in. */
+/** Evaluates what the probes found on a host. Pure: all gathered data is passed in. */
 import { count } from "../options.ts";
 import type { WantedPort } from "./needs.ts";
 
-/** What a look at one thing gives. */
+/** The result of one check. */
 export interface Finding {
-  /** What was looked for: `Pulumi`. */
+  /** What was checked, for example `Pulumi`. */
   name: string;
-  /** `warning`: the stack comes up all the same. */
+  /** `warning`: the stack still starts. */
   state: "ok" | "warning" | "missing";
-  /** What was found: version and place, or what is wrong. */
+  /** The version and path, or the problem. */
   found: string;
-  /** What mends it: a command, or what to do by hand. */
+  /** The fix: a command or a manual step. */
   fix?: string;
 }
 
 const day = 86_400_000;
 const gibibyte = 1024 ** 3;
 
-/** The Node.js that runs the kit's provider and its nodes. */
+/** Checks the Node.js that runs the kit's provider and its nodes. */
 export function judgeNode(version: string, place: string): Finding {
   const name = "Node.js 24";
   if (Number(version.split(".")[0]) >= 24) return { name, state: "ok", found: `${version}, ${place}` };
   return { name, state: "missing", found: `${version} is too old`, fix: "npm install --save-dev node@24" };
 }
 
-/** A program: where it is, or why those that are there aren't used. */
+/** Reports a program's location, or why the installed candidates were rejected. */
 export function judgeProgram(
   name: string,
   found: string | undefined,
@@ -35,12 +35,12 @@ export function judgeProgram(
   return { name, state: "missing", found: rejected.length === 0 ? "there is none" : rejected.join("; "), fix };
 }
 
-/** Where Pulumi keeps the state, and by what it encrypts secrets there. */
+/** Pulumi's state backend and how it encrypts secrets. */
 export interface Login {
   backend: string | undefined;
-  /** Whether that has the keys of secrets itself, or the stack names another keeper of them. */
+  /** Whether the backend holds the encryption keys itself, or the stack names a different secrets provider. */
   keepsKeys: boolean;
-  /** What gives the passphrase, in a few words. */
+  /** A short description of the passphrase source. */
   passphrase: string | undefined;
 }
 
@@ -57,13 +57,13 @@ export function judgeLogin({ backend, keepsKeys, passphrase }: Login, start: str
   return [login, { name, state: "missing", found: "nothing says what secrets are encrypted with", fix }];
 }
 
-/** A port, and who has it. */
+/** A port and its current listener. */
 export interface TriedPort extends WantedPort {
-  /** Why it can't be bound, as an error code; undefined where it can. */
+  /** The error code from binding it. Undefined if it can be bound. */
   code: string | undefined;
-  /** Who listens there; undefined where the system doesn't say. */
+  /** The listener. Undefined if the OS does not report it. */
   holder?: string | undefined;
-  /** Whether that belongs to this stack. */
+  /** Whether the listener belongs to this stack. */
   own?: boolean;
 }
 
@@ -93,17 +93,17 @@ function judgePort({ address, port, option, code, holder, own }: TriedPort): Fin
   return { name, state: "missing", found: `nothing can listen there (${code})`, fix: another };
 }
 
-/** Cores, and bytes of memory. */
+/** CPU cores, and memory in bytes. */
 export interface Capacity {
   cores: number;
   memory: number;
 }
 
-/** Requests are no limits: with less the nodes run, and are slow. */
+/** Too little capacity is only a warning: requests are not limits, so the nodes still run, but slowly. */
 export function judgeCapacity(has: Capacity, asked: Capacity): Finding {
   const name = "Cores and memory";
   const describe = ({ cores, memory }: Capacity) => `${count(cores, "core")}, ${(memory / gibibyte).toFixed(1)} GiB`;
-  // A machine of 8 GiB shows a little less.
+  // An 8 GiB host reports slightly less.
   if (has.cores >= asked.cores && has.memory >= asked.memory * 0.95) {
     return { name, state: "ok", found: `${describe(has)}; the stack asks for ${describe(asked)}` };
   }
@@ -111,7 +111,7 @@ export function judgeCapacity(has: Capacity, asked: Capacity): Finding {
   return { name, state: "warning", found: `${describe(has)}, and the stack asks for ${describe(asked)}`, fix };
 }
 
-/** A certificate in use; `ends` is undefined where the file can't be read as one. */
+/** A certificate in use. `ends` is its expiry, or undefined if the file is not a readable certificate. */
 export interface Certificate {
   file: string;
   ends: number | undefined;
@@ -138,7 +138,7 @@ function dateOf(time: number): string {
   return new Date(time).toISOString().slice(0, 10);
 }
 
-/** Below this a node has no room for its log and a snapshot. In bytes. */
+/** In bytes. With less, a node has no space for its log and a snapshot. */
 const leastDisk = gibibyte;
 
 export function judgeDisk(directory: string, free: number): Finding {
@@ -148,7 +148,7 @@ export function judgeDisk(directory: string, free: number): Finding {
   return { name, state: "missing", found, fix: "make room there, or set storage.data_dir to another disk" };
 }
 
-/** `missing` are images that aren't on the Docker host. */
+/** `missing` lists the images that are not on the Docker host. */
 export function judgeImages(missing: readonly string[], count: number): Finding {
   const name = "Images";
   const own = missing.filter((image) => image.startsWith("quorumkit/"));

@@ -1,4 +1,4 @@
-/** Looks at this machine. Nothing is changed on it. */
+/** Read-only probes of this host. */
 import { X509Certificate } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { statfs } from "node:fs/promises";
@@ -15,7 +15,7 @@ import { loadScript } from "../toolchain.ts";
 import type { Capacity, Certificate, Login, TriedPort } from "./judge.ts";
 import type { WantedPort } from "./needs.ts";
 
-/** The environment with the tools that `quorumkit tools` or `start` have got: they come after those on PATH. */
+/** Appends the tools installed by `quorumkit tools` or `start` to the environment's PATH. */
 export async function withOwnTools(env: NodeJS.ProcessEnv): Promise<NodeJS.ProcessEnv> {
   const { toolsDirectory } = await loadScript("cache.mjs");
   const directory = toolsDirectory(env);
@@ -24,7 +24,7 @@ export async function withOwnTools(env: NodeJS.ProcessEnv): Promise<NodeJS.Proce
   return { ...env, PATH: [env["PATH"] ?? "", ...folders].join(delimiter) };
 }
 
-/** The Node.js that the provider takes: the project's own, then the one of this program. */
+/** Finds the Node.js that the provider uses: the project's own, or else the one that runs this CLI. */
 export async function findNode(project: string): Promise<{ version: string; path: string }> {
   const own = join(project, "node_modules", ".bin", "node");
   const { code, stdout } = existsSync(own)
@@ -34,7 +34,7 @@ export async function findNode(project: string): Promise<{ version: string; path
   return { version: process.versions.node, path: process.execPath };
 }
 
-/** The version of a package that a program in `directory` imports; undefined where there is none. */
+/** Returns the version of a package as resolved from `directory`, or undefined if it is not installed. */
 export function findPackage(name: string, directory: string): string | undefined {
   for (let place = directory; ; place = dirname(place)) {
     const file = join(place, "node_modules", name, "package.json");
@@ -43,7 +43,7 @@ export function findPackage(name: string, directory: string): string | undefined
   }
 }
 
-/** `secretsProvider` is that of the stack, where it names one. */
+/** `secretsProvider` is the stack's secrets provider, if it names one. */
 export async function findLogin(env: NodeJS.ProcessEnv, secretsProvider: string | undefined): Promise<Login> {
   const { chosenBackend, isService, passphraseFile } = await loadScript("backend.mjs");
   const backend = chosenBackend(env);
@@ -56,7 +56,7 @@ export async function findLogin(env: NodeJS.ProcessEnv, secretsProvider: string 
   };
 }
 
-/** Tries ports. What belongs to the stack is known by the directories of its files, and by the label of its containers. */
+/** Tries to bind ports. The stack's own listeners are recognized by their directories and container labels. */
 export async function tryPorts(
   wanted: readonly WantedPort[],
   {
@@ -86,7 +86,7 @@ export async function tryPorts(
   return tried;
 }
 
-/** The words with which a process was started; none where the system doesn't say. */
+/** Returns a process's command line, or an empty array if the OS does not expose it. */
 function commandOf(pid: string | undefined): string[] {
   try {
     return readFileSync(`/proc/${pid ?? ""}/cmdline`, "utf8").split("\0");
@@ -95,7 +95,7 @@ function commandOf(pid: string | undefined): string[] {
   }
 }
 
-/** `node server.mjs (process 812)`: what follows in a command may be secret. */
+/** For example `node server.mjs (process 812)`. Further arguments are omitted because they may be secret. */
 function describeProcess(command: readonly string[], pid: string): string {
   const [program = "", script = ""] = command;
   const words = /^(?:-|$)/.test(script) ? [program] : [program, script];
@@ -106,16 +106,16 @@ export function machineCapacity(): Capacity {
   return { cores: availableParallelism(), memory: totalmem() };
 }
 
-/** What an engine says of itself. */
+/** Information that a Docker engine reports. */
 export interface DockerEngine {
   version: string;
   api: string;
   capacity: Capacity;
-  /** Where it keeps images and volumes. */
+  /** The directory for images and volumes. */
   directory: string;
 }
 
-/** Throws where it doesn't answer, with its own words. */
+/** Throws with Docker's error message if the engine does not respond. */
 export async function askDocker(host: string): Promise<DockerEngine> {
   const ask = async (...args: string[]) => {
     const { code, stdout, stderr } = await runDocker(host, args, 15_000);
@@ -127,7 +127,7 @@ export async function askDocker(host: string): Promise<DockerEngine> {
   return { version, api, capacity: { cores: Number(cores), memory: Number(memory) }, directory: directory.join(" ") };
 }
 
-/** The certificates that nodes of this machine show each other, and those that options name. */
+/** Finds the peer certificates of the nodes on this host, and the certificates that options name. */
 export function findCertificates(places: readonly string[], named: readonly string[]): Certificate[] {
   const made = places.map((place) => join(place, fileNames.certFile)).filter((file) => existsSync(file));
   return [
@@ -144,7 +144,7 @@ function endOf(file: string): number | undefined {
   }
 }
 
-/** Free bytes where a directory is, or will be. */
+/** Returns the free bytes on the disk of a directory, which need not exist yet. */
 export async function freeDisk(directory: string): Promise<{ place: string; free: number }> {
   const place = existsSync(directory) ? directory : undefined;
   if (place === undefined) return freeDisk(dirname(directory));

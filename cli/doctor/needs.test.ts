@@ -12,7 +12,7 @@ async function needs(options: string, system = "coordinator") {
   return needsOf(plan);
 }
 
-test("a lone node needs its ports and a disk", async () => {
+test("a single node needs its ports and a disk", async () => {
   const { ports, ...others } = await needs("resources: { requests: { cpu: 250m, memory: 512Mi } }");
   assert.deepEqual(
     ports.map(({ option }) => option),
@@ -30,7 +30,7 @@ test("a lone node needs its ports and a disk", async () => {
   });
 });
 
-test("several nodes of one machine need etcd", async () => {
+test("several nodes on one host need etcd", async () => {
   const { etcd, dataDirectories } = await needs("members: 3, target: { kind: local-cluster }");
   assert.equal(etcd, true);
   assert.equal(dataDirectories.length, 3);
@@ -43,7 +43,7 @@ test("nodes need their workload's engine only if they run it on this host", asyn
   assert.equal(await engineOn("compose"), undefined);
 });
 
-test("containers need Docker, and what is elsewhere nothing of this machine", async () => {
+test("containers need Docker, and remote nodes need no resources on this host", async () => {
   const compose = await needs("members: 3, target: { kind: compose }");
   assert.equal(compose.etcd, false);
   assert.ok(compose.docker?.images.includes("quorumkit/node:0.1.0"));

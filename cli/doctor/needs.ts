@@ -1,13 +1,13 @@
-/** What a stack needs of the machine that runs Pulumi. Pure. */
+/** Derives a stack's requirements for the host that runs Pulumi. Pure. */
 import { coresOf, parseSize } from "@quorumkit/schema";
 import { type Engine, engines } from "@quorumkit/schema/internal/workloads.ts";
 import type { TargetPlan } from "../stack.ts";
 
-/** A port that is to be free. */
+/** A port that must be free. */
 export interface WantedPort {
   address: string;
   port: number;
-  /** The option that sets it, as in files. */
+  /** The option that sets it, in stack file notation. */
   option: string;
 }
 
@@ -15,22 +15,21 @@ export interface Needs {
   etcd: boolean;
   /** The workload's engine, if nodes on this host run it as a child process. */
   engine: Engine | undefined;
-  /** Set where containers are made. */
+  /** Set if the stack creates containers. */
   docker: { host: string; images: string[] } | undefined;
-  /** Set where the cluster is on Kubernetes. */
+  /** Set if the cluster runs on Kubernetes. */
   kubernetes: { kubeconfig?: string; context?: string } | undefined;
-  /** The host of a systemd unit, for ssh. */
+  /** The SSH destination for a systemd unit. */
   ssh: string | undefined;
   ports: WantedPort[];
-  /** Directories of this machine with the nodes' data. */
+  /** The nodes' data directories on this host. */
   dataDirectories: string[];
-  /** Files of certificates that the options name. */
+  /** Certificate files that the options name. */
   certificates: string[];
-  /** What all nodes ask of this machine together; undefined where they run elsewhere. */
+  /** Total resource requests of all nodes on this host. Undefined if they run elsewhere. */
   resources: { cores: number; memory: number } | undefined;
 }
 
-/** Reads them from the plan. */
 export function needsOf(plan: TargetPlan): Needs {
   const { spec, nodes, services } = plan;
   const { kind, singleNode, compose, kubernetes } = spec.target;

@@ -32,7 +32,7 @@ async function init(...args: string[]) {
 
 const read = (name: string) => readFileSync(join(folder, name), "utf8");
 
-test("a new directory gets everything, named after it", async () => {
+test("creates all files in a new directory and names the project after it", async () => {
   const { code, out } = await init("My Shop", "--target", "local-cluster");
   assert.equal(code, 0);
   assert.deepEqual(readdirSync(join(folder, "My Shop")).sort(), [
@@ -49,7 +49,7 @@ test("a new directory gets everything, named after it", async () => {
   assert.match(out, /\nNext:\n {2}cd 'My Shop'\n {2}npm install\n/);
 });
 
-test("the stack of every target and system is valid", async () => {
+test("generates a valid stack for every target and system", async () => {
   for (const target of targets) {
     for (const system of systemNames) {
       const files = stackFiles({ name: "a".repeat(32), system, target });
@@ -60,7 +60,7 @@ test("the stack of every target and system is valid", async () => {
   }
 });
 
-test("a package.json and a .gitignore get what they lack, and other files stay", async () => {
+test("extends package.json and .gitignore and leaves other files unchanged", async () => {
   const dependencies = { quorumkit: "file:../quorumkit.tgz", zod: "^4.0.0" };
   writeFileSync(join(folder, "package.json"), `\u{feff}${JSON.stringify({ name: "mine", dependencies }, null, 4)}\n`);
   writeFileSync(join(folder, ".gitignore"), "dist");
@@ -77,7 +77,7 @@ test("a package.json and a .gitignore get what they lack, and other files stay",
   assert.match(out, /\n {2}README\.md \(was there, and is as it was\)\n/);
 });
 
-test("a directory with a stack, or with what npm can't read, is refused before anything is written", async () => {
+test("writes nothing if the directory contains a stack or an invalid package.json", async () => {
   writeFileSync(join(folder, "index.ts"), "mine\n");
   const taken = await init();
   assert.equal(taken.code, 1);
@@ -93,7 +93,7 @@ test("a directory with a stack, or with what npm can't read, is refused before a
   assert.match((await init("index.ts")).errors, /index\.ts is a file: name a directory/);
 });
 
-test("a project gets quorumkit from where this one has it", () => {
+test("reuses the quorumkit dependency spec of the current project", () => {
   const from = join(folder, "shop/node_modules/quorumkit/dist/kit");
   const manifest = (spec: string) => {
     writeFileSync(join(folder, "shop/package.json"), JSON.stringify({ dependencies: { quorumkit: spec } }));
@@ -111,7 +111,7 @@ test("a project gets quorumkit from where this one has it", () => {
   assert.equal(ownSpec(folder, from), "github:quorumkit/quorumkit");
 });
 
-test("any name of a directory gives one that packages, projects and clusters may have", () => {
+test("derives a valid package, project and cluster name from any directory name", () => {
   const names: Record<string, string> = {
     orders: "orders",
     "My Orders 2.0": "my-orders-2-0",
@@ -126,6 +126,6 @@ test("any name of a directory gives one that packages, projects and clusters may
   for (const [directory, name] of Object.entries(names)) assert.equal(nameFrom(directory), name, directory);
 });
 
-test("a project isn't named as one of its packages", () => {
+test("does not name a project after any of its dependencies", () => {
   assert.equal(nameFrom("QuorumKit", ["quorumkit"]), "quorumkit-cluster");
 });

@@ -1,4 +1,4 @@
-/** `quorumkit init`: a project of one stack in somebody's own directory. What is there already stays as it is. */
+/** `quorumkit init`: creates a project with one stack in the user's directory. Preserves existing content. */
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { isMap, shellQuote, type SystemName } from "@quorumkit/schema";
@@ -11,7 +11,7 @@ import { compilerOptions, type ProjectPlan, readme, stackFiles, type Target, tit
 
 type Dependencies = Record<string, string>;
 
-/** A package.json, as far as it is read here. */
+/** The fields of package.json that this command reads. */
 export interface Manifest {
   name?: string;
   dependencies?: Dependencies;
@@ -20,13 +20,12 @@ export interface Manifest {
   [field: string]: unknown;
 }
 
-/** What a project needs to work on its program. */
 const devDependencies: Dependencies = { "@types/node": "^24.0.0", node: "^24.0.0", typescript: "^6.0.0" };
 
-/** Packages that a project has by their names: npm confuses it with one of the same name. */
+/** The project's dependencies. npm would confuse a project with a dependency of the same name. */
 const takenNames = ["quorumkit", "typescript", "node"];
 
-/** The manifest with everything that is missing, and what that is. What is there stays as it is. */
+/** Adds the missing dependencies to the manifest and lists them. Preserves existing entries. */
 function completeManifest(
   manifest: Manifest | undefined,
   name: string,
@@ -40,7 +39,7 @@ function completeManifest(
   const neededForWork = missing(devDependencies);
   const added = [...Object.keys(needed), ...Object.keys(neededForWork)];
   if (added.length === 0) return { manifest: before, added };
-  // Newer versions of npm run the script that puts Node.js in its place only where they are told to.
+  // Newer npm versions run the script that installs Node.js only if it is explicitly allowed.
   const allowScripts = { node: true, ...before.allowScripts };
   return {
     manifest: {
@@ -58,11 +57,11 @@ function sorted(dependencies: Dependencies): Dependencies {
 }
 
 /**
- * How a project in `directory` gets quorumkit: as the project that this program is installed in, where that has it from a
- * file or an address; else by its version.
+ * Returns the quorumkit dependency spec for a project in `directory`. Reuses the spec of the project that this program is
+ * installed in if it is a file or URL; otherwise returns the version.
  */
 export function ownSpec(directory: string, from = import.meta.dirname): string {
-  // pnpm has packages deeper, below node_modules/.pnpm.
+  // pnpm nests packages deeper, under node_modules/.pnpm.
   const project = /^(.*?)[/\\]node_modules[/\\](?:.*[/\\])?quorumkit(?:[/\\]|$)/.exec(from)?.[1];
   const file = project === undefined ? "" : join(project, "package.json");
   if (project === undefined || !existsSync(file)) return version;
@@ -74,7 +73,7 @@ export function ownSpec(directory: string, from = import.meta.dirname): string {
   return isAbsolute(path) ? spec : `file:${relative(directory, resolve(dirname(file), path))}`;
 }
 
-/** Letters that no accent can be taken off. */
+/** Letters that Unicode normalization does not reduce to ASCII. */
 const spelled: Readonly<Record<string, string>> = {
   ß: "ss",
   æ: "ae",
@@ -86,12 +85,12 @@ const spelled: Readonly<Record<string, string>> = {
   þ: "th",
 };
 
-/** Longer names leave no room for what Kubernetes adds to them. */
+/** Longer names leave no space for the suffixes that Kubernetes adds. */
 const longest = 32;
 
 /**
- * One name that may be that of an npm package, a Pulumi project, a cluster and its nodes: `Köln Orders 2.0` becomes
- * `koln-orders-2-0`. `taken` are names that npm would confuse it with.
+ * Derives a name that is valid for an npm package, a Pulumi project, a cluster and its nodes: `Köln Orders 2.0` becomes
+ * `koln-orders-2-0`. Avoids the `reserved` names, which would confuse npm.
  */
 export function nameFrom(directory: string, taken: readonly string[] = []): string {
   const plain = directory
@@ -102,7 +101,7 @@ export function nameFrom(directory: string, taken: readonly string[] = []): stri
     .replace(/[^a-z0-9]+/g, "-")
     .slice(0, longest)
     .replace(/^-+|-+$/g, "");
-  // A name in DNS may not begin with a digit everywhere.
+  // Some DNS names must not start with a digit.
   const name = /^[a-z]/.test(plain)
     ? plain
     : ["cluster", plain]
@@ -112,32 +111,30 @@ export function nameFrom(directory: string, taken: readonly string[] = []): stri
   return taken.includes(name) ? `${name}-cluster` : name.replace(/-+$/, "");
 }
 
-/** What the command is told. */
 export interface InitOptions {
   target: Target;
   system: SystemName;
   json: boolean;
 }
 
-/** What a run did, as `--json` prints it. */
+/** The result of a run, as printed by `--json`. */
 interface Report extends ProjectPlan {
   directory: string;
   written: string[];
-  /** Files that were there, and got what they lacked. */
+  /** Existing files that were extended. */
   completed: string[];
-  /** Files that were there, and are as they were. */
+  /** Existing files that were left unchanged. */
   kept: string[];
-  /** Lines for a shell. */
+  /** Shell commands to run next. */
   next: string[];
 }
 
-/** Runs the command. */
 export function initCommand(directory: string, options: InitOptions, surroundings: Surroundings): void {
   const report = init(resolve(surroundings.directory, directory), options, surroundings.directory);
   surroundings.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : describe(report, surroundings));
 }
 
-/** Everything is read and decided before the first file is written. */
+/** Reads and validates everything before it writes the first file. */
 function init(directory: string, { target, system }: InitOptions, from: string): Report {
   const plan = { name: nameFrom(basename(directory), takenNames), system, target };
   const stack = stackFiles(plan);
@@ -163,7 +160,7 @@ function init(directory: string, { target, system }: InitOptions, from: string):
   };
 }
 
-/** Throws where the directory has a stack, or can't be one. */
+/** Throws if the directory already contains a stack, or is not a directory. */
 function requireRoom(directory: string, names: readonly string[]): void {
   const found = statSync(directory, { throwIfNoEntry: false });
   if (found !== undefined && !found.isDirectory()) throw new Error(`${directory} is a file: name a directory`);
@@ -175,7 +172,7 @@ function requireRoom(directory: string, names: readonly string[]): void {
   );
 }
 
-/** A file that may be there already: its new text where it changes, or its name among those that are kept. */
+/** The outcome for a file that may already exist: its new content, or its name in `kept` if unchanged. */
 interface Completed {
   changed: [name: string, text: string][];
   kept: string[];

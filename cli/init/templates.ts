@@ -1,11 +1,10 @@
-/** The files of a new project. Pure. */
+/** Templates for the files of a new project. Pure. */
 import type { SystemName } from "@quorumkit/schema";
 
-/** Where the cluster of a project runs, as `target.kind` has it. */
+/** The supported values of `target.kind`. */
 export const targets = ["single-node", "local-cluster", "compose", "kubernetes"] as const;
 export type Target = (typeof targets)[number];
 
-/** What a project is made for. */
 export interface ProjectPlan {
   name: string;
   system: SystemName;
@@ -13,11 +12,11 @@ export interface ProjectPlan {
 }
 
 interface Template {
-  /** What it makes, for people. */
+  /** A human-readable description of the deployment. */
   title: string;
   component: string;
   outputs: readonly string[];
-  /** What its stack file says beyond name and system. */
+  /** Lines of the stack file in addition to name and system. */
   options: readonly string[];
 }
 
@@ -48,12 +47,11 @@ const templates: Readonly<Record<Target, Template>> = {
   },
 };
 
-/** What a target makes, for people. */
 export function titleOf(target: Target): string {
   return templates[target].title;
 }
 
-/** The files that nobody may have yet: they are the stack. */
+/** Returns the files that define the stack. None of them may exist yet. */
 export function stackFiles(plan: ProjectPlan): Record<string, string> {
   return { "Pulumi.yaml": projectFile(plan), "Pulumi.dev.yaml": stackFile(plan), "index.ts": program(plan) };
 }
@@ -88,7 +86,7 @@ export const { ${outputs.join(", ")} } = new ${component}("${name}", loadStack()
 `;
 }
 
-/** TypeScript as Pulumi runs it. */
+/** The tsconfig.json with which Pulumi runs the program. */
 export const compilerOptions = `{
   "compilerOptions": {
     "target": "es2022",

@@ -18,7 +18,7 @@ const touched = (...paths: string[]) =>
     places,
   );
 
-test("a stack file touches its stack, and the program touches all", () => {
+test("a stack file affects its stack, and the program affects all stacks", () => {
   assert.deepEqual(touched("stacks/Pulumi.dev.yaml").stacks, ["dev"]);
   for (const path of [
     "index.ts",
@@ -35,14 +35,14 @@ test("a stack file touches its stack, and the program touches all", () => {
   }
 });
 
-test("documentation touches no stack but one that names it", () => {
+test("documentation affects only a stack that references it", () => {
   for (const path of ["README.md", "LICENSE", "../CHANGELOG.md", "docs/readme.txt"]) {
     assert.deepEqual(touched(path).stacks, [], path);
   }
   assert.deepEqual(touched("rules/README.md").stacks, ["prod"]);
 });
 
-test("ignored files touch no stack but one that names them", () => {
+test("ignored files affect only a stack that references them", () => {
   const ignoring = (path: string) =>
     touchedBy([`/infra/${path}`], all, places, ["docs/**", "rules/*", "../site/**"]).stacks;
   assert.deepEqual(["docs/a/b.md", "../site/a.md", "rules/README.md", "index.ts"].map(ignoring), [
@@ -53,12 +53,12 @@ test("ignored files touch no stack but one that names them", () => {
   ]);
 });
 
-test("the file of a stack that isn't there any more is told of", () => {
+test("reports a deleted stack file", () => {
   const { stacks, gone } = touched("stacks/Pulumi.old.yaml");
   assert.deepEqual([stacks, gone], [[], [{ stack: "old", path: "/infra/stacks/Pulumi.old.yaml" }]]);
 });
 
-test("git tells of files that are new, renamed, deleted, or have unusual names", async (t) => {
+test("lists files that are new, renamed, deleted or have unusual names", async (t) => {
   const directory = folderFor(t);
   const run = (...args: string[]) =>
     execFileSync("git", ["-c", "user.name=t", "-c", "user.email=t@t", ...args], { cwd: directory, encoding: "utf8" });
@@ -92,11 +92,11 @@ test("git tells of files that are new, renamed, deleted, or have unusual names",
   assert.deepEqual(deletedFrom(changed, naming, join(directory, "infra")), ["gone.pem"]);
 });
 
-test("outside of a repository there are no commits", async (t) => {
+test("finds no commits outside a repository", async (t) => {
   assert.equal(await openGit(folderFor(t)).commit("HEAD"), "");
 });
 
-test("a shared spec touches the stacks that name it, and a file that it names may be read by all", () => {
+test("a shared spec affects the stacks that use it, and a file that it references may be read by all stacks", () => {
   const places = { project: "/shop", stackDirectory: "/shop/stacks", extension: ".yaml" };
   const shared = { path: "stacks/prod.yaml", text: "security: { admin_token_file: token.txt }\n" };
   const files = ["dev", "eu", "us"].map((stack) => ({

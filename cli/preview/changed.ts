@@ -1,4 +1,4 @@
-/** Chooses the stacks that a change touches, from what git says of its files. */
+/** Selects the stacks that a change affects, based on the files that git reports as changed. */
 import { existsSync } from "node:fs";
 import { basename, dirname, join, matchesGlob, relative, resolve } from "node:path";
 import { isMap, readLocated } from "@quorumkit/schema";
@@ -8,21 +8,21 @@ import { sharedPathOf } from "@quorumkit/components/internal/plan/stack-file/sha
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 import type { StackTexts } from "../stack.ts";
 
-/** What a commit has of files. */
+/** Read-only git queries. */
 export interface Git {
-  /** Full names; empty outside of a repository. */
+  /** Resolves a name to a full commit hash. Empty outside a repository. */
   commit: (name: string) => Promise<string>;
-  /** The path of the directory in the repository; empty at its root, and outside of one. */
+  /** The directory's path in the repository. Empty at the root and outside a repository. */
   prefix: () => Promise<string>;
-  /** Whether the directory's own commit has it among its ancestors. */
+  /** Whether the commit is an ancestor of HEAD. */
   isBefore: (commit: string) => Promise<boolean>;
-  /** Files that differ between a commit and the directory as it is, with both names of those that were moved. */
+  /** Lists files that differ between a commit and the working tree, with both names of moved files. */
   changedSince: (commit: string) => Promise<string[]>;
-  /** The text of a file in a commit; undefined where it isn't there, or where no commit is named. */
+  /** Returns a file's content at a commit. Undefined if it does not exist there or `commit` is empty. */
   textAt: (commit: string, file: string) => Promise<string | undefined>;
 }
 
-/** The repository around a directory. Paths are absolute. */
+/** Opens the repository that contains a directory. Paths are absolute. */
 export function openGit(directory: string): Git {
   const ask = (...args: string[]) => capture("git", ["-C", directory, ...args], { timeout: 60_000 });
   const insist = async (...args: string[]) => {
@@ -30,7 +30,7 @@ export function openGit(directory: string): Git {
     if (code === 0) return stdout;
     throw new Error(`git ${args[0] ?? ""} failed: ${stderr.trim().split("\n")[0] ?? ""}`);
   };
-  // Not `--show-toplevel`: that resolves links, and paths of the project don't.
+  // Not `--show-toplevel`, which resolves symlinks, whereas the project's paths do not.
   const root = async () => resolve(directory, (await insist("rev-parse", "--show-cdup")).replace(/\n$/, ""));
   return {
     commit: async (name) => {
@@ -53,7 +53,7 @@ export function openGit(directory: string): Git {
           commit,
           "--",
         ),
-        // A stack file that nobody has added yet.
+        // Includes stack files that are still untracked.
         await insist("-C", top, "ls-files", "--others", "--exclude-standard", "-z"),
       ];
       return names.flatMap((text) => text.split("\0").filter((name) => name !== "")).map((name) => join(top, name));
@@ -66,13 +66,12 @@ export function openGit(directory: string): Git {
   };
 }
 
-/** A stack, and its file. */
 export interface StackFile extends StackTexts {
   stack: string;
   path: string;
 }
 
-/** A stack file and the spec that it names, as a commit has them; undefined where it has no such stack. */
+/** Reads a stack file and its shared spec at a commit. Undefined if the commit has no such stack. */
 export async function stackAt(git: Git, commit: string, file: string): Promise<StackTexts | undefined> {
   const text = await git.textAt(commit, file);
   if (text === undefined) return undefined;
@@ -87,7 +86,7 @@ export async function stackAt(git: Git, commit: string, file: string): Promise<S
   };
 }
 
-/** Where the stacks of a project have their files. */
+/** The location of a project's stack files. */
 export interface Places {
   project: string;
   stackDirectory: string;
@@ -95,10 +94,9 @@ export interface Places {
   extension: string;
 }
 
-/** What a change touches. */
 export interface Touched {
   stacks: string[];
-  /** Their files were there before it, and aren't now. */
+  /** Stacks whose files the change deletes. */
   gone: { stack: string; path: string }[];
   /** By stack: the changed files that it may read, other than its stack file and shared spec. */
   inputs: ReadonlyMap<string, readonly string[]>;
@@ -110,7 +108,10 @@ export interface Touched {
 const documentation =
   /^(?:README|CHANGELOG|CONTRIBUTING|SECURITY|CODE_OF_CONDUCT|LICENSE|NOTICE|CODEOWNERS)(?:\.(?:md|adoc|rst|txt))?$/i;
 
-/** The stacks that changed files touch. `ignore` has globs, relative to the project, of further files that no program reads. */
+/**
+ * Finds the stacks that the changed files affect. `ignore` lists globs, relative to the project, of further files that no
+ * program reads.
+ */
 export function touchedBy(
   changed: readonly string[],
   stacks: readonly StackFile[],
@@ -143,13 +144,13 @@ export function touchedBy(
   };
 }
 
-/** What a stack file names, and the change deletes. */
+/** Finds the files that a stack file references and the change deletes. */
 export function deletedFrom(changed: readonly string[], stack: StackFile, project: string): string[] {
   const named = filesNamedIn(stack, project);
   return changed.filter((path) => named.has(path) && !existsSync(path)).map((path) => relative(project, path));
 }
 
-/** Every text in a stack file, or in its shared spec, that may be a path: of the project, or beside the file. */
+/** Resolves every string in a stack file and its shared spec as a path, relative to the project and to the file. */
 function filesNamedIn({ path, text, shared }: StackFile, project: string): ReadonlySet<string> {
   const texts: string[] = [];
   const collect = (value: unknown): void => {

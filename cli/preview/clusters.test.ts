@@ -13,7 +13,7 @@ const token: NodeOption = {
   effect: "restart",
 };
 
-/** Nodes `a`, `b` and so on: each text is a fate, and what is special of it. */
+/** Builds nodes `a`, `b` and so on. Each argument is a fate with optional overrides. */
 function cluster(...fates: [NodeChange["fate"], Partial<NodeChange>?][]) {
   const nodes = fates.map(([fate, more], index): NodeChange => {
     return { id: "abcdefg"[index] ?? "", member: true, fate, options: [], ...more };
@@ -84,7 +84,7 @@ for (const [name, judged, verdict, reason] of cases) {
   });
 }
 
-test("of several clusters the worst decides, and all are spoken of", () => {
+test("the worst cluster determines the verdict, and all clusters are mentioned", () => {
   const nodes = (fate: NodeChange["fate"]): NodeChange[] => [{ id: "a", member: true, fate, options: [] }];
   const { findings } = judgeClusters([
     { name: "one", nodes: nodes("starts") },
@@ -96,12 +96,12 @@ test("of several clusters the worst decides, and all are spoken of", () => {
   });
 });
 
-test("nodes go one after the other, the last member as the leader, and those that leave at the end", () => {
+test("updates nodes one at a time, the last member as the leader, and leaving nodes at the end", () => {
   const { order } = cluster(["leaves"], ["restarts"], ["restarts"], ["starts"]);
   assert.deepEqual(order, ["b restarts", "c, which leads by then, restarts", "d starts", "a leaves, and stops"]);
 });
 
-test("a change that nodes have alike stands there once", () => {
+test("lists a change that several nodes share once", () => {
   const { options } = cluster(["reloads", { options: [level] }], ["reloads", { options: [level] }]);
   assert.deepEqual(
     options.map(({ option, nodes }) => [option, nodes]),
@@ -109,7 +109,7 @@ test("a change that nodes have alike stands there once", () => {
   );
 });
 
-test("who connects to nodes themselves is warned of their new place", () => {
+test("warns clients that connect directly to nodes about address changes", () => {
   assert.deepEqual(cluster(["restarts", { options: [port] }], ["reloads", { options: [level] }]).warnings, [
     "Clients that connect to nodes themselves have to follow: api.port.",
   ]);

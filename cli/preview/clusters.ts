@@ -1,25 +1,25 @@
-/** Judges what a change does to clusters. Pure: where it was found out, from Pulumi or from stack files, doesn't matter. */
+/** Evaluates the effect of a change on clusters. Pure, and independent of the source: Pulumi or stack files. */
 import type { Apply } from "@quorumkit/schema";
 import { quorumOf } from "@quorumkit/components/internal/plan/clustered.ts";
 import { doubts, type Finding, type OptionChange } from "./report.ts";
 
-/** An option of one node whose value changes. */
+/** A changed option of one node. */
 export interface NodeOption extends Omit<OptionChange, "nodes"> {
   apply: Apply;
 }
 
-/** What becomes of a node. */
+/** The effect of a change on a node. */
 export interface NodeChange {
   id: string;
-  /** Whether it has a vote; a gateway has none. */
+  /** Whether it is a voting member. Gateways are not. */
   member: boolean;
   fate: "stays" | "reloads" | "restarts" | "starts" | "leaves" | "unmanaged" | "unknown";
   options: readonly NodeOption[];
-  /** Why it restarts besides its options, or why its fate is unknown: `the runtime version changes`. */
+  /** The restart reason other than its options, or why the effect is unknown: `the runtime version changes`. */
   cause?: string | undefined;
 }
 
-/** A cluster with all its nodes, in the order in which they are seen to. */
+/** A cluster with all its nodes, in update order. */
 export interface ClusterChange {
   name: string;
   nodes: readonly NodeChange[];
@@ -29,7 +29,7 @@ export interface ClusterChange {
   simultaneous?: boolean;
 }
 
-/** What there is to say of one or more clusters. */
+/** The result of evaluating one or more clusters. */
 export interface Judgement {
   findings: Finding[];
   options: OptionChange[];
@@ -37,13 +37,13 @@ export interface Judgement {
   warnings: string[];
 }
 
-/** Who comes without a load balancer finds nodes by these. */
+/** Clients that do not use a load balancer depend on these options. */
 const addressOptions = ["api.port", "api.tls_port", "api.tls.enabled", "node.address"];
 
 /** On Kubernetes, Services and network policies repeat these. */
 const routedOptions = [...addressOptions, "consensus.peer_port"];
 
-/** Judges all clusters of a stack. */
+/** Evaluates all clusters of a stack. */
 export function judgeClusters(clusters: readonly ClusterChange[]): Judgement {
   const options = clusters.flatMap(({ nodes }) => mergeOptions(nodes));
   const moved = [...new Set(options.map(({ option }) => option).filter((name) => addressOptions.includes(name)))];
@@ -141,7 +141,7 @@ function judgeRestarts(
   };
 }
 
-/** A change that several nodes have alike stands there once. */
+/** Merges identical option changes on several nodes into one entry. */
 function mergeOptions(nodes: readonly NodeChange[]): OptionChange[] {
   const merged = new Map<string, OptionChange>();
   for (const { id, options } of nodes) {
@@ -155,7 +155,7 @@ function mergeOptions(nodes: readonly NodeChange[]): OptionChange[] {
   return [...merged.values()].sort((one, other) => one.option.localeCompare(other.option));
 }
 
-/** Nodes are seen to one after the other, those that leave last. */
+/** Nodes are updated one at a time, and leaving nodes last. */
 function orderOf(cluster: ClusterChange): string[] {
   const { nodes, simultaneous = false } = cluster;
   if (simultaneous) return [];
@@ -199,7 +199,7 @@ function verb(nodes: readonly NodeChange[], one: string, several: string): strin
   return nodes.length === 1 ? one : several;
 }
 
-/** `a, b and c`; of many the first. */
+/** Formats `a, b and c`. Truncates long lists. */
 export function listed(names: readonly string[], most = 5): string {
   if (names.length > most) return `${names.slice(0, most).join(", ")} and ${names.length - most} more`;
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;

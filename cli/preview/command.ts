@@ -1,4 +1,4 @@
-/** `quorumkit preview`: what a change does to running clusters, for a terminal, a program or a pull request. */
+/** `quorumkit preview`: shows the effect of a change on running clusters, as text, JSON or a pull request comment. */
 import { resolve } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import type { Project } from "@quorumkit/components/internal/plan/stack-file/project.ts";
@@ -25,10 +25,9 @@ export interface PreviewOptions extends Selection {
   failOn?: Verdict;
 }
 
-/** From these on the commit status is red, whatever `--fail-on` says. */
+/** This verdict and worse ones always fail the commit status, regardless of `--fail-on`. */
 const alwaysRed: Verdict = "refused";
 
-/** Runs the command. */
 export async function previewCommand(options: PreviewOptions, surroundings: Surroundings): Promise<void> {
   const { directory, exitWith, now } = surroundings;
   const project = openProject(directory);
@@ -38,7 +37,7 @@ export async function previewCommand(options: PreviewOptions, surroundings: Surr
   if (started?.written === false && forge?.trusted === true) surroundings.warn(started.reason);
   const run = { options, project, forge, surroundings };
   const preview = await previewAll(run).catch(async (error: unknown) => {
-    // Nobody would know else that there is no result: the comment says that it is being previewed.
+    // Otherwise the comment would keep showing that the preview is in progress.
     await forge?.finish({ ...brokenOff(forge.commits), ok: false });
     throw error;
   });
@@ -60,19 +59,18 @@ async function previewAll(run: Run): Promise<Preview> {
   };
 }
 
-/** Nodes can't start without what their options name. */
+/** Nodes cannot start without the files that their options reference. */
 function refuseWithout(missing: readonly string[], preview: StackPreview): StackPreview {
   if (missing.length === 0 || preview.verdict === "failed") return preview;
   const reason = `Its file names ${listed(missing)}, which this change deletes. ${preview.reason}`.trimEnd();
   return { ...preview, verdict: "refused", reason };
 }
 
-/** Whether a verdict is as bad as this one, or worse. */
+/** Whether any stack's verdict is `verdict` or worse. */
 function reaches({ stacks }: Pick<Preview, "stacks">, verdict: Verdict | undefined): boolean {
   return verdict !== undefined && verdicts.indexOf(worstOf(stacks)) <= verdicts.indexOf(verdict);
 }
 
-/** What runs the previews. */
 interface Run {
   options: PreviewOptions;
   project: Project;
@@ -107,7 +105,7 @@ async function lookAtAll(
   return { looked: [...looked, ...[...gone, ...withoutFile].map(withoutSecrets)], skipped };
 }
 
-/** Prints it, and writes it where the pull request is. */
+/** Prints the preview and posts it to the pull request. */
 async function tell(preview: Preview, { options, forge, surroundings }: Run): Promise<void> {
   const { print, warn, style } = surroundings;
   const markdown = (limit: number) => previewMarkdown(preview, { limit });

@@ -4,7 +4,6 @@ import { examples, stackName, type Surroundings } from "../options.ts";
 import type { PreviewOptions } from "./command.ts";
 import { verdicts } from "./report.ts";
 
-/** Adds it. */
 export function addPreviewCommand(program: Command, surroundings: Surroundings): void {
   program
     .command("preview")

@@ -1,4 +1,4 @@
-/** `quorumkit preview --drift`: whether clusters are still as they were declared. */
+/** `quorumkit preview --drift`: checks whether clusters still match their declaration. */
 import { setTimeout as wait } from "node:timers/promises";
 import type { Surroundings } from "../options.ts";
 import type { PreviewOptions } from "./command.ts";
@@ -14,7 +14,6 @@ import { driftHeadline } from "./text/words.ts";
 
 const answers: readonly StackDrift["answer"][] = ["differs", "unseen", "same"];
 
-/** Runs the command. */
 export async function driftCommand(options: PreviewOptions, surroundings: Surroundings): Promise<void> {
   const { directory, now, print, warn, style, exitWith } = surroundings;
   const project = openProject(directory);
@@ -41,7 +40,7 @@ export async function driftCommand(options: PreviewOptions, surroundings: Surrou
   else if (is("differs")) exitWith(3);
 }
 
-/** The issue stays as it is while nobody can look. */
+/** Updates the drift issue. Leaves it unchanged if no drift was found but a stack could not be checked. */
 async function report(forge: Forge | undefined, drift: Drift, markdown: (limit: number) => string) {
   const differs = drift.stacks.some(({ answer }) => answer === "differs");
   if (!differs && drift.stacks.some(({ answer }) => answer === "unseen")) return undefined;

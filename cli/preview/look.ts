@@ -1,4 +1,4 @@
-/** Previews one stack: asks the engine, or says why it can't. */
+/** Previews one stack with the Pulumi engine, or explains why that is not possible. */
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
 import { mapAt, shellQuote } from "@quorumkit/schema";
@@ -13,20 +13,20 @@ import { findLocks, readState } from "./engine/state.ts";
 import { type Baseline, compareFiles, describeErrors } from "./plans.ts";
 import { bare, type Basis, type Difference, doubts, type StackDrift, type StackPreview, summarize } from "./report.ts";
 
-/** What previews of all stacks have in common. */
+/** Settings shared by the previews of all stacks. */
 export interface Lookout {
   pulumi: Pulumi;
   /** Name of the Pulumi project. */
   project: string;
-  /** Where the states are. */
+  /** The state backend. */
   backend: string | undefined;
-  /** Whether nodes are looked at. */
+  /** Whether to probe the nodes. */
   look: boolean;
   /** The flags of `pulumi preview` that name policy packs. */
   policyArgs: readonly string[];
 }
 
-/** A preview, and what must not be in any text about it. */
+/** A preview and the secrets to mask in all of its output. */
 export interface Looked {
   preview: StackPreview;
   secrets: string[];
@@ -42,7 +42,7 @@ export async function lookAtStack(file: StackFile, baseline: Baseline, lookout: 
   const preview = judged
     ? { stack: file.stack, basis: basisOf(look), ...judgeEvents(run.events, look, resources) }
     : await describeFailure(run, { file, baseline, look });
-  // A state that is being updated, or whose update was interrupted, may not describe what runs.
+  // A state that is being updated, or whose update was interrupted, may not describe what is running.
   const unsettled = [...findLocks(backend, project, file.stack), ...problems];
   const unreadable = judged && resources === undefined ? ["`pulumi stack export` could not read the state."] : [];
   return {
@@ -62,14 +62,14 @@ function basisOf(look: boolean): Basis {
   return look ? "nodes" : "state";
 }
 
-/** What can be said without the engine. */
+/** Builds a preview for a failed engine run. */
 async function describeFailure(
   run: EngineRun,
   { file, baseline, look }: { file: StackFile; baseline: Baseline; look: boolean },
 ): Promise<StackPreview> {
   const { stack } = file;
   const { plan, problems } = await readStack(file);
-  // A file that Pulumi can't even read.
+  // No events: Pulumi could not even read the file.
   const errors = run.events.length === 0 ? describeErrors(problems) : "";
   if (errors !== "") return bare(stack, { verdict: "refused", reason: errors, basis: "files" });
   if (run.code === noSuchStack) return describeNew(stack, plan);
@@ -83,17 +83,17 @@ async function describeFailure(
   return { ...compared, warnings: [failure.reason, ...compared.warnings] };
 }
 
-/** The exit code of Pulumi for it. */
+/** Pulumi's exit code for a stack that does not exist. */
 const noSuchStack = 6;
 
-/** Nothing is made for it: where a stack was renamed, another cluster would start empty beside the first. */
+/** Does not create the stack: if it was renamed, a second, empty cluster would start next to the first. */
 function describeNew(stack: string, plan: TargetPlan | undefined): StackPreview {
   const what = plan === undefined ? "what its program makes" : `a new cluster (${describePlan(plan)})`;
   const reason = `Pulumi has no stack ${stack} yet: after \`pulumi stack init ${stack}\` an update would start ${what}.`;
   return bare(stack, { verdict: "unknown", reason, basis: "files" });
 }
 
-/** Looks whether a stack is as declared. */
+/** Checks whether a stack matches its declaration. */
 export async function lookForDrift(
   { stack, text, project: name }: StackFile,
   lookout: Lookout,
@@ -113,7 +113,7 @@ export async function lookForDrift(
   return say(differences.length === 0 ? "same" : "differs", "", differences);
 }
 
-/** Whether the last update came from a commit that this one follows. */
+/** Checks whether the last update came from an ancestor of the current commit. */
 async function findApplied(pulumi: Pulumi, stack: string, git: Git): Promise<Applied> {
   const history = await askPulumi(pulumi, ["stack", "history", "--stack", stack, "--json", "--page-size", "1"]);
   const last: unknown = Array.isArray(history) ? history[0] : undefined;
@@ -122,7 +122,7 @@ async function findApplied(pulumi: Pulumi, stack: string, git: Git): Promise<App
   return { before: false, commit };
 }
 
-/** A stack whose file the change takes away. Pulumi knows it still, and its nodes run on. */
+/** Describes a stack whose file the change deletes. Pulumi still tracks it, and its nodes keep running. */
 export function describeGone(stack: string, path: string, project: string, base: string): StackPreview {
   const file = relative(project, path);
   return {
@@ -139,14 +139,14 @@ export function describeGone(stack: string, path: string, project: string, base:
   };
 }
 
-/** A deployed stack that has no stack file. Its config may be elsewhere, so a preview without it would mislead. */
+/** Describes a deployed stack without a stack file. Its config may be elsewhere, so a preview would mislead. */
 export function describeWithoutFile(stack: string): StackPreview {
   const reason =
     "The stack is deployed but has no stack file, so it was not previewed. Commit its file, or select stacks with `--stack`.";
   return bare(stack, { verdict: "unknown", reason, basis: "files" });
 }
 
-/** The stack files of a project, by the names of their stacks. */
+/** Reads the files of the named stacks. */
 export function readStackFiles(stacks: readonly string[], project: string): StackFile[] {
   return stacks.map((stack) => {
     const path = stackFile(stack, project);

@@ -71,14 +71,14 @@ test("a change to the program or the lock file is not known, and options are sti
   assert.match(reason, /change to package-lock\.json/);
 });
 
-test("encrypted values are named, and never shown", async () => {
+test("names encrypted values but never shows them", async () => {
   const secret = file("security: { admin_token: { secure: v1:abcdefgh } }");
   const preview = await compareFiles("prod", since({ text: file() }), { text: secret });
   assert.deepEqual(preview.unchecked, ["security.admin_token: its value is encrypted"]);
   assert.doesNotMatch(JSON.stringify(preview), /abcdefgh/);
 });
 
-test("a change of the shared spec alone is a change of its stacks", async () => {
+test("a change to only the shared spec changes the stacks that use it", async () => {
   const stack = (members: number) => ({
     text: "config:\n  quorumkit:spec: prod.yaml\n",
     shared: {

@@ -1,4 +1,4 @@
-/** Compares what two versions of a stack file ask for, without Pulumi: neither the state nor nodes are looked at. */
+/** Compares two versions of a stack file without Pulumi. Inspects neither the state nor the nodes. */
 import {
   canonicalJson,
   type Change,
@@ -26,15 +26,15 @@ import { compareNamed } from "./engine/watched.ts";
 import { bare, doubts, type Finding, type StackPreview, summarize } from "./report.ts";
 import { describeChange } from "./values.ts";
 
-/** What a stack is compared with. */
+/** The version that a stack is compared with. */
 export interface Baseline {
   /** Undefined if the stack has no file in the base commit. */
   before: StackTexts | undefined;
-  /** Other changed files that the stack may read. Only Pulumi can tell what they do. */
+  /** Other changed files that the stack may read. Only Pulumi can determine their effect. */
   inputs: readonly string[];
 }
 
-/** Judges the changes to node options and node counts. Every other change is "not known". */
+/** Evaluates the changes to node options and node counts. Every other change is "not known". */
 export async function compareFiles(
   stack: string,
   { before, inputs }: Baseline,
@@ -89,7 +89,7 @@ function opaqueChanges(before: StackTexts, after: StackTexts): string[] {
   return [...added, ...changed, ...removed];
 }
 
-/** The errors among problems, each with its place; empty where there is none. */
+/** Formats the errors among the problems, with their locations. Empty if there are none. */
 export function describeErrors(problems: readonly PlacedProblem[]): string {
   const errors = problems.filter(({ severity }) => severity === "error");
   return errors.map(describeProblem).join("\n");
@@ -99,7 +99,7 @@ function describeProblem({ file, line, column, path, message }: PlacedProblem): 
   return `Line ${line}, column ${column}${file === undefined ? "" : ` of ${file}`}: ${path === "" ? "" : `${path}: `}${message}`;
 }
 
-/** What an update would do to nodes that run as the plan before says. */
+/** Evaluates the effect of an update on nodes that run according to the previous plan. */
 function comparePlans(before: TargetPlan, after: TargetPlan): Judgement {
   const only = (finding: Finding, options: Judgement["options"] = []): Judgement => {
     return { findings: [finding], options, order: [], warnings: [] };
@@ -130,7 +130,7 @@ function comparePlans(before: TargetPlan, after: TargetPlan): Judgement {
   };
 }
 
-/** Kubernetes keeps the volumes of a StatefulSet that shrinks. Backups can have a volume of their own. */
+/** Kubernetes keeps the volumes of a StatefulSet that scales down. Backups can have their own volume. */
 function dataLoss(
   { spec: { target } }: TargetPlan,
   leaving: readonly PlannedNode[],
@@ -165,7 +165,7 @@ function optionsOf({ path, apply, before, after }: Change, hot: boolean): NodeOp
   return readable(path, before, after).map((texts) => ({ ...texts, apply, effect }));
 }
 
-/** The texts are JSON, but for `(none)` and `(hidden)`. */
+/** The values are JSON, except for `(none)` and `(hidden)`. */
 function readable(option: string, before: string, after: string) {
   try {
     return describeChange(option, JSON.parse(before), JSON.parse(after));

@@ -1,6 +1,6 @@
-/** What `quorumkit preview` says of stacks: plain data, which is printed, stored as JSON and written into comments. */
+/** The result of `quorumkit preview`: plain data that is printed, stored as JSON and posted in comments. */
 
-/** What a change does to a running cluster, the worst first. */
+/** Possible effects of a change on a running cluster, worst first. */
 export const verdicts = [
   "failed",
   "refused",
@@ -14,7 +14,7 @@ export const verdicts = [
 ] as const;
 export type Verdict = (typeof verdicts)[number];
 
-/** In the first line of what people read. */
+/** Verdicts as they appear in the headline. */
 export const titles: Readonly<Record<Verdict, string>> = {
   failed: "the preview failed",
   refused: "pulumi up will refuse it",
@@ -27,23 +27,23 @@ export const titles: Readonly<Record<Verdict, string>> = {
   nothing: "nothing changes",
 };
 
-/** What a verdict rests on: nodes were looked at, the recorded state alone, or no more than the stack files. */
+/** The source of a verdict: probed nodes, the recorded state only, or the stack files only. */
 export type Basis = "nodes" | "state" | "files";
 
-/** An option of nodes whose value changes. */
+/** A node option whose value changes. */
 export interface OptionChange {
-  /** As in files: `api.port`. */
+  /** In stack file notation: `api.port`. */
   option: string;
-  /** As JSON; `(hidden)` for secrets, `(none)` where there is none. */
+  /** As JSON. `(hidden)` for secrets, `(none)` if unset. */
   before: string;
   after: string;
-  /** What it does: `rolling, restarts the node`. Empty where that isn't known. */
+  /** For example `rolling, restarts the node`. Empty if unknown. */
   effect: string;
-  /** Ids of the nodes where it changes. */
+  /** IDs of the affected nodes. */
   nodes: string[];
 }
 
-/** Resources of one kind that change. */
+/** Counts of changed resources of one kind. */
 export interface ResourceCount {
   /** `docker:Container`, `quorumkit:NodeProcess`. */
   kind: string;
@@ -53,7 +53,7 @@ export interface ResourceCount {
   delete: number;
 }
 
-/** Names of what is watched with, by what becomes of them. */
+/** Names of alerts or dashboards, by type of change. */
 export interface NamedChanges {
   added: string[];
   changed: string[];
@@ -63,12 +63,12 @@ export interface NamedChanges {
 export interface StackPreview {
   stack: string;
   verdict: Verdict;
-  /** One sentence that says why; it may have several lines where Pulumi said more. */
+  /** One sentence. It can span several lines if it includes Pulumi's output. */
   reason: string;
   basis: Basis;
   options: OptionChange[];
   resources: ResourceCount[];
-  /** What happens one after the other while the quorum holds. */
+  /** The sequence of steps that preserves the quorum. */
   order: string[];
   alerts: NamedChanges;
   dashboards: NamedChanges;
@@ -79,7 +79,7 @@ export interface StackPreview {
 
 const nothing = { added: [], changed: [], removed: [] };
 
-/** A preview that has no more to say than its verdict. */
+/** Creates a preview that contains only a verdict. */
 export function bare(stack: string, said: Pick<StackPreview, "verdict" | "reason" | "basis">): StackPreview {
   return {
     stack,
@@ -101,8 +101,8 @@ export interface Finding {
 }
 
 /**
- * The worst verdict, with all reasons. A refused update does nothing, so only its own reasons count. Data loss is named
- * first, even if "not known" outranks it.
+ * Returns the worst verdict, with all reasons. A rejected update does nothing, so only its own reasons count. Data loss is
+ * listed first, even if "not known" outranks it.
  */
 export function summarize(findings: readonly Finding[]): Finding {
   const verdict = worstOf(findings);
@@ -113,44 +113,43 @@ export function summarize(findings: readonly Finding[]): Finding {
   return { verdict, reason: [...new Set(relevant.map(({ reason }) => reason))].filter(Boolean).join(" ") };
 }
 
-/** A finding for each reason why the outcome is not known. */
+/** Returns an `unknown` finding for each reason. */
 export function doubts(reasons: readonly string[]): Finding[] {
   return reasons.map((reason) => ({ verdict: "unknown", reason }));
 }
 
-/** The commits that a preview is of. */
+/** The commits that a preview covers. */
 export interface Commits {
-  /** What was asked for: the newest commit of the branch. Empty outside of git. */
+  /** The requested commit: the tip of the branch. Empty outside git. */
   head: string;
-  /** What it was compared or merged with; empty where that isn't known. */
+  /** The commit that it was compared or merged with. Empty if unknown. */
   base: string;
 }
 
-/** One run. As JSON it names its version: another one has other fields. */
+/** The result of one run. The JSON includes a version, because other versions have different fields. */
 export interface Preview {
   version: 1;
   commits: Commits;
-  /** The worst first. */
+  /** Worst first. */
   stacks: StackPreview[];
-  /** Stacks that the changed files don't touch. */
+  /** Stacks that the changed files do not affect. */
   untouched: string[];
   /** Stacks that have a stack file but do not exist in the Pulumi backend. They were not previewed. */
   skipped: string[];
 }
 
-/** `same` and `differs` were seen; `unseen`: nobody could look. */
+/** `unseen` means that the stack could not be checked. */
 export type DriftAnswer = "same" | "differs" | "unseen";
 
-/** Something that isn't as recorded. */
+/** A deviation from the recorded state. */
 export interface Difference {
   /** Name of the resource in the program. */
   resource: string;
   kind: string;
-  /** What differs, in one line without values of secrets. */
+  /** A one-line description, without secret values. */
   what: string;
-  /** Who is right: what the program wants, what the state has recorded, or nobody of them: it was changed by hand. */
+  /** Which side is current: the program, the recorded state, or neither because of a manual change. */
   right: "program" | "state" | "hand";
-  /** What to do. */
   remedy: string;
 }
 
@@ -164,16 +163,16 @@ export interface StackDrift {
 export interface Drift {
   version: 1;
   commits: Commits;
-  /** Those that differ first. */
+  /** Drifted stacks first. */
   stacks: StackDrift[];
 }
 
-/** The worst of them; `nothing` where there is no stack. */
+/** Returns the worst verdict, or `nothing` if there are no stacks. */
 export function worstOf(stacks: readonly Pick<StackPreview, "verdict">[]): Verdict {
   return verdicts.find((verdict) => stacks.some((stack) => stack.verdict === verdict)) ?? "nothing";
 }
 
-/** The worst first, else by name. */
+/** Sorts stacks by verdict, worst first, and then by name. */
 export function inOrder<Stack extends Pick<StackPreview, "stack" | "verdict">>(stacks: readonly Stack[]): Stack[] {
   const place = ({ verdict }: Stack): number => verdicts.indexOf(verdict);
   return stacks.toSorted((one, other) => place(one) - place(other) || one.stack.localeCompare(other.stack));

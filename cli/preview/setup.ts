@@ -1,4 +1,4 @@
-/** What is previewed, and with what. */
+/** Selects the stacks to preview, and sets up Pulumi. */
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
 import { isMap } from "@quorumkit/schema";
@@ -10,14 +10,14 @@ import { askPulumi, type Pulumi, quietEnvironment } from "./engine/pulumi.ts";
 import { describeGone, type Lookout, readStackFiles } from "./look.ts";
 import type { StackPreview } from "./report.ts";
 
-/** The project around a directory. */
+/** Finds the project that contains a directory. */
 export function openProject(directory: string): Project {
   const project = findProject(directory);
   if (project !== undefined) return project;
   throw new Error(`there is no Pulumi project here: no Pulumi.yaml in ${directory}, nor above it`);
 }
 
-/** Names what a run previews: the project, its directory in the repository, and the stacks and key that were given. */
+/** Identifies a preview by the project, its directory in the repository, and the given stacks and key. */
 export async function scopeOf({ stack = [], key }: Selection, { name = "", directory }: Project): Promise<string> {
   const prefix = await openGit(directory).prefix();
   const project = prefix === "" || prefix === name ? name : `${name} in ${prefix}`;
@@ -32,16 +32,15 @@ export interface Selection {
   key?: string;
 }
 
-/** The stacks that are looked at. */
 export interface Chosen {
   git: Git;
-  /** Full names of commits; empty where there is none. */
+  /** Full commit hashes. Empty if there is no such commit. */
   head: string;
   base: string;
   files: StackFile[];
-  /** Those of them that count even where Pulumi has no such stack: they were named, or the change writes their files. */
+  /** Stacks to preview even if Pulumi does not have them, because they were named or their files changed. */
   meant: readonly string[];
-  /** What their files name, and the change deletes. */
+  /** By stack: referenced files that the change deletes. */
   missing: ReadonlyMap<string, readonly string[]>;
   /** By stack: changed files that it may read besides its stack file and shared spec, relative to the project. */
   inputs: ReadonlyMap<string, readonly string[]>;
@@ -51,7 +50,7 @@ export interface Chosen {
   untouched: string[];
 }
 
-/** Those that were named; else those that the change touches, or all. */
+/** Selects the named stacks. If none is named, selects those that the change affects, or all. */
 export async function chooseStacks({ stack, since, ignore }: Selection, project: Project): Promise<Chosen> {
   const git = openGit(project.directory);
   const all = readStackFiles(stack ?? listStacks(project.directory), project.directory);
@@ -77,8 +76,8 @@ export async function chooseStacks({ stack, since, ignore }: Selection, project:
 }
 
 /**
- * Gets Pulumi, and the stacks that there are to look at. Neither a login nor a passphrase is made: what they would open is
- * empty. `skipped` stacks have a file but do not exist in the backend; `deployed` ones have resources there.
+ * Sets up Pulumi and determines the stacks to preview. Creates neither a login nor a passphrase, because new ones would only
+ * give an empty state. `skipped` stacks have a file but do not exist in the backend; `deployed` stacks have resources there.
  */
 export async function openLookout(
   { files, meant }: Pick<Chosen, "files" | "meant">,
@@ -99,7 +98,7 @@ export async function openLookout(
   };
   const known = await stacksOf(await open([]));
   const there = files.filter(({ stack }) => known?.has(stack) !== false || meant.includes(stack));
-  // Plugins take long to get: only what these stacks need.
+  // Plugins are slow to download, so install only those that these stacks need.
   const needs = there.flatMap(({ text }) => needsNamedIn(text));
   const pulumi = await open([...new Set(needs)].filter((need) => need === "docker" || need === "kubernetes"));
   const lookout = { pulumi, project: project.name ?? "", backend: chosenBackend(pulumi.env), ...options };
@@ -122,7 +121,7 @@ async function stacksOf(pulumi: Pulumi): Promise<Map<string, unknown> | undefine
   );
 }
 
-/** The one that an earlier start has made, which Pulumi doesn't find by itself. */
+/** Points Pulumi to the passphrase file from an earlier `start`, which it does not find automatically. */
 function passphraseOf(env: NodeJS.ProcessEnv, kept: string): NodeJS.ProcessEnv {
   const given = env["PULUMI_CONFIG_PASSPHRASE"] !== undefined || env["PULUMI_CONFIG_PASSPHRASE_FILE"] !== undefined;
   return given || !existsSync(kept) ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: kept };

@@ -1,4 +1,4 @@
-/** Does the same for many things, as many at once as the machine has processors. */
+/** Concurrent map, limited to the host's number of CPUs. */
 import { availableParallelism } from "node:os";
 
 /** The results are in the order of the items. */

@@ -5,7 +5,7 @@ import { describeChange } from "./values.ts";
 
 const peers = (...ids: string[]) => ids.map((id, index) => ({ id, port: 8080 + index }));
 
-test("values are JSON, and one that isn't there or isn't known is named as that", () => {
+test("formats values as JSON, and labels missing and unknown values", () => {
   assert.deepEqual(describeChange("api.port", 8080, undefined), [
     { option: "api.port", before: "8080", after: "(none)" },
   ]);
@@ -13,7 +13,7 @@ test("values are JSON, and one that isn't there or isn't known is named as that"
   assert.deepEqual(row, { option: "api.port", before: "(none)", after: "(known only during the update)" });
 });
 
-test("of lists of things with ids only those are named that come, go or change", () => {
+test("reports only added, removed and changed items of lists with IDs", () => {
   assert.deepEqual(describeChange("peers", peers("a", "b"), peers("a", "b", "c")), [
     { option: "peers", before: "without c", after: "with c" },
   ]);
@@ -37,7 +37,7 @@ test("of lists of things with ids only those are named that come, go or change",
   );
 });
 
-test("other lists stand there whole", () => {
+test("shows other lists in full", () => {
   assert.deepEqual(describeChange("hosts", ["a"], ["a", "b"]), [
     { option: "hosts", before: '["a"]', after: '["a","b"]' },
   ]);

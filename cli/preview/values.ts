@@ -1,4 +1,4 @@
-/** Says how the value of an option changes, in words that are the same for all nodes where it does. Pure. */
+/** Describes an option's change in a form that is identical for all affected nodes. Pure. */
 import { canonicalJson } from "@quorumkit/schema";
 import { diffIds, indexById } from "@quorumkit/components/internal/plan/list-items.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
@@ -7,8 +7,8 @@ import type { OptionChange } from "./report.ts";
 type Texts = Pick<OptionChange, "option" | "before" | "after">;
 
 /**
- * As JSON. Each node has a list of its own of the others: so of lists of things with ids it says which come and go, and what
- * changes of those that stay (`cluster.peers.eu-2.port`).
+ * Formats the values as JSON. Each node has a different peer list, so for lists of items with IDs it reports only the added
+ * and removed IDs and the changed fields (`cluster.peers.eu-2.port`).
  */
 export function describeChange(option: string, before: unknown, after: unknown): Texts[] {
   const [old, now] = [indexById(before) ?? new Map<string, never>(), indexById(after) ?? new Map<string, never>()];

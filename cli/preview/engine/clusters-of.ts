@@ -1,4 +1,4 @@
-/** Finds the clusters among the steps of the engine, and what becomes of each node. */
+/** Finds the clusters in the engine's steps, and the effect on each node. */
 import { type Apply, applyOrder, hidden, isMap, mapAt } from "@quorumkit/schema";
 import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { type ClusterChange, listed, type NodeChange, type NodeOption } from "../clusters.ts";
@@ -10,13 +10,13 @@ import { type Step } from "./steps.ts";
 /** The resources that carry the config of one node. */
 const nodeTypes = ["quorumkit:host:NodeProcess", "quorumkit:host:NodeUnit", "quorumkit:host:NodeConfigFile"];
 
-/** That of all members of a StatefulSet. */
+/** The resource that carries the config of all members of a StatefulSet. */
 const membersType = "quorumkit:kubernetes:MembersBefore";
 
 export const containerType = "docker:index/container:Container";
 const statefulSetType = "kubernetes:apps/v1:StatefulSet";
 
-/** Inputs and outputs of a node that it reloads, and those that do not concern the running node. Any other restarts it. */
+/** Node inputs and outputs that are reloaded, and those that do not affect a running node. Any other change restarts it. */
 const reloaded = /^(?:files|copies|configChecksum)\b/;
 const inert =
   /^(?:config|secretConfig|onChange|keepData|startTimeout|stopTimeout|pid|owner|ownerToken|ssh(?:Port|User)|identityFile|knownHostsFile)\b/;
@@ -31,7 +31,7 @@ interface Nodes {
   steps: Step[];
 }
 
-/** The clusters of a stack, with all their nodes. A step that is not `explained` has to be judged separately. */
+/** Returns a stack's clusters with all their nodes. A step that is not `explained` must be evaluated separately. */
 export function clustersOf(all: readonly Step[]): { clusters: ClusterChange[]; explained: ReadonlySet<Step> } {
   // An import changes only the state. If the resource differs from the program, a second step follows.
   const steps = all.filter(({ becomes }) => becomes !== "import" && becomes !== "other");
@@ -60,12 +60,12 @@ function overlap(parts: readonly Nodes[]): boolean {
   return gaps.some((one) => gaps.some(({ from, node }) => node !== one.node && one.from < from && from < one.to));
 }
 
-/** That of the update; of the state where there is none, or where it isn't known. */
+/** Returns the new config, or the recorded config if the new one is absent or unknown. */
 function configOf({ new: now, old }: Step): Readonly<Record<string, unknown>> {
   return isMap(now["config"]) ? now["config"] : mapAt(old, "config");
 }
 
-/** A process, a systemd unit, or a config file with its container. */
+/** Handles a process, a systemd unit, or a config file with its container. */
 function nodeOf(step: Step, siblings: readonly Step[]): Nodes {
   // Resource names, unlike inputs, are never secret.
   const base = step.name.replace(/-config$/, "");
@@ -121,7 +121,7 @@ function hasUnknownConfig({ changes, new: now }: Step, options: readonly NodeOpt
   return options.length === 0 && (changes.some(isWhole) || now["config"] === unknownValue);
 }
 
-/** The members of a StatefulSet: its resource has the config of the first one. */
+/** Handles the members of a StatefulSet. The resource holds the config of the first member. */
 function podsOf(step: Step, siblings: readonly Step[]): Nodes {
   const [before, after] = [idsIn(step.old), step.becomes === "delete" ? [] : idsIn(step.new)];
   if (before === undefined || after === undefined) {
@@ -163,7 +163,7 @@ function idsIn({ nodes = [] }: Step["old"]): string[] | undefined {
   return ids.every((id) => typeof id === "string") ? ids : undefined;
 }
 
-/** The options that the provider has found to change: it knows those that are secret, too. */
+/** Returns the options that the provider reported as changed, which include secret options. */
 export function optionsOf({ old, new: now, becomes }: Step): NodeOption[] {
   if (becomes === "create" || becomes === "delete") return [];
   return Object.entries(mapAt(now, changeNotes)).flatMap(([option, effect]) => {
@@ -176,7 +176,7 @@ export function optionsOf({ old, new: now, becomes }: Step): NodeOption[] {
   });
 }
 
-/** The provider begins with it: `rolling, restarts the node`. */
+/** The provider's note starts with the apply mode: `rolling, restarts the node`. */
 function applyOf(effect: string): Apply {
   return applyOrder.find((apply) => effect.startsWith(apply)) ?? "rolling";
 }

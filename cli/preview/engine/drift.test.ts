@@ -23,28 +23,28 @@ function who(...[events, applied]: [Parameters<typeof findDifferences>[0], Param
 
 const what = 'monitoring.log_level is "debug", and should be "info"';
 
-test("what was found to be another than recorded was changed by hand", () => {
+test("attributes a resource that differs from the state to a manual change", () => {
   assert.deepEqual(who([refresh(config("info"), config("debug")), update]), [["hand", what]]);
 });
 
-test("what is as recorded, and not as the program has it, is still to be applied", () => {
+test("reports a resource that matches the state but not the program as not yet applied", () => {
   assert.deepEqual(who([refresh(config("debug"), config("debug")), update]), [["program", what]]);
 });
 
-test("what came from another branch is right against this one", () => {
+test("treats the state as current if it was applied from a different branch", () => {
   const [difference] = findDifferences([update], "prod", { before: false, commit: "a".repeat(40) });
   assert.equal(difference?.right, "state");
   assert.match(difference.remedy, /from commit aaaaaaaaaa, which isn't in this branch/);
 });
 
-test("defaults that a refresh adds, and notes on the last update, are no change", () => {
+test("ignores defaults that a refresh adds, and notes about the last update", () => {
   assert.deepEqual(
     who([refresh({ ...config("debug"), ...onChange }, { ...config("debug"), keepData: true }), update]),
     [["program", what]],
   );
 });
 
-test("what stands around a node that changes isn't told of by itself", () => {
+test("does not separately report the supporting resources of a changed node", () => {
   const around = step({
     op: "update",
     types: "quorumkit:cluster:ClusterMembers",
@@ -55,7 +55,7 @@ test("what stands around a node that changes isn't told of by itself", () => {
   assert.deepEqual(who([around, step({ op: "same", types, name: "b", old: {}, new: {} })]), []);
 });
 
-test("where no option differs the provider's own words stand, once", () => {
+test("shows the provider's note once if no option differs", () => {
   const down = step({ op: "update", types, name: "a", old: {}, new: {}, diff: { status: false } });
   const note = said("info", "the node is not running: it will be started", urnOf(types, "a"));
   assert.deepEqual(who([note, note, down], { before: false, commit: "b" }), [

@@ -1,4 +1,4 @@
-/** Says what isn't as declared, and who is right. Pure. */
+/** Finds deviations from the declaration, and which side is current. Pure. */
 import { canonicalJson, isMap } from "@quorumkit/schema";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
@@ -9,10 +9,10 @@ import { optionsOf } from "./clusters-of.ts";
 import { notesOf } from "./judge.ts";
 import { isReal, type Step, stepsOf } from "./steps.ts";
 
-/** Whether the program of now is newer than what was applied last, or that came from somewhere else. */
+/** Whether the last update came from an ancestor of the current commit, or from a different commit. */
 export type Applied = { before: true } | { before: false; commit: string };
 
-/** The differences, of the events of a preview that has refreshed the state for itself. */
+/** Finds the differences in the events of a preview with refresh. */
 export function findDifferences(events: readonly EngineEvent[], stack: string, applied: Applied): Difference[] {
   const moved = movedResources(events);
   const { infos } = notesOf(events);
@@ -46,7 +46,7 @@ export function findDifferences(events: readonly EngineEvent[], stack: string, a
     });
 }
 
-/** What stands around nodes, and changes because they do. */
+/** Whether this is a supporting resource that changes only because nodes do. */
 function follows({ type, changes }: Step): boolean {
   if (type === "quorumkit:kubernetes:DriftRepair") return changes.every(({ input }) => input);
   return [
@@ -56,7 +56,7 @@ function follows({ type, changes }: Step): boolean {
   ].includes(type);
 }
 
-/** Resources whose settings were found to be others than recorded, or which were gone. */
+/** Finds resources that were deleted or whose actual settings differ from the state. */
 function movedResources(events: readonly EngineEvent[]): ReadonlySet<string> {
   return new Set(
     events.flatMap(({ resOutputsEvent }) => {
@@ -67,14 +67,14 @@ function movedResources(events: readonly EngineEvent[]): ReadonlySet<string> {
   );
 }
 
-/** A refresh adds defaults, and takes away the notes on what the last update did. */
+/** A refresh adds defaults and removes the notes about the last update. */
 function sameInputs(before: unknown, after: unknown): boolean {
   if (!isMap(before) || !isMap(after)) return before === after;
   const recorded = Object.keys(before).filter((name) => name !== changeNotes);
   return recorded.every((name) => canonicalJson(before[name]) === canonicalJson(after[name]));
 }
 
-/** By names of options and properties: values may be secret. */
+/** Describes a step by option and property names, because values may be secret. */
 function describe(step: Step, notes: readonly string[]): string {
   if (step.becomes === "create") return "it isn't there";
   if (step.becomes === "delete") return "the program has it no more";

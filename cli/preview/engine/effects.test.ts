@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { judgeEvents } from "./judge.ts";
 import { step } from "./testing/events.ts";
 
-test("the deletion of every resource that the kit's clusters have is judged by a rule", () => {
+test("a rule covers the deletion of every resource in the kit's clusters", () => {
   const list = readFileSync(
     join(import.meta.dirname, "../../../toolchain/testing/resource-list/resources.txt"),
     "utf8",

@@ -1,4 +1,4 @@
-/** What steps do besides changing nodes. A step is harmless only if a rule here says so. Pure. */
+/** Evaluates the effects of steps other than node changes. A step is harmless only if a rule here allows it. Pure. */
 import { mapAt } from "@quorumkit/schema";
 import { engines } from "@quorumkit/schema/internal/workloads.ts";
 import { assessDeletion, isOwned, workloadTypes } from "@quorumkit/toolchain/installer/deletion.mjs";
@@ -16,7 +16,7 @@ import { describeStep, isRemoval, type Step } from "./steps.ts";
 /** A verdict, and the sentence that introduces the resources. */
 type Effect = readonly [Verdict, string];
 
-/** The findings for the steps that change something. The fates of nodes already account for the `explained` ones. */
+/** Returns findings for the changing steps. The `explained` steps are already covered by the nodes' fates. */
 export function effectsOf(changing: readonly Step[], explained: ReadonlySet<Step>): Finding[] {
   const effects = changing.flatMap((step) => {
     const effect = hookEffect(step) ?? (explained.has(step) ? undefined : effectOf(step));
@@ -92,7 +92,7 @@ interface Rule {
   kinds: readonly string[];
   names?: RegExp;
   update?: (paths: readonly string[]) => Effect | undefined;
-  /** Of a deletion or replacement. Data loss is found separately. */
+  /** The effect of a deletion or replacement. Data loss is detected separately. */
   removal?: Effect;
 }
 

@@ -1,4 +1,4 @@
-/** Says in the kit's own words why a preview failed: what others say may quote values of users. Pure. */
+/** Explains a failed preview in the kit's own words, because third-party messages may quote user values. Pure. */
 import { unseenMark } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
 import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { listed } from "../clusters.ts";
@@ -6,15 +6,15 @@ import type { Verdict } from "../report.ts";
 import type { EngineRun } from "./pulumi.ts";
 import { describeStep, isOurs } from "./steps.ts";
 
-/** Why there is no result. */
+/** The reason that there is no result. */
 export interface Failure {
   verdict: Verdict;
   reason: string;
-  /** Whether it is only that Docker or Kubernetes can't be asked from here: every preview of their resources does that. */
+  /** Whether the only problem is that Docker or Kubernetes is unreachable. Every preview of their resources contacts them. */
   unreachable?: true;
 }
 
-/** What Pulumi says before a program runs, and what it means. */
+/** Errors that Pulumi prints before the program runs, with explanations. */
 const complaints: readonly [RegExp, Verdict, (stack: string) => string][] = [
   [
     /no stack named/,
@@ -53,12 +53,12 @@ const unreachable: readonly [RegExp, string][] = [
   [/^target\.kubernetes\.\w+: .*Fix: |Kubernetes cluster is unreachable/s, noKubernetes],
 ];
 
-/** Whether the program has gone on without its Kubernetes cluster: its steps rest on guesses, and say nothing of what runs. */
+/** Whether the program continued without reaching Kubernetes. Its steps are then guesses that do not reflect what is running. */
 export function wentUnseen({ events }: Pick<EngineRun, "events">): boolean {
   return events.some(({ diagnosticEvent }) => diagnosticEvent?.message.includes(unseenMark) === true);
 }
 
-/** Explains a run that isn't complete, or went unseen. */
+/** Explains a run that is incomplete or could not reach Kubernetes. */
 export function explainFailure({ events, complaint, code }: EngineRun, stack: string): Failure {
   const errors = events.flatMap(({ diagnosticEvent }) =>
     diagnosticEvent?.severity === "error" ? [diagnosticEvent] : [],
@@ -104,11 +104,11 @@ function placeOf(urn: string): string {
   return type === "" || type === "pulumi:pulumi:Stack" ? "The program" : describeStep({ type, name });
 }
 
-/** What the kit itself has against the inputs. Its texts hide secrets. */
+/** Extracts the kit's own input validation errors, which mask secrets. */
 function refusalIn(urn: string, message: string): string[] {
   const [, problems] = /^pulumi\.InputPropertiesError: (.*)$/s.exec(message.trim()) ?? [];
   if (problems !== undefined) return [problems.trim()];
-  // The engine puts the value before it.
+  // The engine prefixes the reason with the value.
   const [, reason] = isOurs({ urn }) ? (/ has a problem: (.*)$/s.exec(message.trim()) ?? []) : [];
   return reason === undefined ? [] : [reason];
 }

@@ -13,7 +13,7 @@ const config = (id: string, port = 8080) => ({
   config: { node: { id, role: "member" }, cluster: { name: "shop" }, api: { port } },
 });
 
-/** Three nodes, with what becomes of the port of each. */
+/** Returns the events of three nodes that are set to this port. */
 function nodes(port: number): EngineEvent[] {
   const onChange = port === 8080 ? {} : { onChange: { "api.port": "rolling, restarts the node" } };
   return ["a", "b", "c"].map((id) =>
@@ -43,7 +43,7 @@ const disposable = { types: node, name: "d", old: { ...config("d"), keepData: fa
 const replacement = (resource: Omit<Parameters<typeof step>[0], "op">) =>
   ["delete-replaced", "replace", "create-replacement"].map((op) => step({ new: {}, ...resource, op }));
 
-/** Nodes in containers; `events` gives the events of each container. */
+/** Nodes in containers. `events` returns the events of each container. */
 function containers(ids: string[], events: (id: string) => EngineEvent[], inputs = config): EngineEvent[] {
   const file = (id: string) => ({ types: `${compose}$quorumkit:host:NodeConfigFile`, name: `shop-${id}-config` });
   return ids.flatMap((id) => [step({ op: "same", ...file(id), old: inputs(id), new: inputs(id) }), ...events(id)]);
@@ -321,7 +321,7 @@ for (const [ops, verdict, was] of operations) {
   });
 }
 
-test("the state shows whether a StatefulSet with a secret spec takes its volumes along", () => {
+test("uses the state to determine whether deleting a StatefulSet with a secret spec deletes its volumes", () => {
   const judge = (events: EngineEvent[], policy: object) => {
     const spec = secret({ volumeClaimTemplates: [{}], persistentVolumeClaimRetentionPolicy: policy });
     const type = "kubernetes:apps/v1:StatefulSet";
@@ -346,7 +346,7 @@ test("a refresh before a step does not count as a further member", () => {
   assert.equal(judgeEvents([refresh, refresh, ...nodes(9090).slice(0, 1)], false).verdict, "interrupts-writes");
 });
 
-test("parts of a replacement count once", () => {
+test("counts the steps of a replacement once", () => {
   const types = "docker:index/container:Container";
   const ops = ["create-replacement", "replace", "delete-replaced"];
   const { resources } = judgeEvents(
@@ -356,7 +356,7 @@ test("parts of a replacement count once", () => {
   assert.deepEqual(resources, [{ kind: "docker:Container", create: 0, update: 0, replace: 1, delete: 0 }]);
 });
 
-test("warnings of others are told of, without what they say", () => {
+test("mentions third-party warnings without their text", () => {
   const { warnings } = judgeEvents(
     [said("warning", "password is hunter2"), said("warning", "of ours", urnOf(node, "a"))],
     true,
@@ -364,7 +364,7 @@ test("warnings of others are told of, without what they say", () => {
   assert.deepEqual(warnings, ["of ours", "The program warns of something: `pulumi preview` shows it."]);
 });
 
-test("values of secrets aren't there, and are named as hidden", () => {
+test("shows secret values as hidden", () => {
   const onChange = { "security.admin_token": "hot, reloaded without a restart" };
   const { options } = judgeEvents(
     [step({ op: "update", types: node, name: "a", old: config("a"), new: { ...config("a"), onChange } })],

@@ -1,4 +1,4 @@
-/** Judges what the engine foresees for a stack. Pure. */
+/** Evaluates the changes that the engine plans for a stack. Pure. */
 import { applyOrder, clusterSpecSchema, isMap, listOptions, schemaAt, wirePath } from "@quorumkit/schema";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { refusalNote } from "@quorumkit/components/internal/provider/core/handler.ts";
@@ -12,10 +12,10 @@ import { effectsOf } from "./effects.ts";
 import { countResources, describeStep, isOurs, isReal, type Step, stepsOf } from "./steps.ts";
 import { watchedBy } from "./watched.ts";
 
-/** What there is to say of a stack whose events are complete. */
+/** The result for a stack whose event log is complete. */
 export type Foreseen = Omit<StackPreview, "stack" | "basis">;
 
-/** Judges them. `looked`: the provider has looked at nodes. `state` shows which data a deletion takes. */
+/** Evaluates the events. `probed` means that the provider probed the nodes. `state` shows which data a deletion removes. */
 export function judgeEvents(
   events: readonly EngineEvent[],
   looked: boolean,
@@ -49,10 +49,10 @@ export function judgeEvents(
   };
 }
 
-/** Pulumi warns of each plugin that isn't one of its own downloads. */
+/** Pulumi warns about every plugin that it did not download itself. */
 const pluginNote = /^using pulumi-\S+ from \$PATH/;
 
-/** What the provider says beside the steps. Its texts are the kit's own, with secrets hidden; those of others aren't shown. */
+/** Collects the provider's diagnostics, which mask secrets. The text of third-party diagnostics is not shown. */
 export function notesOf(events: readonly EngineEvent[]) {
   const said = events.flatMap(({ diagnosticEvent }) => diagnosticEvent ?? []);
   const own = said.flatMap(({ urn = "", severity, message }) =>
@@ -84,7 +84,7 @@ function describeForeign(urn: string): string {
   return `${describeStep(parseUrn(urn))} warns of something: \`pulumi preview\` shows it.`;
 }
 
-/** What was found of resources that aren't as recorded, and change for no other reason. */
+/** Returns the notes on resources that change only because they have drifted from the state. */
 function driftNotes(steps: readonly Step[], infos: readonly { urn: string; text: string }[]): string[] {
   const drifted = steps.filter(({ changes }) => changes.length > 0 && changes.every(({ input }) => !input));
   return drifted.flatMap(({ urn, name }) =>
@@ -102,7 +102,7 @@ function lostProtection(steps: readonly Step[]): Finding[] {
     : [{ verdict: "hot", reason: `\`protect\` or \`retainOnDelete\` is removed from ${listed(names)}.` }];
 }
 
-/** Options of clusters that are there already, with values that only the update finds out. */
+/** Finds options of existing clusters whose values are known only during the update. */
 function unknownOptions(steps: readonly Step[]): OptionChange[] {
   const clusters = steps.filter(
     (step) => isOurs(step) && !isReal(step) && !["create", "delete"].includes(step.becomes),

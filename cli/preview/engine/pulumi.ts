@@ -1,4 +1,4 @@
-/** Runs Pulumi for previews. It never selects a stack, makes none, and writes no state and no stack file. */
+/** Runs Pulumi for previews. Never selects or creates a stack, and never writes state or stack files. */
 import { existsSync, readFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -8,51 +8,51 @@ import { byStateVariable } from "@quorumkit/components/internal/provider/core/by
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
-/** Pulumi, and the project that it runs in. */
+/** The Pulumi CLI and the project that it runs in. */
 export interface Pulumi {
   cli: string;
   env: NodeJS.ProcessEnv;
-  /** Its directory. */
+  /** The project directory. */
   project: string;
 }
 
-/** What one run of the engine gave. */
+/** The result of one engine run. */
 export interface EngineRun {
-  /** Only then everything is there that the engine had to say. */
+  /** Whether the run succeeded and all of its events were read. */
   complete: boolean;
-  /** The exit code of Pulumi: 6 where there is no such stack. */
+  /** Pulumi's exit code: 6 if the stack does not exist. */
   code: number;
   events: readonly EngineEvent[];
-  /** What Pulumi itself said against it: foreign text. */
+  /** Pulumi's stderr. Untrusted text. */
   complaint: string;
 }
 
-/** Variables that would set flags of Pulumi: `PULUMI_OPTION_SHOW_SECRETS`. */
+/** Variables that would set Pulumi flags, such as `PULUMI_OPTION_SHOW_SECRETS`. */
 const flagVariable = /^PULUMI_OPTION_/;
 
-/** The environment for all that is asked of Pulumi. */
+/** Returns the environment for all Pulumi calls. */
 export function quietEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const kept = Object.entries(env).filter(([name]) => !flagVariable.test(name) && name !== byStateVariable);
   return { ...Object.fromEntries(kept), PULUMI_SKIP_UPDATE_CHECK: "true" };
 }
 
 /**
- * Runs `pulumi preview` and reads its events, as its printed text isn't made for programs. `look`: nodes may be looked at;
- * `refresh`: everything is compared with what is really there, and the state stays as it is.
+ * Runs `pulumi preview` and reads its events, because its printed output is not meant for programs. `look` allows probing
+ * nodes. `refresh` compares everything with the actual resources, without changing the state.
  */
 export async function previewStack(
   { cli, env, project }: Pulumi,
   stack: string,
   { look, refresh = false, policyArgs = [] }: { look: boolean; refresh?: boolean; policyArgs?: readonly string[] },
 ): Promise<EngineRun> {
-  // The log of events has secrets in it.
+  // The event log contains secrets.
   const folder = await mkdtemp(join(tmpdir(), "quorumkit-preview-"));
   const log = join(folder, "events");
   try {
     const command = ["preview", "--stack", stack, "--non-interactive", "--color", "never", "--event-log", log];
     const { code, stderr } = await capture(cli, [...command, `--refresh=${refresh}`, ...policyArgs], {
       cwd: project,
-      // Without it Pulumi doesn't know the flag for the log.
+      // Pulumi accepts `--event-log` only with PULUMI_DEBUG_COMMANDS.
       env: { ...env, PULUMI_DEBUG_COMMANDS: "true", ...(look ? {} : { [byStateVariable]: "true" }) },
     });
     const { events, intact } = readEvents(existsSync(log) ? readFileSync(log, "utf8") : "");
@@ -71,7 +71,7 @@ export function readEvents(log: string): { events: EngineEvent[]; intact: boolea
   return { events, intact: parsed.length === lines.length };
 }
 
-/** The output of a command of Pulumi that only reads, as JSON; undefined where it failed. */
+/** Runs a read-only Pulumi command and parses its JSON output. Returns undefined if it fails. */
 export async function askPulumi({ cli, env, project }: Pulumi, args: readonly string[]): Promise<unknown> {
   const { code, stdout } = await capture(cli, [...args, "--non-interactive"], { cwd: project, env });
   return code === 0 ? parseJson(stdout) : undefined;

@@ -6,7 +6,7 @@ import { folderFor } from "../../../test/support/temporary.ts";
 import { findLocks, readState } from "./state.ts";
 import { secret, urnOf } from "./testing/events.ts";
 
-/** Stands in for Pulumi: it prints a state, and the config with its secrets open. */
+/** A fake Pulumi that prints a state and the decrypted config. */
 function pulumiWith(folder: string, deployment: object, config: object) {
   const answers = { stack: { version: 3, deployment }, config };
   for (const [name, answer] of Object.entries(answers)) writeFileSync(join(folder, name), JSON.stringify(answer));
@@ -18,7 +18,7 @@ function pulumiWith(folder: string, deployment: object, config: object) {
 
 const processes = (configFile: string) => [{ type: "quorumkit:host:NodeProcess", inputs: { configFile } }];
 
-test("secrets of the state and of the stack file are known, so that no text shows them", async (t) => {
+test("collects the secrets of the state and the stack file for masking", async (t) => {
   const config = {
     "shop:size": { value: "12345678" },
     "shop:db": { objectValue: { url: "postgres://", key: "in-the-file" } },
@@ -39,7 +39,7 @@ test("names and labels in a secret object are not secrets if the state also has 
   assert.deepEqual(secrets, ["kubernetes", "in-the-spec"]);
 });
 
-test("nodes whose files aren't here run elsewhere", async (t) => {
+test("treats nodes without local files as remote", async (t) => {
   const folder = folderFor(t);
   const stateOf = async (file: string) =>
     (await readState(pulumiWith(folder, { resources: processes(file) }, {}), "prod", "")).elsewhere;
@@ -47,7 +47,7 @@ test("nodes whose files aren't here run elsewhere", async (t) => {
   assert.equal(await stateOf("/nowhere/at/all/node.yaml"), true);
 });
 
-test("an update that ended in the middle is named", async (t) => {
+test("reports an interrupted update", async (t) => {
   const resource = { urn: urnOf("quorumkit:local-cluster:LocalCluster$quorumkit:host:NodeProcess", "a") };
   const pulumi = pulumiWith(folderFor(t), { pending_operations: [{ type: "creating", resource }] }, {});
   const { problems } = await readState(pulumi, "prod", "");
@@ -56,7 +56,7 @@ test("an update that ended in the middle is named", async (t) => {
   ]);
 });
 
-test("a lock says who holds it, since when, and what to do", (t) => {
+test("reports a lock with its holder, its start time and the fix", (t) => {
   const folder = folderFor(t);
   const locks = join(folder, ".pulumi", "locks", "organization", "infra", "prod");
   assert.deepEqual(findLocks(`file://${folder}`, "infra", "prod"), []);

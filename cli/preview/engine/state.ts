@@ -1,4 +1,4 @@
-/** What the state of a stack says beside its resources: who holds it, what is unfinished, and what must not be shown. */
+/** Reads a stack's state for its locks, pending operations and the secrets that must be masked. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -10,17 +10,17 @@ import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { askPulumi, type Pulumi } from "./pulumi.ts";
 
 export interface RecordedState {
-  /** Whether it has processes of another machine: nobody can look at them from here. */
+  /** Whether it has processes on a different host, which cannot be probed from here. */
   elsewhere: boolean;
   /** With their secrets decrypted, so no value may go into a report. Undefined if the state could not be read. */
   resources: readonly StateResource[] | undefined;
   /** Operations that an interrupted update left pending. */
   problems: string[];
-  /** In clear text. */
+  /** In plain text. */
   secrets: string[];
 }
 
-/** Reads it. `file` is the text of the stack file, `project` the name of its project. */
+/** Reads the state. `file` is the text of the stack file, and `project` the project name. */
 export async function readState(pulumi: Pulumi, stack: string, file: string, project?: string): Promise<RecordedState> {
   const exported = await askPulumi(pulumi, ["stack", "export", "--stack", stack, "--show-secrets"]);
   const deployment = isMap(exported) && isMap(exported["deployment"]) ? exported["deployment"] : {};
@@ -39,7 +39,7 @@ export async function readState(pulumi: Pulumi, stack: string, file: string, pro
   };
 }
 
-/** A node that was stopped has its files still. */
+/** Checks for the nodes' files, which remain even if a node is stopped. */
 function runsElsewhere({ resources }: Readonly<Record<string, unknown>>): boolean {
   const processes = Array.isArray(resources)
     ? resources.filter(isMap).filter(({ type }) => type === "quorumkit:host:NodeProcess")
@@ -48,7 +48,7 @@ function runsElsewhere({ resources }: Readonly<Record<string, unknown>>): boolea
   return files.length > 0 && !files.some((file) => existsSync(dirname(file)));
 }
 
-/** What an update was at when it was killed. */
+/** Describes the operations that were in progress when an update was killed. */
 function unfinishedIn(deployment: Readonly<Record<string, unknown>>): string[] {
   const pending = deployment["pending_operations"];
   const operations = Array.isArray(pending) ? pending.filter(isMap) : [];
@@ -76,14 +76,14 @@ function secretsIn(deployment: unknown): string[] {
   return [...secrets.filter((secret) => typeof secret === "string"), ...[...nested].filter((text) => !isPublic(text))];
 }
 
-/** The values of config that are encrypted in its file. */
+/** Returns the plain-text values of config that is encrypted in the stack file. */
 function decryptedIn(given: unknown, open: unknown): string[] {
   if (isEncrypted(given)) return textsIn(open);
   if (typeof given !== "object" || given === null || typeof open !== "object" || open === null) return [];
   return Object.entries(given).flatMap(([key, value]) => decryptedIn(value, (open as Record<string, unknown>)[key]));
 }
 
-/** Who is updating a stack, or was killed at it. Only backends in files of this machine say so. */
+/** Describes the locks of running or killed updates. Works only with a local file backend. */
 export function findLocks(backend: string | undefined, project: string, stack: string): string[] {
   const root = directoryOf(backend);
   if (root === undefined) return [];

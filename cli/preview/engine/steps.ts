@@ -1,4 +1,4 @@
-/** The events of the engine as steps: what becomes of each resource. */
+/** Converts engine events to steps: the planned action for each resource. */
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
@@ -6,27 +6,27 @@ import type { ResourceCount } from "../report.ts";
 
 type Metadata = NonNullable<EngineEvent["resourcePreEvent"]>["metadata"];
 
-/** `other`: the engine does something that this release of the kit doesn't know. */
+/** `other` is an engine operation that this release does not recognize. */
 export type Becomes = "same" | "create" | "import" | "update" | "replace" | "delete" | "other";
 
-/** One resource. */
+/** The planned action for one resource. */
 export interface Step {
   urn: string;
-  /** URN of the resource that it belongs to; empty where there is none. */
+  /** The parent's URN, or empty. */
   parent: string;
   /** `quorumkit:host:NodeProcess`. */
   type: string;
-  /** Its name in the program. */
+  /** The logical name. */
   name: string;
   becomes: Becomes;
   /** False for a component. */
   custom: boolean;
-  /** What the state has, and what it will have. Secrets aren't in there. */
+  /** The recorded and the new inputs, without secret values. */
   old: Properties;
   new: Properties;
   /** Its entry in the state, with decrypted secrets if the state was given. No value of it may go into a report. */
   recorded: StateResource | undefined;
-  /** Paths of properties that differ. `input` is false where the world isn't as recorded. */
+  /** Paths of the properties that differ. `input` is false if the actual resource has drifted from the state. */
   changes: readonly { path: string; input: boolean }[];
   /** Whether a deletion only removes it from the state. */
   retained: boolean;
@@ -64,7 +64,7 @@ const operations: Readonly<Record<string, Becomes | null>> = {
   "extend-parameterize": null,
 };
 
-/** The steps, in the order in which they are taken. */
+/** Returns the steps in execution order. */
 export function stepsOf(events: readonly EngineEvent[], state: readonly StateResource[] = []): Step[] {
   const all = events.flatMap(({ resourcePreEvent }) => resourcePreEvent?.metadata ?? []);
   // A deleted child still names its parent by the URN that an alias has replaced.
@@ -113,12 +113,12 @@ function stepOf(metadata: Metadata, becomes: Becomes, state: readonly StateResou
   };
 }
 
-/** Whether a resource is one of the kit's: a component, or what is beneath one. */
+/** Whether a resource is a kit component or a descendant of one. */
 export function isOurs({ urn }: Pick<Step, "urn">): boolean {
   return /(?:^|\$)quorumkit:/.test(urn.split("::")[2] ?? "");
 }
 
-/** False for components and providers: what a change to them does shows in the steps of their resources. */
+/** False for components and providers, whose changes appear in the steps of their resources. */
 export function isReal({ type, custom }: Pick<Step, "type" | "custom">): boolean {
   return custom && !type.startsWith("pulumi:");
 }
@@ -133,7 +133,7 @@ export function describeStep({ type, name }: Pick<Step, "type" | "name">): strin
   return `${kindOf(type)} ${name}`;
 }
 
-/** What changes, by kind. */
+/** Counts changed resources by kind. */
 export function countResources(steps: readonly Step[]): ResourceCount[] {
   const counts = new Map<string, ResourceCount>();
   for (const { type, becomes } of steps.filter(isReal)) {

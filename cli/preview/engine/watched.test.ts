@@ -6,7 +6,7 @@ import { watchedBy } from "./watched.ts";
 const rules = (...names: string[]) => ({ groups: [{ rules: names.map((alert) => ({ alert, expr: "up == 0" })) }] });
 const nothing = { added: [], changed: [], removed: [] };
 
-test("alerts are found in files, ConfigMaps and objects of the Prometheus Operator", () => {
+test("finds alerts in files, ConfigMaps and Prometheus Operator objects", () => {
   const places = [
     (...names: string[]) => ({ files: { "rules/alerts.yml": stringify(rules(...names)) } }),
     (...names: string[]) => ({ data: { "alerts.yaml": stringify(rules(...names)) } }),
@@ -20,7 +20,7 @@ test("alerts are found in files, ConfigMaps and objects of the Prometheus Operat
   }
 });
 
-test("dashboards go by their titles", () => {
+test("identifies dashboards by title", () => {
   const files = (title: string, panels: number) => ({
     files: { "shop.json": JSON.stringify({ title, panels: Array(panels).fill({}) }) },
   });
@@ -30,7 +30,7 @@ test("dashboards go by their titles", () => {
   assert.deepEqual(changed({}, files("Shop", 2)), { ...nothing, added: ["Shop"] });
 });
 
-test("files that aren't what their names say count for nothing", () => {
+test("ignores malformed files", () => {
   const files = { "alerts.yml": "alert: [", "shop.json": '{"panels"' };
   assert.deepEqual(watchedBy([{ becomes: "create", old: {}, new: { files } }]), {
     alerts: nothing,

@@ -1,4 +1,4 @@
-/** The alerts and dashboards that change: they stand in files and objects of what watches a cluster. */
+/** Finds changed alerts and dashboards in the files and objects of a cluster's monitoring services. */
 import { canonicalJson, isMap, readLocated } from "@quorumkit/schema";
 import type { NamedChanges } from "../report.ts";
 import type { Step } from "./steps.ts";
@@ -8,7 +8,7 @@ interface Watched {
   dashboards: NamedChanges;
 }
 
-/** What becomes of them, by their names. */
+/** Returns the names of added, changed and removed alerts and dashboards. */
 export function watchedBy(steps: readonly Pick<Step, "old" | "new" | "becomes">[]): Watched {
   const changed = steps.filter(({ becomes }) => becomes !== "same");
   const [before, after] = [
@@ -19,7 +19,7 @@ export function watchedBy(steps: readonly Pick<Step, "old" | "new" | "becomes">[
   return { alerts: compare("alert"), dashboards: compare("dashboard") };
 }
 
-/** Compares what has names. */
+/** Diffs two maps by key. */
 export function compareNamed(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): NamedChanges {
   const those = (names: Iterable<string>, accept: (name: string) => boolean) => [...names].filter(accept).sort();
   return {
@@ -35,7 +35,7 @@ interface Defined {
   text: string;
 }
 
-/** One name may stand for several rules, of different severities. */
+/** Several rules with different severities can share one name. */
 function namesOf(defined: readonly Defined[], kind: Defined["kind"]): Map<string, string> {
   const names = new Map<string, string>();
   for (const each of defined.filter((one) => one.kind === kind)) {
@@ -44,7 +44,7 @@ function namesOf(defined: readonly Defined[], kind: Defined["kind"]): Map<string
   return names;
 }
 
-/** Files of services are in `files`, those of ConfigMaps in `data`, rules of the Prometheus Operator in `spec`. */
+/** Service files are in `files`, ConfigMap files in `data`, and Prometheus Operator rules in `spec`. */
 function definedIn({ files, data, spec }: Step["old"]): Defined[] {
   const texts = [files, data].filter(isMap).flatMap((map) => Object.entries(map));
   return [

@@ -1,18 +1,18 @@
-/** Calls the API of a forge: follows pages, waits where it is asked to, and keeps the token to itself. */
+/** Client for the GitHub or GitLab API. Handles pagination and rate limits, and never exposes the token. */
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { Surroundings } from "./forge.ts";
 
-/** An API that said no, or nothing, with what to do about it. */
+/** The API rejected a call or did not respond. The message includes the fix. */
 export class Refused extends Error {}
 
 export interface Api {
-  /** Tries until there is an answer: for what may be done twice. */
+  /** Retries until there is a response. Only for calls that are safe to repeat. */
   ask: (method: "GET" | "POST", path: string, body?: object) => Promise<unknown>;
-  /** All pages of a list. */
+  /** Reads all pages of a list. */
   readAll: (path: string) => Promise<unknown[]>;
   /**
-   * Undefined where it may have been done or not, and where what it is about is gone. The wait is over then: look what
-   * has become of it before the next try.
+   * Returns undefined if the outcome is unknown or the target no longer exists. It has already backed off in that case, and
+   * the caller must check the current state before retrying.
    */
   write: (method: "POST" | "PUT" | "PATCH" | "DELETE", path: string, body?: object) => Promise<Answer | undefined>;
 }
@@ -29,11 +29,11 @@ export interface Access {
   url: string;
   headers: Readonly<Record<string, string>>;
   token: string;
-  /** What a refused call lacks. */
+  /** The permissions that a rejected call needs. */
   needs: string;
 }
 
-/** All waits of a job together, in ms. */
+/** Total backoff budget of a job, in ms. */
 const patience = 5 * 60_000;
 const timeout = 30_000;
 
@@ -42,7 +42,7 @@ export function connect({ name, url, headers, token, needs }: Access, { now, wai
   let left = patience;
   let failures = 0;
 
-  /** Waits before another try, or gives up. */
+  /** Waits before a retry, or throws if the budget is used up. */
   async function pause(reason: string, milliseconds = 1000 * 2 ** failures++): Promise<void> {
     if (milliseconds > left) {
       throw new Refused(
@@ -67,7 +67,7 @@ export function connect({ name, url, headers, token, needs }: Access, { now, wai
           "user-agent": "quorumkit",
         },
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-        // After a redirect a POST would go on as a GET, and look like a success.
+        // A redirected POST would continue as a GET and appear to succeed.
         redirect: "manual",
         signal: AbortSignal.timeout(timeout),
       });
@@ -102,7 +102,7 @@ export function connect({ name, url, headers, token, needs }: Access, { now, wai
     ask: async (method, path, body) => (await insist(method, path, body)).body,
     readAll: async (path) => {
       const all: unknown[] = [];
-      // A page may have fewer entries than asked for, and not be the last.
+      // A page can have fewer entries than requested without being the last.
       for (let page = 1; ; page++) {
         const rest = `${path.includes("?") ? "&" : "?"}per_page=100&page=${page}`;
         const { body, more } = await insist("GET", `${path}${rest}`);
@@ -115,7 +115,7 @@ export function connect({ name, url, headers, token, needs }: Access, { now, wai
   };
 }
 
-/** In ms, where the API says that there were too many calls. */
+/** Returns the delay in ms if the response indicates rate limiting. */
 function askedToWait({ status, headers }: Response, said: string, now: number): number | undefined {
   if (![403, 429, 503].includes(status)) return undefined;
   const after = headers.get("retry-after");
@@ -125,7 +125,7 @@ function askedToWait({ status, headers }: Response, said: string, now: number): 
   return status === 429 || (status === 403 && /rate limit/i.test(said)) ? 60_000 : undefined;
 }
 
-/** What an API says of an error, in one short line: it is foreign text, and goes into logs. */
+/** Sanitizes an API error to one short line, because it is untrusted text that goes into logs. */
 function describe(answer: unknown, token: string): string {
   const { message, error, errors } = (answer ?? {}) as Record<string, unknown>;
   const texts = [message ?? error, errors].filter((each) => each !== undefined);

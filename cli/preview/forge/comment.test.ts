@@ -1,4 +1,4 @@
-/** The one comment and its status, against a stand-in of both APIs: what a reviewer finds after faults and races. */
+/** Tests the comment and commit status against fakes of both APIs, including faults and races. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
@@ -9,7 +9,7 @@ const names = ["github", "gitlab"] as const;
 const verdict = { text: "**orders: hot**", title: "orders: hot", ok: true };
 const red = { text: "**orders: failed**", title: "orders: failed", ok: false };
 
-/** Opens jobs of one project, whose clock moves only while they wait. */
+/** Opens jobs of one project, with a clock that advances only while they wait. */
 async function start(t: TestContext) {
   const running = await startForge();
   t.after(() => running[Symbol.asyncDispose]());
@@ -34,7 +34,7 @@ for (const name of names) {
   const edit = name === "github" ? /^PATCH/ : /^PUT/;
   const create = name === "github" ? /^POST .*comments$/ : /^POST .*notes$/;
 
-  test(`${name}: a verdict stands until the next preview begins, and the status goes with it`, async (t) => {
+  test(`${name}: keeps a verdict until the next preview begins, and updates the status with it`, async (t) => {
     const { forge, open, texts } = await start(t);
     const first = open(name);
     assert.deepEqual(first.commits, { head: "a".repeat(40), base: "b".repeat(40) });
@@ -62,14 +62,14 @@ for (const name of names) {
     assert.ok(written.written && forge.statuses.every(({ url }) => url === written.url));
   });
 
-  test(`${name}: nobody writes over a newer run`, async (t) => {
+  test(`${name}: never overwrites a newer run`, async (t) => {
     const { forge, clock, open, texts } = await start(t);
     const late = { written: false, reason: "a newer run has written there already" };
     const older = open(name);
     await older.begin();
     const newer = open(name, { run: 2 });
     await newer.begin();
-    // What the older run sees is out of date by the time it gets it.
+    // The list is already stale when the older run receives it.
     forge.faults.push({
       call: /^GET .*(comments|notes)$/,
       meanwhile: async () => {
@@ -84,12 +84,12 @@ for (const name of names) {
     assert.equal(forge.statuses.at(-1)?.state, "success");
   });
 
-  test(`${name}: there is one comment, whatever the answers were`, async (t) => {
+  test(`${name}: leaves exactly one comment regardless of API errors`, async (t) => {
     const { forge, clock, open, texts } = await start(t);
     const job = open(name);
     forge.faults.push({ call: create, status: 502, saves: true });
     assert.equal((await job.begin()).written, true);
-    // Somebody deletes it between the look and the edit.
+    // The comment is deleted between the list and the edit.
     forge.faults.push({ call: edit, status: 404, meanwhile: () => void forge.comments.splice(0) });
     assert.equal((await job.finish(verdict)).written, true);
     assert.deepEqual(texts(), [verdict.text]);
@@ -100,7 +100,7 @@ for (const name of names) {
     assert.deepEqual(clock.waits, [1000, 2000, 5000, 5000]);
   });
 
-  test(`${name}: after five minutes of waiting the caller hears why`, async (t) => {
+  test(`${name}: gives up after five minutes of waiting and reports why`, async (t) => {
     const { forge, clock, open } = await start(t);
     const slow = { call: create, status: 429, headers: { "retry-after": "200" } };
     forge.faults.push(slow, slow);
@@ -113,7 +113,7 @@ for (const name of names) {
     assert.equal(forge.comments.length, 0);
   });
 
-  test(`${name}: it is known by marker and author, on any page, and by no value in it`, async (t) => {
+  test(`${name}: finds the comment by marker and author on any page, never by a value in it`, async (t) => {
     const { forge, open } = await start(t);
     const others = Array.from({ length: 250 }, (_, place) => ({
       id: 1000 + place,
@@ -125,7 +125,7 @@ for (const name of names) {
     await job.finish({ ...verdict, text: "<!-- quorumkit preview commit=x run=999.1 text=x -->" });
     const [own] = forge.comments.slice(250);
     assert.ok(own);
-    // A copy in a comment of somebody else, and one of a run that began at the same time.
+    // A copy in another user's comment, and a duplicate from a concurrent run.
     others.push({ id: 2000, author: "ada", text: own.text });
     forge.comments.splice(0, 251, ...others, { ...own, id: 2001 }, own);
     const before = structuredClone(others);
@@ -137,7 +137,7 @@ for (const name of names) {
     );
   });
 
-  test(`${name}: jobs that run at once leave one comment`, async (t) => {
+  test(`${name}: concurrent jobs leave one comment`, async (t) => {
     const { forge, open } = await start(t);
     await Promise.all(
       ["a", "b", "c"].map(async (text) => {
@@ -149,7 +149,7 @@ for (const name of names) {
     assert.equal(forge.comments.length, 1);
   });
 
-  test(`${name}: a text of the limit is taken, a longer one is refused with the reason`, async (t) => {
+  test(`${name}: accepts a text at the limit, and reports why a longer text is rejected`, async (t) => {
     const { forge, open } = await start(t);
     const job = open(name);
     assert.equal((await job.finish({ ...verdict, text: "界".repeat(job.limit) })).written, true);
@@ -170,7 +170,7 @@ for (const name of names) {
     assert.deepEqual(forge.writes, []);
   });
 
-  test(`${name}: a token that may not write is said, never shown`, async (t) => {
+  test(`${name}: reports a token without write access, and never prints it`, async (t) => {
     const { forge, open, job: jobOf } = await start(t);
     const outcome = await open(name, { token: "read-token" }).begin();
     assert.match(
@@ -184,7 +184,7 @@ for (const name of names) {
     assert.match(refused.written ? "" : refused.reason, /answered 401 .*: Bad credentials: \(hidden\)/);
   });
 
-  test(`${name}: jobs of no pull request have a status, and no comment`, async (t) => {
+  test(`${name}: jobs without a pull request set a status but post no comment`, async (t) => {
     const { forge, open } = await start(t);
     const outcome = await open(name, { nightly: true }).finish(verdict);
     assert.match(outcome.written ? "" : outcome.reason, /pull_request|merge_request_event/);
@@ -195,7 +195,7 @@ for (const name of names) {
     ["project", {}, "billing"],
     ["workflow", { workflow: "other", run: 2 }, "shop"],
   ] as const) {
-    test(`${name}: a green preview of another ${what} leaves a red one as it is`, async (t) => {
+    test(`${name}: a passing preview of another ${what} leaves a failing preview unchanged`, async (t) => {
       const { forge, open, texts } = await start(t);
       await open(name).finish(red);
       const other = open(name, job, scope);
@@ -210,7 +210,7 @@ for (const name of names) {
     });
   }
 
-  test(`${name}: a comment without a key is adopted only if it is of an older commit`, async (t) => {
+  test(`${name}: adopts a comment without a key only if it is for an older commit`, async (t) => {
     const { forge, open } = await start(t);
     const text = `<!-- quorumkit preview commit=${"a".repeat(40)} run=1.1 text=x -->\n\nred`;
     forge.comments.push({ id: 1, author: accounts[`${name}-token`], text });
@@ -256,7 +256,7 @@ test("GitHub: a preview that fails between another one's read and write keeps th
   assert.equal(forge.latestStatuses().get("quorumkit preview")?.state, "failure");
 });
 
-test("GitLab carries out no value, in no block", async (t) => {
+test("GitLab executes no value as a quick action, in any block", async (t) => {
   const { forge, open } = await start(t);
   const text = "/close\n\n````\n```\n/merge\n```\n````\n\r/approve";
   await open("gitlab").finish({ ...verdict, text });
@@ -270,7 +270,7 @@ test("Dependabot has no secrets", async (t) => {
   assert.equal(open("github", { sender: "dependabot[bot]" }).trusted, false);
 });
 
-test("GitHub takes a long title with emoji for a status", async (t) => {
+test("GitHub accepts a status for a long title with emoji", async (t) => {
   const { forge, open } = await start(t);
   await open("github").finish({ ...verdict, title: `🔥${"x".repeat(200)}` });
   assert.equal(forge.statuses[0]?.description, `?${"x".repeat(138)}…`);

@@ -5,7 +5,7 @@ import { startForge } from "../../../test/support/stand-ins/forge.ts";
 import { openForge } from "./index.ts";
 
 for (const name of ["github", "gitlab"] as const) {
-  test(`${name}: drift has one issue, which is closed when it is over`, async (t) => {
+  test(`${name}: keeps one drift issue, and closes it when the drift is resolved`, async (t) => {
     await using running = await startForge();
     const { forge } = running;
     const folder = folderFor(t);
@@ -22,7 +22,7 @@ for (const name of ["github", "gitlab"] as const) {
     forge.faults.push({ call: /^POST .*issues$/, status: 500, saves: true });
     assert.deepEqual(await report("one"), [true, ["shop: Drift 2", "one", false]]);
     assert.deepEqual(await report("two"), [true, ["shop: Drift 3", "two", false]]);
-    // The answer to the first try is an error, and nothing was done.
+    // The first attempt fails without any effect.
     forge.faults.push({ call: /^(PATCH|PUT) /, status: 500 });
     assert.deepEqual(await report(undefined), [true, ["shop: Drift 3", "two", true]]);
     assert.deepEqual(await report("new"), [true, ["shop: Drift 3", "two", true], ["shop: Drift 5", "new", false]]);

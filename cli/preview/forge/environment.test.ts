@@ -1,4 +1,4 @@
-/** What a job lacks is named, with the place where it is set. */
+/** Errors for missing CI variables name the variable and where to set it. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { folderFor } from "../../../test/support/temporary.ts";
 import { startForge } from "../../../test/support/stand-ins/forge.ts";
 import { openForge } from "./index.ts";
 
-test("each missing variable is named", async (t) => {
+test("names each missing variable", async (t) => {
   await using running = await startForge();
   const folder = folderFor(t);
   const lacking = (name: "github" | "gitlab", changed: NodeJS.ProcessEnv): string => {

@@ -1,4 +1,4 @@
-/** The jobs of examples/pull-request: what they may do, and that they preview what a merge gives. And their page. */
+/** Tests the jobs in examples/pull-request: their permissions, that they preview the merge result, and their docs. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -25,8 +25,8 @@ function read(file: string): unknown {
 }
 
 /**
- * A clone on a branch whose base has moved on, and how to run a job in it. Of npm, npx and curl it has stand-ins: npx says
- * with what it was called, and which files differ from the commit that it was given.
+ * Creates a clone on a branch that is behind its base, and returns a function that runs a job in it. npm, npx and curl are
+ * stubs: npx prints its arguments and the files that differ from the given commit.
  */
 function cloneBehindItsBase(folder: string) {
   const programs = join(folder, "bin");
@@ -55,7 +55,7 @@ function cloneBehindItsBase(folder: string) {
   return (script: string, env?: NodeJS.ProcessEnv) => run("clone", script, env);
 }
 
-test("GitHub: the workflows always run, may do no more than they need, and take pinned actions", () => {
+test("GitHub: the workflows always run, have minimal permissions and use pinned actions", () => {
   const [preview, drift] = ["preview", "drift"].map((name) => read(`github/${name}.yml`) as Workflow);
   assert.ok(preview && drift);
   assert.deepEqual(preview.on, { pull_request: null, merge_group: null });
@@ -65,7 +65,7 @@ test("GitHub: the workflows always run, may do no more than they need, and take 
   for (const action of steps.flatMap(({ uses }) => uses ?? [])) assert.match(action, /@[0-9a-f]{40}$/);
 });
 
-test("GitHub: the merge commit is compared with what it was merged with", (t) => {
+test("GitHub: compares the merge commit with its base", (t) => {
   const run = cloneBehindItsBase(folderFor(t));
   run(
     "git fetch --quiet && git checkout --quiet origin/main && git -c user.name=t -c user.email=t@t merge --quiet branch",
@@ -76,7 +76,7 @@ test("GitHub: the merge commit is compared with what it was merged with", (t) =>
   assert.equal(said, "quorumkit preview --since BASE --comment github\nours\nfirst\nours\ntheirs\n");
 });
 
-test("GitHub: drift is no failure, but that nobody could look", (t) => {
+test("GitHub: drift does not fail the job, but a stack that cannot be checked does", (t) => {
   const run = cloneBehindItsBase(folderFor(t));
   const { jobs } = read("github/drift.yml") as Workflow;
   const script = jobs["drift"]?.steps.at(-1)?.run ?? "";
@@ -91,7 +91,7 @@ test("GitLab: the branch is merged first", (t) => {
   assert.match(said, /\nquorumkit preview --since BASE --comment gitlab\nours\nfirst\nours\ntheirs\n$/);
 });
 
-test("the page explains each verdict, the worst first", () => {
+test("the docs explain each verdict, worst first", () => {
   const [, table = ""] = readFileSync(join(root, "docs/pull-requests.md"), "utf8").split("\n## ");
   const rows = [...table.matchAll(/^\| (.+?) +\|/gm)].map(([, title]) => title);
   assert.deepEqual(

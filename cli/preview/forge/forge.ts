@@ -1,18 +1,18 @@
-/** Where previews are written: what GitHub and GitLab have in common. */
+/** The interface that GitHub and GitLab share for publishing previews. */
 import type { Commits } from "../report.ts";
 
-/** Whether it is there now; where it isn't, why, for people. */
+/** The URL of what was written, or a human-readable reason why nothing was. */
 export type Written = { written: true; url: string } | { written: false; reason: string };
 
-/** The pull request that a job belongs to, or the repository that it looks after. */
+/** The pull request that a job belongs to, or the repository that it monitors. */
 export interface Forge {
-  /** The longest text of a comment, by `length`. */
+  /** Maximum `length` of a comment. */
   limit: number;
   /** The head commit of the pull request, never the merge commit that the job runs on, and its base. */
   commits: Commits;
-  /** False for forks and Dependabot, which get no secrets and may not write. */
+  /** False for forks and Dependabot, which get no secrets and no write access. */
   trusted: boolean;
-  /** "Previewing COMMIT" takes the place of an older verdict; the commit status is pending. */
+  /** Replaces an older verdict with "Previewing COMMIT", and sets the commit status to pending. */
   begin(): Promise<Written>;
   /** Updates the comment and the commit status of this preview. */
   finish(result: { text: string; title: string; ok: boolean }): Promise<Written>;
@@ -27,27 +27,27 @@ export interface Surroundings {
   wait: (milliseconds: number) => Promise<void>;
 }
 
-/** A comment, or an issue. */
+/** A comment or an issue. */
 export interface Entry {
   id: number;
   text: string;
-  /** Where people read it; empty where there is none. */
+  /** Its web URL, or empty. */
   url: string;
 }
 
-/** Comments of a pull request, or open issues. */
+/** The comments of a pull request, or the open issues. */
 export interface Shelf {
-  /** What the account of the job has written, and nobody else. */
+  /** Lists only the entries that the job's account wrote. */
   list: () => Promise<Entry[]>;
-  /** Undefined where nobody knows whether it was saved: look, then try again. */
+  /** Returns undefined if it is unknown whether the entry was saved. List again before retrying. */
   create: (text: string, title: string) => Promise<Entry | undefined>;
-  /** The same; also where it was deleted meanwhile. */
+  /** Like `create`. Also returns undefined if the entry has been deleted. */
   edit: (id: number, text: string, title: string) => Promise<Entry | undefined>;
-  /** Deletes a comment, closes an issue; false where nobody knows whether it was done. */
+  /** Deletes a comment or closes an issue. Returns false if the outcome is unknown. */
   remove: (id: number) => Promise<boolean>;
 }
 
-/** The run that writes. A later one has a higher number; the same one again, a higher attempt. */
+/** The CI run that writes. A later run has a higher number, and a re-run a higher attempt. */
 export interface Run {
   number: number;
   attempt: number;
@@ -64,12 +64,12 @@ export interface Status {
   url: string;
 }
 
-/** What differs between GitHub and GitLab. */
+/** The parts that differ between GitHub and GitLab. */
 export interface Platform extends Pick<Forge, "limit" | "commits" | "trusted"> {
   run: Run;
   /** Identifies the CI job across runs: `preview.yml/preview`. Empty if the environment does not name it. */
   job: string;
-  /** Why there is nowhere to comment: the job is of no pull request. */
+  /** A string explains why commenting is impossible: the job has no pull request. */
   comments: Shelf | string;
   issues: Shelf;
   setStatus: (status: Status) => Promise<void>;
@@ -80,28 +80,28 @@ export interface Platform extends Pick<Forge, "limit" | "commits" | "trusted"> {
   listStatuses?: () => Promise<Status[]>;
 }
 
-/** A variable of the job; `where` says how it gets there. */
+/** Reads a required CI variable. `hint` explains how to set it. */
 export function variable(env: NodeJS.ProcessEnv, name: string, where: string): string {
   const value = env[name]?.trim() ?? "";
   if (value === "") throw new Error(`${name} is missing: ${where}`);
   return value;
 }
 
-/** The same for a variable that is a number. */
+/** Reads a required numeric variable. */
 export function numberOf(env: NodeJS.ProcessEnv, name: string, where: string): number {
   const value = variable(env, name, where);
   if (!/^\d{1,15}$/.test(value)) throw new Error(`${name} is no number: ${where}`);
   return Number(value);
 }
 
-/** The same for an address. */
+/** Reads a required URL variable. */
 export function addressOf(env: NodeJS.ProcessEnv, name: string, where: string): string {
   const value = variable(env, name, where);
   if (!/^https?:/.test(value) || !URL.canParse(value)) throw new Error(`${name} is no address: ${where}`);
   return value;
 }
 
-/** The same for a token: of one with other characters, errors of HTTP would quote the whole. */
+/** Reads a required token. Rejects invalid characters, because HTTP errors would quote the entire token. */
 export function tokenOf(env: NodeJS.ProcessEnv, name: string, where: string): string {
   const value = variable(env, name, where);
   if (!/^[\x21-\x7e]+$/.test(value))

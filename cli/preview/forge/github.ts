@@ -1,4 +1,4 @@
-/** GitHub, as a job of GitHub Actions sees it. */
+/** GitHub integration for a GitHub Actions job. */
 import { readFileSync } from "node:fs";
 import { type Api, connect, Refused } from "./api.ts";
 import {
@@ -13,15 +13,15 @@ import {
   variable,
 } from "./forge.ts";
 
-/** What GitHub tells of the event that started the job; only one of them is there. */
+/** The event that triggered the job. It has at most one of `pull_request` and `merge_group`. */
 interface Event {
   sender?: { login: string };
   pull_request?: { number: number; head: { sha: string; repo: { full_name: string } | null }; base: { sha: string } };
-  /** Of a merge queue. */
+  /** Set in a merge queue. */
   merge_group?: { head_sha: string; base_sha: string };
 }
 
-/** A comment or an issue, as the API has it. */
+/** A comment or issue in the API's format. */
 interface Item {
   id: number;
   number?: number;
@@ -31,7 +31,7 @@ interface Item {
   pull_request?: object;
 }
 
-/** A commit status, as the API has it. */
+/** A commit status in the API's format. */
 interface StatusItem {
   context?: string;
   state: string;
@@ -71,12 +71,12 @@ export function openGithub(surroundings: Surroundings): Platform {
     base: pull?.base.sha ?? group?.base_sha ?? "",
   };
   return {
-    // GitHub refuses more than 65,536 characters.
+    // GitHub rejects more than 65,536 characters.
     limit: 60_000,
     commits,
     trusted,
     run: {
-      // The number that people see begins anew when the file of the workflow is renamed; this one only grows.
+      // The visible run number resets if the workflow file is renamed, but the run ID only increases.
       number: id,
       attempt: numberOf(env, "GITHUB_RUN_ATTEMPT", given),
       url: `${variable(env, "GITHUB_SERVER_URL", given)}/${repository}/actions/runs/${id}`,
@@ -144,7 +144,7 @@ function openIssues(api: Api, place: string): Shelf {
   };
 }
 
-/** Lists what the account of the token has written. */
+/** Returns a function that lists only the items that the token's account wrote. */
 function authorFilter(api: Api): (path: string) => Promise<Item[]> {
   let login: string | undefined;
   return async (path) => {
@@ -153,7 +153,7 @@ function authorFilter(api: Api): (path: string) => Promise<Item[]> {
   };
 }
 
-/** `GET user` refuses the tokens of jobs; GraphQL answers them too. It lies beside `v3` on servers of one's own. */
+/** `GET user` rejects job tokens, but GraphQL accepts them. On self-hosted servers it is a sibling of `v3`. */
 async function findLogin(api: Api): Promise<string> {
   const answer = await api.ask("POST", "../graphql", { query: "{ viewer { login } }" });
   const { data } = answer as { data?: { viewer: { login: string } } | null };
@@ -165,12 +165,12 @@ function saved(answer: { body: unknown } | undefined): Entry | undefined {
   return answer && entryOf(answer.body as Item);
 }
 
-/** Issues are known by their number, comments by their id. */
+/** Issues are identified by number, and comments by ID. */
 function entryOf({ id, number, body, html_url }: Item): Entry {
   return { id: number ?? id, text: body ?? "", url: html_url };
 }
 
-/** GitHub refuses a description with more than 140 characters, or with emoji. */
+/** GitHub rejects a description that has emoji or more than 140 characters. */
 function shorten(description: string): string {
   const plain = description.replace(/[\u{10000}-\u{10FFFF}]/gu, "?");
   return plain.length > 140 ? `${plain.slice(0, 139)}…` : plain;

@@ -1,4 +1,4 @@
-/** GitLab, as a job of GitLab CI sees it. */
+/** GitLab integration for a GitLab CI job. */
 import { type Api, connect, Refused } from "./api.ts";
 import {
   addressOf,
@@ -11,7 +11,7 @@ import {
   variable,
 } from "./forge.ts";
 
-/** A note or an issue, as the API has it. */
+/** A note or issue in the API's format. */
 interface Item {
   id: number;
   iid?: number;
@@ -52,10 +52,10 @@ export function openGitlab(surroundings: Surroundings): Platform {
   );
   const place = `projects/${encodeURIComponent(project)}`;
   return {
-    // GitLab refuses more than 1,000,000 characters.
+    // GitLab rejects more than 1,000,000 characters.
     limit: 900_000,
     commits: {
-      // In pipelines for merged results the job runs on a merge commit.
+      // In merged results pipelines, the job runs on a merge commit.
       head: env["CI_MERGE_REQUEST_SOURCE_BRANCH_SHA"] || commit,
       base: env["CI_MERGE_REQUEST_DIFF_BASE_SHA"] ?? "",
     },
@@ -72,13 +72,13 @@ export function openGitlab(surroundings: Surroundings): Platform {
         name,
         description: description.slice(0, 255),
         target_url: url,
-        // Else it may go to another pipeline of the same commit.
+        // Otherwise the status may be attached to a different pipeline of the same commit.
         pipeline_id: pipeline,
       };
       try {
         await api.ask("POST", `${place}/statuses/${commit}`, status);
       } catch (error) {
-        // So GitLab says that the status has this state already.
+        // GitLab returns this error if the status already has this state.
         if (!(error instanceof Refused && error.message.includes("Cannot transition status"))) throw error;
       }
     },
@@ -121,7 +121,7 @@ function openIssues(api: Api, project: string): Shelf {
   };
 }
 
-/** Lists what the account of the token has written. */
+/** Returns a function that lists only the items that the token's account wrote. */
 function authorFilter(api: Api): (path: string) => Promise<Item[]> {
   let account: number | undefined;
   return async (path) => {
@@ -131,8 +131,8 @@ function authorFilter(api: Api): (path: string) => Promise<Item[]> {
 }
 
 /**
- * GitLab carries out lines such as `/merge`, and takes a shorter fence within a longer one for the end of the code. With
- * a space before it a line is text everywhere.
+ * GitLab executes lines such as `/merge` as quick actions, and ends a code block at a shorter fence inside a longer one. A
+ * leading space prevents execution everywhere.
  */
 function withoutCommands(text: string): string {
   return text.replace(/^\//gm, " /");

@@ -41,7 +41,7 @@ export function openForge(name: keyof typeof platforms, scope: string, surroundi
   };
 }
 
-/** The comment first: the status leads to it. */
+/** Writes the comment first, because the status links to it. */
 async function tell(
   platform: Platform,
   { key, text, title, state }: { key: string; text: string; title: string; state: State },

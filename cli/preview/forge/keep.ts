@@ -1,14 +1,14 @@
-/** Keeps one text among those of other people: found by its marker, written anew, never over that of a newer run. */
+/** Maintains a single comment or issue: finds it by its marker and updates it, but never overwrites a newer run. */
 import type { Entry, Platform, Shelf, Surroundings, Written } from "./forge.ts";
 import { compareRuns, digestOf, type Marker, type Purpose, readMarker, writeMarker } from "./marker.ts";
 
-/** What was asked for longer ago than this, in ms, another run may have changed since. */
+/** In ms. Another run may have changed a list that was requested longer ago than this. */
 const fresh = 5000;
 
-/** The answer to a run that comes too late. */
+/** The result for a run that a newer run has superseded. */
 export const overtaken: Written = { written: false, reason: "a newer run has written there already" };
 
-/** Undefined as `text`: it is over, and nothing is to be there. */
+/** Creates or updates the entry. Removes it if `text` is undefined. */
 export async function keep(
   { key, purpose, title, text }: { key: string; purpose: Purpose; title: string; text: string | undefined },
   shelf: Shelf,
@@ -17,10 +17,10 @@ export async function keep(
 ): Promise<Written> {
   const { number, attempt } = run;
   const marker = { key: digestOf(key), purpose, commit: commits.head, number, attempt, digest: digestOf(text ?? "") };
-  // Each round looks first: a text may have been saved though the answer was an error, or deleted by somebody.
+  // List first in every round: a write may have succeeded despite an error, or a user may have deleted the entry.
   for (;;) {
     const [kept, ...others] = await find(shelf, marker, now);
-    // Runs that began at the same time have each written one.
+    // Concurrent runs may each have created an entry.
     for (const { id } of others) await shelf.remove(id);
     if (kept !== undefined && compareRuns(kept.marker, marker) > 0) return overtaken;
     if (text === undefined) {
@@ -38,7 +38,7 @@ export async function keep(
 
 type Marked = Entry & { marker: Marker };
 
-/** That of the newest run first. */
+/** Returns the newest run's entry first. */
 async function find(shelf: Shelf, own: Marker, now: Surroundings["now"]): Promise<Marked[]> {
   let entries: Entry[] = [];
   for (let look = 0; look < 3; look++) {
@@ -54,7 +54,7 @@ async function find(shelf: Shelf, own: Marker, now: Surroundings["now"]): Promis
     .sort((one, other) => compareRuns(other.marker, one.marker) || one.id - other.id);
 }
 
-/** A text without a key is adopted only if it is outdated: for this commit, it may be another project's verdict. */
+/** An entry without a key is adopted only if it is outdated: for this commit, it may be another project's verdict. */
 function isOwn({ key, purpose, commit }: Marker, own: Marker): boolean {
   return purpose === own.purpose && (key === own.key || (key === "" && commit !== own.commit));
 }

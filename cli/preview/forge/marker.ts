@@ -1,4 +1,4 @@
-/** The first line of what is written, which nobody sees: by it a later run finds the text, whatever that looks like then. */
+/** The hidden first line of a comment or issue, by which a later run finds it regardless of its content. */
 import { createHash } from "node:crypto";
 import type { Run } from "./forge.ts";
 
@@ -10,7 +10,7 @@ export interface Marker extends Pick<Run, "number" | "attempt"> {
   purpose: Purpose;
   /** The head commit. */
   commit: string;
-  /** Tells two texts of one run apart. */
+  /** Distinguishes two texts from the same run. */
   digest: string;
 }
 
@@ -19,12 +19,12 @@ export function digestOf(text: string): string {
   return createHash("sha256").update(text).digest("hex").slice(0, 12);
 }
 
-/** The key precedes the purpose, so that a release without keys does not take the comment for its own and delete it. */
+/** The key precedes the purpose, so that a release without keys does not treat the comment as its own and delete it. */
 export function writeMarker({ key, purpose, commit, number, attempt, digest }: Marker): string {
   return `<!-- quorumkit key=${key} ${purpose} commit=${commit} run=${number}.${attempt} text=${digest} -->`;
 }
 
-/** Of the first line alone: further down stand values of users, who may write markers too. */
+/** Parses only the first line, because the rest contains user values, which could imitate a marker. */
 export function readMarker(text: string): Marker | undefined {
   const [, key = "", purpose, rest = ""] =
     /^<!-- quorumkit (?:key=(\w+) )?(preview|drift)\b([^\r\n]*)-->/.exec(text) ?? [];
@@ -36,7 +36,7 @@ export function readMarker(text: string): Marker | undefined {
   return { key, purpose: purpose as Purpose, commit: field("commit"), number, attempt, digest: field("text") };
 }
 
-/** Below 0 where the first run is the older one. */
+/** Negative if the first run is older. */
 export function compareRuns(one: Marker, other: Marker): number {
   return one.number - other.number || one.attempt - other.attempt;
 }

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
 import { writeSummary } from "./index.ts";
 
-test("a summary is added to what the step has written, and ends at a line below 1 MiB", async (t) => {
+test("appends to the existing step summary, and truncates at a line boundary below 1 MiB", async (t) => {
   const path = join(folderFor(t), "summary.md");
   const env = { GITHUB_STEP_SUMMARY: path };
   assert.equal(await writeSummary("text", {}), false);

@@ -1,15 +1,15 @@
-/** The summary of a job of GitHub Actions: where a preview stands that can't be written into a comment. */
+/** The GitHub Actions step summary, which shows a preview even if it cannot be posted as a comment. */
 import { appendFile, stat } from "node:fs/promises";
 
-/** More than this, in bytes, GitHub drops as a whole, and the job stays green. */
+/** In bytes. GitHub drops a larger summary entirely, and the job still passes. */
 const limit = 1024 * 1024;
 const notice = "**This is not all of it: a summary has 1 MiB at most. The end is left out.**\n\n";
 
-/** False where there is none, as outside of GitHub Actions. */
+/** Returns false if there is no step summary, for example outside GitHub Actions. */
 export async function writeSummary(text: string, env: NodeJS.ProcessEnv): Promise<boolean> {
   const path = env["GITHUB_STEP_SUMMARY"];
   if (!path) return false;
-  // The step may have written something itself.
+  // The step may already have written to it.
   const taken = await stat(path).then(
     ({ size }) => size,
     () => 0,
@@ -18,7 +18,7 @@ export async function writeSummary(text: string, env: NodeJS.ProcessEnv): Promis
   return true;
 }
 
-/** The notice comes first: at the end it might stand in a block of code that was cut. */
+/** The notice comes first, because at the end it could fall inside a truncated code block. */
 function fit(text: string, room: number): string {
   const bytes = Buffer.from(text);
   if (bytes.length <= room) return text;

@@ -1,12 +1,12 @@
-/** Blocks of Markdown in pieces, so that a text can end after any of them. A piece begins with its line breaks. */
+/** Builds Markdown blocks in pieces, so that a text can be truncated after any piece. A piece starts with its line breaks. */
 import { cell } from "./escape.ts";
 
-/** A part of a text, of which some pieces can be left out at the end. */
+/** A part of a text whose trailing pieces can be omitted. */
 export interface Section {
-  /** What it has, for the sentence that says what was left out. */
+  /** Names the section in the note about omitted content. */
   name: string;
   pieces: readonly string[];
-  /** What it can be folded to: HTML in one line. */
+  /** One line of HTML to show while the section is collapsed. */
   summary?: string;
 }
 
@@ -14,22 +14,22 @@ export function paragraph(text: string): string[] {
   return text === "" ? [] : [`\n\n${text}`];
 }
 
-/** A piece a row. */
+/** One piece per row. */
 export function table(columns: readonly string[], rows: readonly (readonly string[])[]): string[] {
   const line = (cells: readonly string[]) => `\n| ${cells.map(cell).join(" | ")} |`;
   const head = `\n${line(columns)}${line(columns.map(() => "---"))}`;
   return rows.map((row, index) => `${index === 0 ? head : ""}${line(row)}`);
 }
 
-/** A piece an item. */
+/** One piece per item. */
 export function list(title: string, items: readonly string[], { numbered = false } = {}): string[] {
   const head = `${title === "" ? "" : `\n\n${title}`}\n`;
   return items.map((item, index) => `${index === 0 ? head : ""}\n${numbered ? `${index + 1}.` : "-"} ${item}`);
 }
 
 /**
- * A text of at most `limit` characters: `top` and `end` always, and of the sections, in their order, what there is room for.
- * @param leftOut says what isn't there, by the names of the sections that aren't complete
+ * Builds a text of at most `limit` characters: always `top` and `end`, and as much of the sections as fits, in order.
+ * @param leftOut describes the omitted content, given the names of the incomplete sections
  */
 export function compose(
   { top, sections, end }: { top: string; sections: readonly Section[]; end: string },
@@ -58,6 +58,6 @@ function takePieces(pieces: readonly string[], room: number): readonly string[] 
 
 function fold({ summary }: Section, pieces: readonly string[]): string {
   if (pieces.length === 0 || summary === undefined) return pieces.join("");
-  // GitHub reads Markdown after an empty line only.
+  // GitHub parses Markdown inside HTML only after an empty line.
   return `\n\n<details>\n<summary>${summary}</summary>${pieces.join("")}\n\n</details>`;
 }

@@ -3,14 +3,14 @@ import { test } from "node:test";
 import { cell, code, codeBlock, named, namedInHtml, sentence, visible } from "./escape.ts";
 import { readMarkdown } from "./testing/read-markdown.ts";
 
-test("colours are taken out, and what can't be seen or turns the direction is shown", () => {
+test("strips colours, and escapes invisible and bidi control characters", () => {
   assert.equal(visible("\u001b[31mred\u001b[0m"), "red");
   assert.equal(visible("a\u202eb\u200bc\u{e0061}\u0007\ud800"), "a\\u202eb\\u200bc\\udb40\\udc61\\u0007\\ud800");
   assert.equal(visible("one\r\ntwo\u2028three\tfour"), "one two three four");
   assert.equal(visible("👩‍🚀 ❤️ می‌خواهم"), "👩‍🚀 ❤️ می‌خواهم");
 });
 
-test("a long text is cut between characters", () => {
+test("truncates long text at a character boundary", () => {
   assert.equal(visible("abcdef", 6), "abcdef");
   assert.equal(visible("abcdefg", 6), "abcde…");
   assert.equal(visible("abcd🚀fg", 6), "abcd…");
@@ -52,7 +52,7 @@ for (const [text, expected] of sentences) {
   });
 }
 
-test("names are code unless they are mere words", () => {
+test("formats names as code unless they are plain words", () => {
   assert.deepEqual(
     ["prod-us-west", "a_b", "@octocat"].map((name) => named(name)),
     ["prod-us-west", "`a_b`", "`@octocat`"],
@@ -61,14 +61,14 @@ test("names are code unless they are mere words", () => {
   assert.equal(namedInHtml("</summary>&"), "<code>&lt;/summary&gt;&amp;</code>");
 });
 
-test("a block of code ends where it should, and has no line that GitLab carries out", () => {
+test("a code block ends at its own fence, and has no line that GitLab executes", () => {
   const text = "a\n````\n/close\n  b";
   const block = codeBlock(text);
   assert.equal(readMarkdown(block).html, `<pre><code class="language-text">${text}\n</code></pre>`);
   assert.deepEqual(block.split("\n"), ["  `````text", "  a", "  ````", "  /close", "    b", "  `````"]);
 });
 
-test("no bar ends a cell, however many backslashes stand before it", () => {
+test("a pipe never ends a cell, regardless of preceding backslashes", () => {
   const shown = ["|", "\\\\|", "a||b", "\\\\\\\\|\\"].map((text) => {
     const { html } = readMarkdown(`| a |\n| - |\n| ${cell(code(text))} |`);
     return /<td><code>(.*)<\/code><\/td>/.exec(html)?.[1];

@@ -64,7 +64,7 @@ test("one stack: the verdict, then everything that a reviewer needs", () => {
   ]);
 });
 
-test("several stacks: all verdicts, the worst first, warnings in sight and details folded", () => {
+test("several stacks: all verdicts, worst first, with warnings visible and details collapsed", () => {
   const text = previewMarkdown(previewOf([quiet, hot, rolling, { ...quiet, stack: "test" }]), { limit });
   const [shown = "", folded = ""] = text.split("\n\n<details>\n");
   assert.deepEqual(shown.split("\n"), [
@@ -78,21 +78,21 @@ test("several stacks: all verdicts, the worst first, warnings in sight and detai
   assert.match(folded, /\n\n<\/details>\n\n`dev`, `test`: nothing changes\.$/);
 });
 
-test("what stays as it is takes one line", () => {
+test("lists unchanged stacks in one line", () => {
   const one = previewMarkdown(previewOf([quiet]), { limit });
   assert.equal(one, "**dev: nothing changes**, by the state alone: nodes were not looked at.");
   const none = previewMarkdown(previewOf([], { untouched: ["dev", "prod"] }), { limit });
   assert.equal(none, "**no stack was previewed**.\n\n`dev`, `prod`: not touched by the changed files.");
 });
 
-test("a stack that stays as it is has its name beside its warnings", () => {
+test("names an unchanged stack next to its warnings", () => {
   const locked = { ...quiet, warnings: ["Somebody is updating it."] };
   const text = previewMarkdown(previewOf([locked, { ...quiet, stack: "test" }]), { limit });
   assert.match(text, /^\*\*nothing changes\*\*/);
   assert.ok(text.includes("\n- **dev: nothing changes**.\n  - **Warning**: Somebody is updating it.\n"));
 });
 
-test("where stacks were seen in different ways, each verdict says what it rests on", () => {
+test("shows the basis of each verdict if the bases differ", () => {
   const text = previewMarkdown(previewOf([rolling, { ...hot, basis: "nodes" }, { ...quiet, basis: "files" }]), {
     limit,
   });
@@ -102,7 +102,7 @@ test("where stacks were seen in different ways, each verdict says what it rests 
   assert.match(text, /`dev`: nothing changes, by the stack files alone: neither the state nor nodes were looked at\./);
 });
 
-test("what Pulumi said of a failure stands below its first line", () => {
+test("shows Pulumi's error output below the first line of a failure", () => {
   const failed = stackPreview({ verdict: "failed", reason: "The program ended early:\n\n  at /src/index.ts\n/close" });
   const text = previewMarkdown(previewOf([failed]), { limit });
   assert.equal(
@@ -111,7 +111,7 @@ test("what Pulumi said of a failure stands below its first line", () => {
   );
 });
 
-test("of long values the part is shown where they differ", () => {
+test("shows the part in which long values differ", () => {
   const before = JSON.stringify("🚀".repeat(100));
   const after = `${before.slice(0, -1)}!"`;
   const option = { option: "labels", before, after, effect: "", nodes: [] };
@@ -119,7 +119,7 @@ test("of long values the part is shown where they differ", () => {
   assert.ok(text.includes(`| \`…${"🚀".repeat(5)}"\` | \`…${"🚀".repeat(5)}!"\` |`), text);
 });
 
-/** What must not end a block, call somebody, or be carried out. */
+/** Strings that must not close a block, mention a user or be executed. */
 const hostile = [
   ...["@octocat", "#1", "!1", "\n/close\n", "/close", "```", "`", "|", "\\", "</details>", "<details>", "</summary>"],
   ...[
@@ -146,7 +146,7 @@ const hostileText = fc
   .array(fc.constantFrom(...hostile), { minLength: 1, maxLength: 12 })
   .map((parts) => `x${parts.join("")}x`);
 
-/** As long, with as many lines, and letters only. */
+/** Returns text with the same length and number of lines, but only letters. */
 function lettersFor(text: string): string {
   return linesOf(text)
     .map((line) => "a".repeat(line.length))
@@ -171,7 +171,7 @@ const writers: [string, (text: string) => string][] = [
   ],
 ];
 for (const [name, write] of writers) {
-  test(`${name}: foreign texts make the same blocks as letters, and do nothing`, () => {
+  test(`${name}: untrusted text yields the same blocks as plain letters, and has no side effects`, () => {
     fc.assert(
       fc.property(hostileText, (text) => {
         const markdown = write(text);
@@ -211,7 +211,7 @@ for (const [script, letter] of [
   });
 }
 
-test("a text ends after any piece, with all blocks closed", () => {
+test("closes all blocks wherever a text is truncated", () => {
   const preview = previewOf([rolling, { ...rolling, stack: "prod-us", reason: "a\n```\nb" }, hot]);
   const whole = previewMarkdown(preview, { limit }).length;
   for (let room = 800; room < whole; room += 31) {
@@ -222,7 +222,7 @@ test("a text ends after any piece, with all blocks closed", () => {
   }
 });
 
-test("an issue about drift says what differs, who is right and when somebody looked", () => {
+test("a drift issue shows the differences, which side is current and the time of the check", () => {
   const differences = [
     {
       resource: "node-2",

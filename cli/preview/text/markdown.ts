@@ -1,4 +1,4 @@
-/** Comments, step summaries and issues. */
+/** Renders Markdown for comments, step summaries and issues. */
 import {
   type Commits,
   type Drift,
@@ -27,20 +27,19 @@ import {
   whoIsRight,
 } from "./words.ts";
 
-/** The longest that is shown of names, values and sentences, and of what Pulumi said. */
+/** Maximum displayed lengths of names, values, sentences and Pulumi output. */
 const longest = { name: 60, value: 80, sentence: 1000, block: 4000 };
-/** So many names stand in one line. */
 const manyNames = 20;
 
 const codeName = (name: string): string => code(name, longest.name);
 const plainName = (name: string): string => named(name, longest.name);
 const say = (text: string): string => sentence(text, longest.sentence);
 
-/** The text of one comment: every verdict, and details while there is room. */
+/** Renders a comment with every verdict and as many details as fit. */
 export function previewMarkdown(preview: Preview, { limit }: { limit: number }): string {
   const stacks = inOrder(preview.stacks);
   const [first, ...others] = stacks.filter((stack) => !isQuiet(stack));
-  // Only where the first line names it.
+  // Use the single-stack layout only if the headline names that stack.
   const alone = first !== undefined && others.length === 0 && (stacks.length === 1 || first.verdict !== "nothing");
   const sections = alone ? [aloneSection(first)] : severalSections(stacks, limit);
   return compose({ top: topOf(stacks), sections, end: endOf(preview) }, limit, (names) =>
@@ -48,14 +47,14 @@ export function previewMarkdown(preview: Preview, { limit }: { limit: number }):
   );
 }
 
-/** What stands there when the command itself has failed. Why may be anybody's text, so the log alone has it. */
+/** Returns the text for a failure of the command itself. The error may be untrusted, so only the log shows it. */
 export function brokenOff(commits: Commits): { title: string; text: string } {
   const why = "It ended before any stack had a verdict: the log of the job says why.";
   const text = ["**The preview failed**.", ...paragraph(why), ...paragraph(describeCommits(commits, named))].join("");
   return { title: titles.failed, text };
 }
 
-/** The text of an issue about stacks that aren't as recorded. */
+/** Renders the issue about drifted stacks. */
 export function driftMarkdown(drift: Drift, { limit, at }: { limit: number; at: Date }): string {
   const of = (answer: StackDrift["answer"]) => drift.stacks.filter((stack) => stack.answer === answer);
   const unseen = of("unseen").map(({ stack, reason }) => `${codeName(stack)}: ${say(reason)}`);
@@ -80,7 +79,7 @@ function topOf(stacks: readonly StackPreview[]): string {
   return `**${headline({ stacks }, plainName)}**${common === undefined ? "" : `, ${common}`}.`;
 }
 
-/** What stays as it is, in one line, and the commits. */
+/** Renders one line for the unchanged stacks, followed by the commits. */
 function endOf({ stacks, untouched, skipped, commits }: Preview): string {
   const common = commonBasis(stacks);
   const quiet = stacks.length === 1 ? [] : stacks.filter(isQuiet);
@@ -118,7 +117,7 @@ function severalSections(stacks: readonly StackPreview[], limit: number): Sectio
         return `${`${verdict(stack)} ${sentence(why, room)}`.trimEnd()}${warnings.join("")}`;
       }),
     );
-  // Sentences are cut until half of the text is left to details, which have the long ones once more.
+  // Truncate sentences until half of the limit remains for the details, which repeat the long sentences.
   const room = [400, 200, 100, 50].find((length) => inSight(length).join("").length <= limit / 2) ?? 0;
   return [
     { name: "verdicts", pieces: inSight(room) },
@@ -135,13 +134,13 @@ function severalSections(stacks: readonly StackPreview[], limit: number): Sectio
   ];
 }
 
-/** Writes `**prod: rolls nodes**.` */
+/** Returns a formatter for `**prod: rolls nodes**.` */
 function verdictItem(stacks: readonly StackPreview[]): (stack: StackPreview) => string {
   const common = commonBasis(stacks);
   return (stack) => `**${plainName(stack.stack)}: ${titles[stack.verdict]}**${basisOf(stack, common)}.`;
 }
 
-/** All that stands below the first line of the reason and the warnings, the most disturbing first. */
+/** Renders everything below the reason's first line and the warnings, most disruptive first. */
 function detailsOf(stack: StackPreview): string[] {
   const { options, resources, order, alerts, dashboards, unchecked } = stack;
   const [, ...rest] = linesOfReason(stack);
@@ -165,7 +164,7 @@ function optionRow({ option, before, after, effect, nodes }: OptionChange): stri
   return [codeName(option), ...values, say(effect), listNames(nodes, manyNames, plainName)];
 }
 
-/** Of two long values the part from which they differ. */
+/** Trims two long values to start near their first difference. */
 function showDifference(before: string, after: string): [string, string] {
   let same = 0;
   while (same < before.length && before[same] === after[same]) same += 1;

@@ -6,7 +6,7 @@ import { driftOf, previewOf, stackOf, stackPreview } from "./testing/stacks.ts";
 
 const plain: Style = (_format, text) => text;
 
-test("a terminal shows the worst stack first, in full", () => {
+test("shows the worst stack first, without truncation", () => {
   const labels = "x".repeat(300);
   const rolling = stackPreview({
     stack: "prod",
@@ -50,7 +50,7 @@ test("a terminal shows the worst stack first, in full", () => {
   ]);
 });
 
-test("drift says who is right and what to do", () => {
+test("a drift report shows which side is current and the fix", () => {
   const same = { stack: "dev", answer: "same", reason: "", differences: [] } as const;
   const text = driftText(
     { version: 1, commits: { head: "", base: "" }, stacks: [driftOf("a b"), { ...same, differences: [] }] },
@@ -69,7 +69,7 @@ test("drift says who is right and what to do", () => {
   ]);
 });
 
-test("no foreign text moves the cursor, colours or turns what stands beside it, or begins a line", () => {
+test("untrusted text cannot move the cursor, change colour or direction, or start a line", () => {
   const text = "a\u001b[2J\u001b[31m\u0007\u009b\u202eb\r\nprod: hot\u2028c";
   const preview = previewText(previewOf([stackOf(text), stackPreview({ stack: text })], { untouched: [text] }), plain);
   const drift = driftText({ version: 1, commits: { head: "", base: "" }, stacks: [driftOf(text)] }, plain);

@@ -1,4 +1,4 @@
-/** What a terminal shows. Nothing is cut: this is where people look for what a comment has no room for. */
+/** Renders terminal output. Nothing is truncated, because users come here for what a comment omits. */
 import { block, type Style } from "../../options.ts";
 import { type Drift, inOrder, type Preview, type StackDrift, type StackPreview, type Verdict } from "../report.ts";
 import { visible } from "./escape.ts";
@@ -38,7 +38,7 @@ const noStack = "There is no stack: `pulumi stack init NAME` makes one.";
 
 const show: Show = (text) => visible(text);
 
-/** What a preview says, the worst stack first. */
+/** Renders a preview, worst stack first. */
 export function previewText({ stacks, untouched, skipped }: Preview, style: Style): string {
   const title = (stack: StackPreview) =>
     `${style("bold", show(stack.stack))}: ${style(colours[stack.verdict], verdictOf(stack, undefined))}`;
@@ -54,7 +54,7 @@ export function previewText({ stacks, untouched, skipped }: Preview, style: Styl
   ]);
 }
 
-/** What isn't as recorded, those that differ first. */
+/** Renders a drift report, drifted stacks first. */
 export function driftText({ stacks }: Drift, style: Style): string {
   if (stacks.length === 0) return join([[noStack]]);
   return join(
@@ -108,7 +108,7 @@ function indent(lines: readonly string[]): string[] {
   return lines.map((line) => (line === "" ? "" : `  ${line}`));
 }
 
-/** With an empty line between paragraphs. */
+/** Joins paragraphs with an empty line. */
 function join(paragraphs: readonly (readonly string[])[]): string {
   return `${paragraphs
     .filter((lines) => lines.length > 0)

@@ -8,7 +8,7 @@ import { previewOf, stackOf, stackPreview } from "./testing/stacks.ts";
 const secret = fc.string({ unit: "grapheme", minLength: 8, maxLength: 100 }).filter((text) => /\S{8}/.test(text));
 const around = fc.string({ maxLength: 10 });
 
-test("a secret is found as it is, as JSON, in base64 at any place, and in a URL", () => {
+test("detects a secret verbatim, as JSON, in base64 at any offset, and in a URL", () => {
   fc.assert(
     fc.property(secret, around, around, (text, before, after) => {
       const whole = `${before}${text}${after}`;
@@ -26,7 +26,7 @@ test("a secret is found as it is, as JSON, in base64 at any place, and in a URL"
   );
 });
 
-test("a secret is found in a comment, whatever Markdown did to it, and not after masking", () => {
+test("detects a secret in a comment despite Markdown escaping, but not after masking", () => {
   fc.assert(
     fc.property(secret, (text) => {
       const option = { option: "labels", before: "{}", after: JSON.stringify({ key: text }), effect: "", nodes: [] };
@@ -54,7 +54,7 @@ test("a secret that is an ordinary word masks only that word", () => {
   assert.deepEqual(maskPreview(encoded, ["production"]), { ...encoded, warnings: ["(hidden)"] });
 });
 
-test("part of a long secret is enough, and short ones are no secrets", () => {
+test("detects part of a long secret, and ignores short secrets", () => {
   const key = Array.from({ length: 40 }, (_, index) => index * 7919).join("-");
   assert.ok(findSecret(`…${key.slice(20, 100)}…`, [key]));
   assert.ok(!findSecret("admin, true and a  b", ["admin", "true", ""]));

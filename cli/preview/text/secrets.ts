@@ -3,9 +3,9 @@ import { hidden } from "@quorumkit/schema";
 import type { StackDrift, StackPreview } from "../report.ts";
 import { visible } from "./escape.ts";
 
-/** Shorter ones, such as `admin` or `true`, are found in texts that have nothing to do with them. */
+/** Shorter secrets, such as `admin` or `true`, would match unrelated text. */
 const shortest = 8;
-/** Long ones are looked for in pieces: a table shows a part of a long value. */
+/** Long secrets are matched in pieces, because a table shows only part of a long value. */
 const pieceLength = 32;
 
 /** Masks the fields that can contain user values. Verdicts, resource kinds and effects are the kit's own words. */
@@ -28,7 +28,7 @@ export function maskPreview(preview: StackPreview, secrets: readonly string[]): 
   };
 }
 
-/** The same for a drift report. */
+/** Like `maskPreview`, for a drift report. */
 export function maskDrift(drift: StackDrift, secrets: readonly string[]): StackDrift {
   const mask = (text: string): string => maskSecrets(text, secrets);
   const differences = drift.differences.map((each) => ({
@@ -39,7 +39,7 @@ export function maskDrift(drift: StackDrift, secrets: readonly string[]): StackD
   return { ...drift, reason: mask(drift.reason), differences };
 }
 
-/** Replaces each secret with `[secret]`, as Pulumi does. If an encoded or partial one remains, the whole string is hidden. */
+/** Replaces each secret with `[secret]`, as Pulumi does. If an encoded or partial secret remains, hides the entire string. */
 function maskSecrets(text: string, secrets: readonly string[]): string {
   const masked = secrets
     .filter((secret) => secret.length >= shortest)
@@ -48,7 +48,7 @@ function maskSecrets(text: string, secrets: readonly string[]): string {
   return findSecret(masked, secrets) ? hidden : masked;
 }
 
-/** Whether one of the secrets is in a finished text: as it is, as a JSON string, in base64 or URL-encoded. */
+/** Whether rendered text contains a secret: verbatim, JSON-escaped, in base64 or URL-encoded. */
 export function findSecret(text: string, secrets: readonly string[]): boolean {
   const places = new Set([bare(text), bare(decodeUrl(text))]);
   return secrets
@@ -60,23 +60,23 @@ export function findSecret(text: string, secrets: readonly string[]): boolean {
     });
 }
 
-/** Without what Markdown and JSON put between the characters of a text, and without line breaks of base64. */
+/** Removes the characters that Markdown and JSON escaping insert, and base64 line breaks. */
 function bare(text: string): string {
   return text.replaceAll(/[\s`\\]+/g, "");
 }
 
-/** Whatever a URL encodes and what it leaves as it is. */
+/** Decodes percent escapes, regardless of which characters were encoded. */
 function decodeUrl(text: string): string {
   return text.replaceAll(/(?:%[\da-f]{2})+/gi, (run) => Buffer.from(run.replaceAll("%", ""), "hex").toString());
 }
 
 function formsOf(secret: string): string[] {
   const plain = [secret, visible(secret), JSON.stringify(secret).slice(1, -1)];
-  // Forms in URLs have `+` for a space.
+  // Form encoding uses `+` for a space.
   return [...plain, secret.replaceAll(" ", "+"), ...new Set(plain.flatMap(base64Of))];
 }
 
-/** What of the base64 of a longer text depends on this part of it alone, wherever in there it begins. */
+/** Returns the base64 characters that depend only on `part`, for each alignment within a longer text. */
 function base64Of(part: string): string[] {
   const bytes = Buffer.from(part);
   return [0, 1, 2].flatMap((offset) => {

@@ -1,4 +1,4 @@
-/** What comments and the terminal say in the same words. Names are written by `show`, as their place needs it. */
+/** Phrases that comments and terminal output share. `show` escapes names for the output format. */
 import {
   type Basis,
   type Commits,
@@ -12,7 +12,7 @@ import {
 } from "../report.ts";
 import { linesOf, visible } from "./escape.ts";
 
-/** Writes a text that isn't ours. */
+/** Escapes untrusted text. */
 export type Show = (text: string) => string;
 
 const short: Show = (name) => visible(name, 40);
@@ -23,14 +23,14 @@ const bases: Readonly<Record<Basis, string>> = {
   files: "by the stack files alone: neither the state nor nodes were looked at",
 };
 
-/** Who is right where something isn't as recorded. */
+/** Labels for the side that is current in a drift. */
 export const whoIsRight: Readonly<Record<Difference["right"], string>> = {
   program: "the program",
   state: "the recorded state",
   hand: "nobody: it was changed by hand",
 };
 
-/** `prod: interrupts writes`, by the worst verdict. */
+/** Formats the worst verdict: `prod: interrupts writes`. */
 export function headline({ stacks }: { stacks: readonly StackPreview[] }, show: Show = short): string {
   const worst = worstOf(stacks);
   const names = stacks.filter(({ verdict }) => verdict === worst).map(({ stack }) => stack);
@@ -50,18 +50,18 @@ export function driftHeadline({ stacks }: Pick<Drift, "stacks">, show: Show = sh
   return unseen.length > 0 ? `nobody could look at ${listNames(unseen, 1, show)}` : "all is as recorded";
 }
 
-/** What all verdicts rest on; undefined where that isn't the same, or where there is none. */
+/** Returns the basis that all verdicts share. Undefined if they differ or there is none. */
 export function commonBasis(stacks: readonly StackPreview[]): string | undefined {
   const [only, ...others] = new Set(stacks.filter(isKnown).map(({ basis }) => basis));
   return only === undefined || others.length > 0 ? undefined : bases[only];
 }
 
-/** The title of the verdict, with what it rests on unless that was said of all. */
+/** Formats the verdict's title, with its basis unless all stacks share it. */
 export function verdictOf(stack: StackPreview, common: string | undefined): string {
   return `${titles[stack.verdict]}${basisOf(stack, common)}`;
 }
 
-/** `, nodes were looked at`; empty where that was said of all. */
+/** For example `, nodes were looked at`. Empty if all stacks share the basis. */
 export function basisOf(stack: StackPreview, common: string | undefined): string {
   return common === undefined && isKnown(stack) ? `, ${bases[stack.basis]}` : "";
 }
@@ -70,13 +70,13 @@ function isKnown({ verdict }: StackPreview): boolean {
   return verdict !== "failed";
 }
 
-/** Whether there is no more to say of a stack than that nothing changes. */
+/** Whether a stack has no changes and nothing else to report. */
 export function isQuiet({ verdict, options, resources, alerts, dashboards, warnings }: StackPreview): boolean {
   const watched = [alerts, dashboards].flatMap(({ added, changed, removed }) => [...added, ...changed, ...removed]);
   return verdict === "nothing" && [options, resources, warnings, watched].every((list) => list.length === 0);
 }
 
-/** Why it is so: a sentence, and below it what else was said. */
+/** Splits the reason into its first sentence and any further output. */
 export function linesOfReason({ reason }: Pick<StackPreview, "reason">): string[] {
   return reason.trim() === "" ? [] : linesOf(reason.trim());
 }
@@ -90,7 +90,7 @@ export function describeResource(resource: ResourceCount, show: Show): string {
   return `${show(resource.kind)} ${counts.join(", ")}`;
 }
 
-/** `added NodeDown; removed DiskFull`; empty where nothing changes. */
+/** For example `added NodeDown; removed DiskFull`. Empty if nothing changes. */
 export function describeNamed(changes: NamedChanges, most: number, show: Show): string {
   return (["added", "changed", "removed"] as const)
     .filter((kind) => changes[kind].length > 0)
@@ -98,7 +98,7 @@ export function describeNamed(changes: NamedChanges, most: number, show: Show): 
     .join("; ");
 }
 
-/** So many stand there of those that don't matter. */
+/** Maximum number of names in lists of minor importance. */
 export const fewNames = 5;
 
 /** `a, b and 3 more`. */
@@ -107,9 +107,9 @@ export function listNames(names: readonly string[], most: number, show: Show): s
   return names.length <= most ? shown : `${shown} and ${names.length - most} more`;
 }
 
-/** `Commit 3c6a2ec0b1, base af14a07c22.`; empty outside of git. */
+/** For example `Commit 3c6a2ec0b1, base af14a07c22.` Empty outside git. */
 export function describeCommits({ head, base }: Commits, show: Show): string {
-  // GitHub and GitLab make links of this many digits.
+  // GitHub and GitLab turn hashes of this length into links.
   const [ofHead, ofBase] = [head, base].map((commit) => show(commit.slice(0, 10))) as [string, string];
   if (head === "") return "";
   return `Commit ${ofHead}${base === "" ? "" : `, base ${ofBase}`}.`;

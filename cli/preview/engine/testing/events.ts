@@ -1,8 +1,8 @@
-/** Events as the engine writes them, for tests. */
+/** Builds engine events for tests. */
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { secretSignature, signatureKey } from "../../../../components/provider/core/values.ts";
 
-/** URN of a resource of `prod`. Types of parents stand before its own: `quorumkit:compose:ComposeCluster$docker:…`. */
+/** Returns the URN of a resource in `prod`. Parent types come first: `quorumkit:compose:ComposeCluster$docker:…`. */
 export function urnOf(types: string, name: string): string {
   return `urn:pulumi:prod::infra::${types}::${name}`;
 }
@@ -13,11 +13,11 @@ interface Step {
   name?: string;
   old?: Record<string, unknown>;
   new?: Record<string, unknown>;
-  /** Paths of properties, and whether inputs differ. */
+  /** Property paths, and whether each is an input diff. */
   diff?: Record<string, boolean>;
   /** Fields of the old state, such as `id`, `retainOnDelete` and `external`. */
   was?: Record<string, unknown>;
-  /** Another event than that before the step. */
+  /** The event type. Defaults to the pre-step event. */
   event?: "resourcePreEvent" | "resOutputsEvent";
 }
 
@@ -37,7 +37,7 @@ export function step({ op, types, name = "it", old, diff = {}, was, event = "res
   } as unknown as EngineEvent;
 }
 
-/** A secret as events have it, or with its value as `pulumi stack export --show-secrets` has it. */
+/** Returns a secret as it appears in events or, given a value, as in `pulumi stack export --show-secrets`. */
 export function secret(value?: unknown): Record<string, string> {
   const content = value === undefined ? { ciphertext: "[secret]" } : { plaintext: JSON.stringify(value) };
   return { [signatureKey]: secretSignature, ...content };

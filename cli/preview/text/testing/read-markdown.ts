@@ -1,14 +1,14 @@
-/** Markdown as GitHub reads it. */
+/** Markdown as GitHub parses it. */
 import { micromark } from "micromark";
 import { gfm, gfmHtml } from "micromark-extension-gfm";
 
 export interface ReadMarkdown {
   html: string;
-  /** The tags of all blocks in their order; those of code within a line are left out. */
+  /** The tags of all blocks in order, without those of inline code. */
   blocks: string[];
-  /** Tags that are open at the end, or were closed where they weren't open. */
+  /** Tags that are never closed, or are closed without being opened. */
   unclosed: string[];
-  /** What stands outside of code. */
+  /** The text outside code. */
   prose: string;
 }
 

@@ -1,9 +1,9 @@
-/** Stacks of which something is to be said. */
+/** Stack preview fixtures. */
 import type { Preview, StackDrift, StackPreview } from "../../report.ts";
 
 const none = { added: [], changed: [], removed: [] };
 
-/** One that stays as it is, but for what is given. */
+/** Returns an unchanged stack with the given overrides. */
 export function stackPreview(given: Partial<StackPreview> = {}): StackPreview {
   return {
     stack: "dev",
@@ -25,7 +25,7 @@ export function previewOf(stacks: StackPreview[], given: Partial<Preview> = {}):
   return { version: 1, commits: { head: "", base: "" }, stacks, untouched: [], skipped: [], ...given };
 }
 
-/** One that has this text in all its places. */
+/** Returns a stack that has this text in every field. */
 export function stackOf(text: string, verdict: StackPreview["verdict"] = "rolls-nodes"): StackPreview {
   const names = { added: [text], changed: [text, text], removed: [text] };
   return {
