@@ -1,4 +1,4 @@
-/** Checks the args of the components on AWS. */
+/** Validates the args of the AWS components. */
 import { type Problem, validate } from "@quorumkit/schema";
 import { z } from "zod";
 import { anyArg, requirePlain } from "../plan/args/plain.ts";
@@ -7,26 +7,26 @@ import { mapLeaves } from "../plan/args/leaves.ts";
 import { argsPath } from "../plan/args/wire.ts";
 import { requireOverrides } from "../resources/planning.ts";
 
-/** Of the partition aws alone: the others have other ARNs, and other names for services. */
+/** Only the `aws` partition is supported: the others have different ARNs and service names. */
 export const awsRegion = z
   .string()
   .regex(/^(?!cn-)[a-z]{2}-[a-z]+-\d+$/, "a commercial region of AWS, for example us-west-2");
 
-/** A problem that no single value shows. `path` has the names of files; `want` is the fix. */
+/** Creates a cross-field validation error. `path` uses config-file names; `want` is the fix. */
 export function problem(path: string, message: string, want: string): Problem {
   return { severity: "error", path, message, want, rule: "aws" };
 }
 
-/** What the args of a component have to be. */
+/** The validation rules for a component's args. */
 export interface ArgsModel<Args> {
   schema: z.ZodType<Args>;
-  /** What may be an Output, by its path with `*` for positions, with a value that is checked in its place. */
+  /** The args that may be Outputs, by path (`*` for an index), each with a placeholder to validate instead. */
   late: Readonly<Record<string, unknown>>;
-  /** Asked when each value is right by itself. */
+  /** Called only if every value is valid individually. */
   between: (args: Args) => Problem[];
 }
 
-/** Throws one `pulumi.InputPropertiesError` with every problem. */
+/** Throws a single `pulumi.InputPropertiesError` that lists every problem. */
 function requireArgs<Args>(subject: string, { schema, late, between }: ArgsModel<Args>, args: object): void {
   const early: Problem[] = [];
   const plain = mapLeaves(args, (leaf, path) => {

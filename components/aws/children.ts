@@ -1,11 +1,11 @@
-/** How the components on AWS make their children. */
+/** Helpers that create the child resources of the AWS components. */
 import * as pulumi from "@pulumi/pulumi";
 import { override, type Parent } from "../resources/children.ts";
 
-/** Arguments that decide where and what a child is, or that give its data away. */
+/** Arguments that determine a child's location and identity, or that allow its data to be deleted. */
 const owned = ["region", "bucket", "name", "clusterName", "forceDestroy"];
 
-/** Makes a child, with the overrides of its kind. `which` tells several of one kind apart. */
+/** Creates a child with the overrides for its kind. `which` distinguishes children of the same kind. */
 export function child<Resource, Args extends object, ChildName extends string>(
   parent: Parent<ChildName>,
   type: new (name: string, args: Args, opts?: pulumi.CustomResourceOptions) => Resource,
@@ -18,7 +18,7 @@ export function child<Resource, Args extends object, ChildName extends string>(
   return new type(name, given, { ...options, parent: parent.component });
 }
 
-/** A value that is known when these children are there: a resource that takes it comes after them, and goes before them. */
+/** Returns `value` with a dependency on `children`: its consumers are created after them and deleted before them. */
 export function onceMade<Value>(
   children: readonly pulumi.CustomResource[],
   value: pulumi.Input<Value>,

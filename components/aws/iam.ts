@@ -1,7 +1,7 @@
-/** Documents of IAM. */
+/** IAM policy documents. */
 import * as pulumi from "@pulumi/pulumi";
 
-/** One that allows, unless it says otherwise. */
+/** A policy statement. `Effect` defaults to Allow. */
 export interface Statement {
   Effect?: "Deny";
   Principal?: "*" | { Service: string };
@@ -17,12 +17,12 @@ export function policyOf(statements: readonly Statement[]): pulumi.Output<string
   });
 }
 
-/** Lets a service of AWS take a role. */
+/** Returns a trust policy that lets an AWS service assume a role. */
 export function trustOf(service: string): pulumi.Output<string> {
   return policyOf([{ Principal: { Service: `${service}.amazonaws.com` }, Action: ["sts:AssumeRole"] }]);
 }
 
-/** Lets pods of one service account take a role, by EKS Pod Identity. */
+/** Returns a trust policy that lets the pods of one service account assume a role through EKS Pod Identity. */
 export function podTrustOf(
   namespace: pulumi.Input<string>,
   serviceAccount: pulumi.Input<string>,
@@ -41,7 +41,7 @@ export function podTrustOf(
   ]);
 }
 
-/** IAM takes 64 characters, of which Pulumi's own names for a long component would have more. */
+/** IAM limits role names to 64 characters, which Pulumi's auto-naming would exceed for a long component name. */
 export function rolePrefixOf(name: string, purpose: string): string {
   return `${name.replaceAll(/[^\w-]/g, "-").slice(0, 36 - purpose.length)}-${purpose}-`;
 }

@@ -1,4 +1,4 @@
-/** `quorumkit/aws`: components on AWS. Nothing else in the package loads @pulumi/aws. */
+/** `quorumkit/aws`: the AWS components. No other part of the package loads @pulumi/aws. */
 export { BackupBucket, type BackupBucketArgs } from "./backups/backup-bucket.ts";
 export { EksCluster, type EksClusterArgs } from "./eks/eks-cluster.ts";
 export { type GlobalOutputs, joinRegions } from "./global/join-regions.ts";

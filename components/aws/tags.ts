@@ -1,2 +1,2 @@
-/** On all that the components make and that takes tags: bills are split by it, and the policy pack knows them by it. */
+/** Set on every taggable resource. Used for cost allocation, and by the policy pack to identify our resources. */
 export const tags = { "quorumkit.io/managed-by": "quorumkit" } as const;

@@ -24,7 +24,7 @@ const reads = (bucket: string) => [
   }),
 ];
 
-test("without a copy there is one bucket and the role of the nodes", async () => {
+test("creates one bucket and the nodes' role if there is no replica", async () => {
   assert.deepEqual((await make()).list, [
     "b BackupBucket",
     "b-bucket Bucket",
@@ -41,7 +41,7 @@ test("without a copy there is one bucket and the role of the nodes", async () =>
   ]);
 });
 
-test("both buckets are protected, locked, private and tidied alike, each in its own region", async () => {
+test("gives both buckets the same protection, lock, access block and lifecycle, each in its own region", async () => {
   const { of, comesAfter, statements } = await make({ copy, lockDays: 14 });
   for (const [name, at] of [
     ["b", { bucket: "west", region: "us-west-2" }],
@@ -85,7 +85,7 @@ test("both buckets are protected, locked, private and tidied alike, each in its 
   assert.deepEqual(of("b-copy-fixed").inputs["values"], { "copy.bucket": "east", "copy.region": "us-east-1" });
 });
 
-test("the rule is in the source's region, waits for both buckets, and is there before the first backup", async () => {
+test("creates the replication rule in the source region, after both buckets and before the first backup", async () => {
   const { of, comesAfter, statements } = await make({ copy });
   assert.deepEqual(of("b-replication").inputs, {
     bucket: "west",
@@ -118,7 +118,7 @@ test("the rule is in the source's region, waits for both buckets, and is there b
   ]);
 });
 
-test("with keys the rule has both settings, and each role its use of them", async () => {
+test("configures replication for KMS and grants each role its use of the keys", async () => {
   const [west, east] = [keyIn("us-west-2"), keyIn("us-east-1")];
   const { of, statements } = await make({ kmsKeyArn: west, copy: { ...copy, kmsKeyArn: pulumi.output(east) } });
   const [rule] = of("b-replication").inputs["rules"] as Record<string, unknown>[];
@@ -141,7 +141,7 @@ test("with keys the rule has both settings, and each role its use of them", asyn
   ]);
 });
 
-test("the pods of one service account write below their prefix, and only read the copy", async () => {
+test("lets the pods of one service account write under their prefix and only read the replica", async () => {
   const clusterName = pulumi.output("prod");
   const { of, statements, comesAfter } = await make({ copy, prefix: "/orders//", writer: { ...writer, clusterName } });
   assert.deepEqual(statements("b-writer-policy"), [
@@ -168,7 +168,7 @@ test("the pods of one service account write below their prefix, and only read th
   comesAfter("taker", ["b-pod-identity"]);
 });
 
-test("the role allows what nodes call, and nothing else", async () => {
+test("allows exactly the S3 calls that nodes make", async () => {
   const permissionOf: Record<string, string> = {
     CreateMultipartUpload: "PutObject",
     UploadPart: "PutObject",
@@ -194,12 +194,12 @@ test("the role allows what nodes call, and nothing else", async () => {
   assert.deepEqual(new Set(allowed), new Set(called));
 });
 
-test("the longest name of a bucket gives a prefix that IAM takes", async () => {
+test("derives a valid IAM role prefix from the longest bucket name", async () => {
   const { of } = await make({ bucket: "a.".repeat(31) + "a" });
   assert.match(String(of("b-writer-role").inputs["namePrefix"]), /^[\w-]{30}-writer-$/);
 });
 
-test("an override of a part holds for both buckets", async () => {
+test("applies an override of a bucket setting to both buckets", async () => {
   const { of } = await make({
     copy,
     overrides: { lock: { merge: { rule: { defaultRetention: { mode: "COMPLIANCE" } } } } },
@@ -209,7 +209,7 @@ test("an override of a part holds for both buckets", async () => {
   }
 });
 
-test("bad args are named with their fix", async () => {
+test("reports invalid args with a fix", async () => {
   const refused = (changes: object) => refusalOf(() => new BackupBucket("b", { ...alone, ...changes }));
   assert.deepEqual(await refused({ kmsKeyArn: keyIn("us-east-1"), copy: { bucket: "west", region: "us-west-2" } }), [
     `kmsKeyArn: ${keyIn("us-east-1")} is no key of the bucket's region; want arn:aws:kms:us-west-2:<account>:key/<id>`,

@@ -1,4 +1,4 @@
-/** The bucket of a cluster's backups, its copy in another region, and the role of the nodes. */
+/** A cluster's backup bucket, its replica in another region, and the nodes' IAM role. */
 import { PodIdentityAssociation } from "@pulumi/aws/eks/podIdentityAssociation.js";
 import { Role } from "@pulumi/aws/iam/role.js";
 import { RolePolicy } from "@pulumi/aws/iam/rolePolicy.js";
@@ -19,7 +19,7 @@ export type { BackupBucketArgs };
 const type = "quorumkit:aws:BackupBucket";
 
 /**
- * A protected bucket with locked versions, a copy of it in another region, and a role for the pods that write to it. Tried
+ * A protected bucket with Object Lock, a replica in another region, and an IAM role for the pods that write to it. Tested
  * with mocks only.
  *
  * ```typescript
@@ -37,10 +37,10 @@ const type = "quorumkit:aws:BackupBucket";
 export class BackupBucket extends pulumi.ComponentResource {
   static override readonly isInstance = instancesOf<BackupBucket>(type);
 
-  /** For `backup.storage.bucket`. A cluster that takes it comes after the lock, the copying and its own permissions. */
+  /** For `backup.storage.bucket`. A cluster that uses it is created after the lock, replication and its permissions. */
   readonly bucket: pulumi.Output<string>;
   readonly copyBucket: pulumi.Output<string | undefined>;
-  /** The role of the nodes: it writes to the bucket, and reads both. */
+  /** The nodes' role, which can write to the bucket and read both buckets. */
   readonly roleArn: pulumi.Output<string>;
   readonly roleName: pulumi.Output<string>;
 
@@ -48,7 +48,7 @@ export class BackupBucket extends pulumi.ComponentResource {
   readonly #copy: Store | undefined;
   readonly #folder: string;
 
-  /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
+  /** Throws a single `pulumi.InputPropertiesError` that lists every problem in the args. */
   constructor(name: string, args: BackupBucketArgs, opts?: pulumi.ComponentResourceOptions) {
     const subject = `${name} (${type})`;
     const { overrides, given } = requireComponentArgs(subject, args, model, childNames);
@@ -57,7 +57,7 @@ export class BackupBucket extends pulumi.ComponentResource {
     const parent = { component: this, name, overrides: hideSecrets(overrides) };
     const source = withCheckedKey(subject, "kms_key_arn", given);
     const copy = given.copy && withCheckedKey(subject, "copy.kms_key_arn", given.copy);
-    // As the nodes read it.
+    // Normalized in the same way as on the nodes.
     const folder = prefix
       .split("/")
       .map((part) => (part === "" ? "" : `${part}/`))
@@ -76,7 +76,7 @@ export class BackupBucket extends pulumi.ComponentResource {
       tags,
     });
     const allowed = [...reading(source, folder), ...writing(source, folder), ...(copy ? reading(copy, folder) : [])];
-    // Last, since what is written before the lock and the rule is neither locked nor ever copied.
+    // Created last: objects written before the lock and the replication rule exist are never locked or replicated.
     const policy = child(
       parent,
       RolePolicy,
@@ -88,7 +88,7 @@ export class BackupBucket extends pulumi.ComponentResource {
     const { clusterName, namespace, serviceAccount } = writer;
     if (clusterName !== undefined) {
       const identity = { region: source.region, clusterName, namespace, serviceAccount, roleArn: role.arn, tags };
-      // A service account has one at most.
+      // A service account can have only one association.
       const options = { dependsOn: [policy], deleteBeforeReplace: true };
       last.push(child(parent, PodIdentityAssociation, ["pod-identity"], identity, options));
     }
@@ -105,7 +105,7 @@ export class BackupBucket extends pulumi.ComponentResource {
     });
   }
 
-  /** Lets a role read the copy: that of the nodes where it lies, which restore from it. `reader` names the child. */
+  /** Grants a role read access to the replica, so that nodes in its region can restore from it. `reader` names the child. */
   letReadCopy(reader: string, roleName: pulumi.Input<string>): void {
     if (this.#copy === undefined) throw new Error(`${this.#parent.name} has no copy to read: give it the arg copy`);
     const policy = policyOf(reading(this.#copy, this.#folder));

@@ -1,4 +1,4 @@
-/** A bucket whose versions are locked, and the rule that copies it. */
+/** A bucket with Object Lock, and its replication rule. */
 import { Role } from "@pulumi/aws/iam/role.js";
 import { RolePolicy } from "@pulumi/aws/iam/rolePolicy.js";
 import { Bucket } from "@pulumi/aws/s3/bucket.js";
@@ -18,11 +18,11 @@ import { tags } from "../tags.ts";
 import { arnOf, copying, type Store, tlsOnly } from "./permissions.ts";
 import type { ChildName } from "./spec.ts";
 
-/** The way to another name or region. */
+/** Explains how to move to a different name or region. */
 const movingABucket =
   "A bucket keeps its name and region: make a second one, let the cluster back up there, and give up the first when its backups are old enough.";
 
-/** Makes a bucket; gives what has to be there before the first object. */
+/** Creates a bucket. Returns the resources that must exist before the first object is written. */
 export function createBucket(
   parent: Parent<ChildName>,
   which: "copy" | undefined,
@@ -55,7 +55,7 @@ export function createBucket(
     { ...at, rule: { defaultRetention: { mode: "GOVERNANCE", days: lockDays } } },
     { dependsOn: [versioning] },
   );
-  // What is current never expires: the nodes know which backups others rest on, and keep the newest whatever its age.
+  // Current versions never expire: the nodes track dependencies between backups and always keep the newest.
   const tidy = {
     id: "hidden-versions",
     status: "Enabled",
@@ -83,7 +83,7 @@ export function createBucket(
   return [versioning, lock, encryption];
 }
 
-/** Has S3 copy what is written from now on. `after` is what {@link createBucket} gave of both. */
+/** Replicates objects written from now on. `after` is the result of {@link createBucket} for both buckets. */
 export function createReplication(
   parent: Parent<ChildName>,
   source: Store,
@@ -104,7 +104,7 @@ export function createReplication(
     id: "copy",
     status: "Enabled",
     filter: {},
-    // Or the copy would grow for ever. What a marker hides stays for the days of the lock.
+    // Otherwise the replica would grow forever. Versions behind a delete marker are kept for the lock period.
     deleteMarkerReplication: { status: "Enabled" },
     ...(key === undefined ? {} : { sourceSelectionCriteria: { sseKmsEncryptedObjects: { status: "Enabled" } } }),
     destination: {

@@ -1,8 +1,8 @@
-/** Who may do what with the buckets of backups. Nobody may remove a version, lift a lock or change a bucket. */
+/** IAM permissions for backup buckets. No role may delete a version, lift a lock or reconfigure a bucket. */
 import type * as pulumi from "@pulumi/pulumi";
 import type { Statement } from "../iam.ts";
 
-/** A bucket, and the key that it is encrypted with where that isn't S3's own. */
+/** A bucket, and its KMS key if it does not use S3-managed keys. */
 export interface Store {
   bucket: string;
   region: string;
@@ -11,7 +11,7 @@ export interface Store {
 
 export const arnOf = ({ bucket }: Store): string => `arn:aws:s3:::${bucket}`;
 
-/** `folder` is empty, or ends with a slash. */
+/** `keyPrefix` is empty or ends with a slash. */
 const objectsOf = (store: Store, folder = ""): string[] => [`${arnOf(store)}/${folder}*`];
 
 function withKey({ kmsKeyArn, region }: Store, ...actions: string[]): Statement[] {
@@ -20,12 +20,12 @@ function withKey({ kmsKeyArn, region }: Store, ...actions: string[]): Statement[
   return [{ Action: actions, Resource: [kmsKeyArn], Condition }];
 }
 
-/** What a restore needs, including one from the noncurrent versions of deleted objects. */
+/** Returns the permissions for a restore, including one from the noncurrent versions of deleted objects. */
 export function reading(store: Store, folder: string): Statement[] {
   return [
     { Action: ["s3:GetObject", "s3:GetObjectVersion"], Resource: objectsOf(store, folder) },
-    // IfExists: S3 says that an object is missing only to who may list, and a read names no prefix. Nodes have to tell a
-    // missing key of backups from a refusal.
+    // IfExists: S3 reports a missing object only to callers that may list, and a read carries no prefix. Nodes must
+    // distinguish a missing backup key from denied access.
     {
       Action: ["s3:ListBucket", "s3:ListBucketVersions"],
       Resource: [arnOf(store)],
@@ -44,7 +44,7 @@ export function writing(store: Store, folder: string): Statement[] {
   ];
 }
 
-/** What S3 needs to copy locked objects. */
+/** Returns the permissions that S3 needs to replicate locked objects. */
 export function copying(source: Store, copy: Store): Statement[] {
   return [
     { Action: ["s3:GetReplicationConfiguration", "s3:ListBucket"], Resource: [arnOf(source)] },

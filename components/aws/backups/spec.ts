@@ -1,4 +1,4 @@
-/** What a {@link BackupBucket} takes. */
+/** The args of {@link BackupBucket}. */
 import * as pulumi from "@pulumi/pulumi";
 import { clusterSpecSchema, type Problem } from "@quorumkit/schema";
 import { z } from "zod";
@@ -16,23 +16,23 @@ export const childNames = [
 
 export type ChildName = (typeof childNames)[number];
 
-/** The bucket of a cluster's backups. */
+/** A cluster's backup bucket. */
 export interface BackupBucketArgs {
-  /** Its name, which no other bucket of any account may have. */
+  /** The bucket name, which must be unique across all AWS accounts. */
   bucket: string;
-  /** The region of AWS, whatever that of the provider is. */
+  /** The AWS region, independent of the provider's region. */
   region: string;
-  /** `backup.storage.prefix` of the cluster, or else its name. The nodes get nothing beside it. */
+  /** The cluster's `backup.storage.prefix`, or its name if that is unset. Nodes have no access outside it. */
   prefix: string;
-  /** Days that a version can't be removed after it was written, and that it stays after it was hidden. Default: 30. */
+  /** Days that a version is locked after it is written, and kept after it becomes noncurrent. Default: 30. */
   lockDays?: number;
-  /** ARN of a key of KMS in the bucket's region. Default: S3's own keys. */
+  /** ARN of a KMS key in the bucket's region. Default: S3-managed keys. */
   kmsKeyArn?: pulumi.Input<string>;
-  /** A second bucket in another region, which gets all that is written. It needs a key where the first has one. */
+  /** A bucket in another region to which all writes are replicated. It needs a KMS key if the source has one. */
   copy?: { bucket: string; region: string; kmsKeyArn?: pulumi.Input<string> };
-  /** The pods of the nodes. With the name of their EKS cluster, in the bucket's region, they are given the role. */
+  /** The nodes' pods. If `clusterName` names their EKS cluster (in the bucket's region), they are given the role. */
   writer: { namespace: pulumi.Input<string>; serviceAccount: pulumi.Input<string>; clusterName?: pulumi.Input<string> };
-  /** Changes of the children's arguments; one of a bucket's parts holds for the copy, too. */
+  /** Overrides for the arguments of child resources. An override of a bucket setting also applies to the replica. */
   overrides?: Partial<Record<ChildName, Override>>;
 }
 
@@ -42,7 +42,7 @@ const store = {
   kmsKeyArn: z.string().optional(),
 };
 
-/** IAM would read the others as patterns and variables. */
+/** IAM would interpret the excluded characters as wildcards and variables. */
 export const prefixShape = z.string().regex(/^[^*?$]*$/, "a prefix without *, ? and $");
 
 const schema = z.strictObject({
@@ -57,7 +57,6 @@ const schema = z.strictObject({
   }),
 });
 
-/** Stands for a key that isn't known yet. */
 const laterKey = "(later)";
 
 export const model: ArgsModel<z.output<typeof schema>> = {
@@ -84,13 +83,13 @@ export const model: ArgsModel<z.output<typeof schema>> = {
   ],
 };
 
-/** S3 takes any text for a key, and then copies nothing. */
+/** S3 accepts any string as a key and then replicates nothing. */
 function keyProblems(path: string, key: string | undefined, region: string): Problem[] {
   if (key === undefined || key === laterKey || new RegExp(`^arn:aws:kms:${region}:\\d{12}:key/.`).test(key)) return [];
   return [problem(path, `${key} is no key of the bucket's region`, `arn:aws:kms:${region}:<account>:key/<id>`)];
 }
 
-/** The store with a key that is checked as soon as it is known. */
+/** Returns the bucket with a key that is validated as soon as it resolves. */
 export function withCheckedKey(subject: string, path: string, { bucket, region, kmsKeyArn }: Store): Store {
   if (kmsKeyArn === undefined) return { bucket, region };
   const checked = pulumi.output(kmsKeyArn).apply((key) => {

@@ -15,7 +15,7 @@ const make = (changes: Partial<EksClusterArgs> = {}) =>
 const inZones = (kind: string) => zones.map((zone) => `e-${zone}-${kind}`);
 const { of, comesAfter, resources, statements } = await make();
 
-test("it has these resources, each with its region where it has one", () => {
+test("creates the expected resources, each regional one with its region", () => {
   const counts = Object.entries(Object.groupBy(resources, ({ type }) => type.split(":").at(-1) ?? ""));
   assert.deepEqual(Object.fromEntries(counts.map(([type, all]) => [type, all?.length])), {
     ...{ EksCluster: 1, FixedOptions: 1, Taker: 1, Vpc: 1, InternetGateway: 1, VpcEndpoint: 1 },
@@ -28,7 +28,7 @@ test("it has these resources, each with its region where it has one", () => {
   }
 });
 
-test("each zone has its subnets and its own way out, and S3 is reached without it", () => {
+test("gives each zone its own subnets and NAT gateway, and reaches S3 without NAT", () => {
   assert.partialDeepStrictEqual(of("e-vpc").inputs, { cidrBlock: "10.1.0.0/16", enableDnsHostnames: true });
   const ranges = [
     ["10.1.0.0/18", "10.1.192.0/20"],
@@ -63,7 +63,7 @@ test("each zone has its subnets and its own way out, and S3 is reached without i
   assert.deepEqual(subnetsOf("192.168.16.0/20", 2), { private: "192.168.24.0/22", public: "192.168.30.0/24" });
 });
 
-test("the cluster is closed and protected, and what would replace it is ignored or refused", () => {
+test("makes the cluster private and protected, and ignores or rejects changes that would replace it", () => {
   const { inputs, protect, ignoreChanges } = of("e-cluster");
   assert.deepEqual(inputs, {
     region,
@@ -91,7 +91,7 @@ test("the cluster is closed and protected, and what would replace it is ignored 
   comesAfter("e-vpc", ["e-fixed"]);
 });
 
-test("machines have their type from a template, whose new version rolls them zone by zone", () => {
+test("sets the instance type in a launch template, whose new version rolls out zone by zone", () => {
   assert.partialDeepStrictEqual(of("e-machines").inputs, {
     instanceType: "m6i.large",
     metadataOptions: { httpTokens: "required", httpPutResponseHopLimit: 1 },
@@ -115,7 +115,7 @@ test("machines have their type from a template, whose new version rolls them zon
   }
 });
 
-test("roles have the policies of their job", () => {
+test("attaches the policies that each role needs", () => {
   const attached = resources.filter(({ type }) => type.endsWith(":RolePolicyAttachment"));
   assert.deepEqual(attached.map(({ inputs }) => `${String(inputs["role"])} ${String(inputs["policyArn"])}`).sort(), [
     "e-cluster-role arn:aws:iam::aws:policy/AmazonEKSClusterPolicy",
@@ -142,7 +142,7 @@ test("roles have the policies of their job", () => {
   }
 });
 
-test("network, cluster, access, first add-ons, machines, other add-ons, then what a program puts inside", () => {
+test("creates network, cluster, access, core add-ons, node groups, other add-ons and user resources in order", () => {
   const addons = (...names: string[]) => names.map((name) => `e-${name}-addon`);
   const order = [
     ["e-s3", "e-public-route", ...inZones("route"), ...inZones("private-routing"), ...inZones("public-routing")],
@@ -164,7 +164,7 @@ test("network, cluster, access, first add-ons, machines, other add-ons, then wha
   });
 });
 
-test("it is opened to named networks, and can be given up", async () => {
+test("can allow public access from listed networks and disable deletion protection", async () => {
   const made = await make({ publicAccessCidrs: ["203.0.113.0/24"], deletionProtection: false });
   assert.partialDeepStrictEqual(made.of("e-cluster"), {
     protect: false,
@@ -175,7 +175,7 @@ test("it is opened to named networks, and can be given up", async () => {
   });
 });
 
-test("bad args are named with their fix", async () => {
+test("reports invalid args with a fix", async () => {
   const changes = {
     zones: ["us-west-2a", "us-west-2a", "us-east-1c"],
     network: "10.1.0.0/24",

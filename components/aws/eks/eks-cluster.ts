@@ -1,4 +1,4 @@
-/** A Kubernetes cluster of EKS, for those who have none. */
+/** An EKS cluster, for users who have no Kubernetes cluster yet. */
 import { Cluster } from "@pulumi/aws/eks/cluster.js";
 import * as pulumi from "@pulumi/pulumi";
 import { hideSecrets } from "../../plan/args/secrets.ts";
@@ -16,7 +16,7 @@ export type { EksClusterArgs };
 
 const type = "quorumkit:aws:EksCluster";
 
-/** Inputs for which AWS makes a new cluster. Name and region are refused instead. */
+/** Inputs whose change makes AWS replace the cluster. Changes of name and region are rejected instead. */
 const replacing = [
   "roleArn",
   "bootstrapSelfManagedAddons",
@@ -25,7 +25,8 @@ const replacing = [
 ];
 
 /**
- * A protected cluster of EKS in a VPC of its own, with machines in three zones. **Tried with mocks only**: it has never met AWS.
+ * A protected EKS cluster in a dedicated VPC, with Kubernetes nodes in three zones. **Tested with mocks only**: it has never
+ * been deployed to AWS.
  *
  * ```typescript
  * const eks = new EksCluster("west", {
@@ -43,14 +44,17 @@ const replacing = [
 export class EksCluster extends pulumi.ComponentResource {
   static override readonly isInstance = instancesOf<EksCluster>(type);
 
-  /** Known when pods can run: a resource that takes it comes after access entries, machines and add-ons, and goes before them. */
+  /**
+   * Resolves once pods can run. Its consumers are created after access entries, node groups and add-ons, and deleted before
+   * them.
+   */
   readonly clusterName: pulumi.Output<string>;
-  /** For a provider of Kubernetes, known at the same time. It has no secret: the command `aws` fetches tokens. */
+  /** For a Kubernetes provider; resolves at the same time. Contains no secret: the `aws` CLI fetches tokens. */
   readonly kubeconfig: pulumi.Output<string>;
   readonly vpcId: pulumi.Output<string>;
   readonly privateSubnetIds: pulumi.Output<string[]>;
 
-  /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
+  /** Throws a single `pulumi.InputPropertiesError` that lists every problem in the args. */
   constructor(name: string, args: EksClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const { overrides, given } = requireComponentArgs(`${name} (${type})`, args, model, childNames);
     super(type, name, given, opts);
@@ -79,7 +83,7 @@ export class EksCluster extends pulumi.ComponentResource {
         vpcConfig: {
           subnetIds,
           endpointPrivateAccess: true,
-          // Without a list AWS would open it to everybody.
+          // Without a CIDR list, AWS would open the endpoint to the whole internet.
           endpointPublicAccess: publicAccessCidrs.length > 0,
           ...(publicAccessCidrs.length > 0 ? { publicAccessCidrs } : {}),
         },

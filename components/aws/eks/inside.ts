@@ -1,4 +1,4 @@
-/** What a cluster of EKS has inside: who may enter, add-ons and machines, in the one order that works. */
+/** The access entries, add-ons and node groups of an EKS cluster, in the only order that works. */
 import { LaunchTemplate } from "@pulumi/aws/ec2/launchTemplate.js";
 import { AccessEntry } from "@pulumi/aws/eks/accessEntry.js";
 import { AccessPolicyAssociation } from "@pulumi/aws/eks/accessPolicyAssociation.js";
@@ -13,7 +13,7 @@ import type { Network } from "./network.ts";
 import { createRole, volumesAccount } from "./roles.ts";
 import type { ChildName, EksClusterArgs } from "./spec.ts";
 
-/** Gives the children that come last. */
+/** Returns the children that are created last. */
 export function createInside(
   parent: Parent<ChildName>,
   args: EksClusterArgs,
@@ -34,9 +34,9 @@ export function createInside(
     child(parent, Addon, ["addon", addonName], { ...at, addonName, ...more, tags }, { dependsOn });
 
   const access = [admit("deploy", args.access.deployRoleArn), admit("emergency", args.access.emergencyRoleArn)];
-  // Machines aren't ready without these; the others aren't without machines.
+  // Kubernetes nodes need these add-ons to become ready; the other add-ons need nodes.
   const first = [
-    // Or network policies would be taken, and do nothing.
+    // Otherwise network policies would be accepted but not enforced.
     add("vpc-cni", access, { configurationValues: JSON.stringify({ enableNetworkPolicy: "true" }) }),
     add("kube-proxy", access),
     add("eks-pod-identity-agent", access),
@@ -51,7 +51,7 @@ export function createInside(
   ];
 }
 
-/** A group in each zone, since a volume stays in its own. */
+/** Creates one node group per zone, because a volume is bound to its zone. */
 function createNodes(
   parent: Parent<ChildName>,
   { name, region, machineType = "m6i.large", machinesPerZone = 1 }: EksClusterArgs,
@@ -60,11 +60,11 @@ function createNodes(
   after: pulumi.Resource[],
 ): NodeGroup[] {
   const role = createRole(parent, name, "nodes");
-  // A new version of it rolls the machines of a group; the same values in the group itself would replace the group.
+  // A new template version triggers a rolling update; setting these values on the group would replace the group.
   const template = child(parent, LaunchTemplate, ["machines"], {
     region,
     instanceType: machineType,
-    // With one hop pods don't get the role of their machine.
+    // A hop limit of 1 keeps pods from using the instance's role.
     metadataOptions: { httpEndpoint: "enabled", httpTokens: "required", httpPutResponseHopLimit: 1 },
     blockDeviceMappings: [{ deviceName: "/dev/xvda", ebs: { volumeType: "gp3", volumeSize: 50, encrypted: "true" } }],
     tagSpecifications: ["instance", "volume"].map((resourceType) => ({ resourceType, tags: { ...tags, Name: name } })),
@@ -89,7 +89,7 @@ function createNodes(
         updateConfig: { maxUnavailable: 1 },
         tags,
       },
-      // One zone after the other: drains that wait for the same disruption budget would run out of time.
+      // One zone at a time: concurrent drains that wait for the same disruption budget would time out.
       { dependsOn: [...after, ...role.policies, ...groups.slice(-1)] },
     );
     groups.push(group);

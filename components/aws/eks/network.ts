@@ -1,4 +1,4 @@
-/** A VPC over three zones, none of which needs another to get out. */
+/** A VPC across three zones, each with independent egress. */
 import { Eip } from "@pulumi/aws/ec2/eip.js";
 import { InternetGateway } from "@pulumi/aws/ec2/internetGateway.js";
 import { NatGateway } from "@pulumi/aws/ec2/natGateway.js";
@@ -16,9 +16,9 @@ import { type ChildName, type EksClusterArgs, subnetsOf } from "./spec.ts";
 
 export interface Network {
   vpcId: pulumi.Output<string>;
-  /** With their private subnets. */
+  /** Each zone with its private subnet. */
   zones: { zone: string; subnetId: pulumi.Output<string> }[];
-  /** The ways out. Machines need them to join, and controllers to remove what they made. */
+  /** The egress resources. Kubernetes nodes need them to join, and controllers to delete what they created. */
   ways: pulumi.Resource[];
 }
 
@@ -72,7 +72,7 @@ export function createNetwork(
     return { zone, routes, subnetId: createSubnet("private", routes) };
   });
 
-  // Backups would else pass the NAT gateways, where each byte is billed.
+  // Otherwise backups would go through the NAT gateways, which bill per byte.
   const s3 = child(parent, VpcEndpoint, ["s3"], {
     region,
     vpcId,

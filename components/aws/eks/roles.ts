@@ -1,4 +1,4 @@
-/** The roles of a cluster, of its machines, and of the driver of its volumes. */
+/** IAM roles for the cluster, its Kubernetes nodes and the EBS CSI driver. */
 import { Role } from "@pulumi/aws/iam/role.js";
 import { RolePolicyAttachment } from "@pulumi/aws/iam/rolePolicyAttachment.js";
 import type * as pulumi from "@pulumi/pulumi";
@@ -19,7 +19,7 @@ const roles = {
   volumes: { trust: () => podTrustOf("kube-system", volumesAccount), policies: ["AmazonEBSCSIDriverPolicyV2"] },
 };
 
-/** Who takes the role has to depend on `policies`: without them it can neither start nor clean up. */
+/** A resource that assumes the role must depend on `policies`: without them it can neither start nor clean up. */
 export function createRole(
   parent: Parent<ChildName>,
   cluster: string,

@@ -1,4 +1,4 @@
-/** What an {@link EksCluster} takes. */
+/** The args of {@link EksCluster}. */
 import type * as pulumi from "@pulumi/pulumi";
 import { z } from "zod";
 import type { Override } from "../../plan/args/overrides.ts";
@@ -11,29 +11,29 @@ export const childNames = [
 
 export type ChildName = (typeof childNames)[number];
 
-/** A Kubernetes cluster of EKS with a network of its own. */
+/** An EKS cluster with a dedicated VPC. */
 export interface EksClusterArgs {
-  /** Its name at AWS. */
+  /** The cluster's name in AWS. */
   name: string;
-  /** The region of AWS, whatever that of the provider is. */
+  /** The AWS region, independent of the provider's region. */
   region: string;
-  /** Three availability zones. Their order decides their subnets. */
+  /** Three availability zones. Their order determines their subnets. */
   zones: string[];
-  /** Addresses of the VPC, /16 to /20. Regions that are to be joined need different ones. */
+  /** The VPC's CIDR block, /16 to /20. Regions that will be connected need different blocks. */
   network: string;
-  /** Of Kubernetes, for example `1.35`. Default: the one that EKS chooses when it makes the cluster, which then stays. */
+  /** The Kubernetes version, for example `1.35`. Default: the version that EKS chooses at creation, which is then kept. */
   version?: pulumi.Input<string>;
-  /** Roles of IAM that administer it: the one that runs Pulumi, and another for emergencies. Nobody else gets in. */
+  /** The only IAM roles with access, both as administrators: one runs Pulumi, the other is for emergencies. */
   access: { deployRoleArn: pulumi.Input<string>; emergencyRoleArn: pulumi.Input<string> };
-  /** Who reaches the API of Kubernetes from the internet. Default: nobody, it is reached from the VPC. */
+  /** CIDR blocks that may reach the Kubernetes API from the internet. Default: none, it is reachable only from the VPC. */
   publicAccessCidrs?: pulumi.Input<string>[];
-  /** An x86 type; another one replaces the machines of each zone one by one. Default: `m6i.large`. */
+  /** An x86 instance type. Changing it replaces the instances of each zone one at a time. Default: `m6i.large`. */
   machineType?: pulumi.Input<string>;
   /** Default: 1. */
   machinesPerZone?: number;
-  /** Has Pulumi and AWS refuse to delete or replace the cluster. Default: true. */
+  /** Prevents Pulumi and AWS from deleting or replacing the cluster. Default: true. */
   deletionProtection?: boolean;
-  /** Changes of the children's arguments; each holds for all children of its kind. */
+  /** Overrides for the arguments of child resources. Each applies to all children of its kind. */
   overrides?: Partial<Record<ChildName, Override>>;
 }
 
@@ -86,7 +86,10 @@ function rangeOf(network: string): { first: number; length: number } {
   return { first: address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0), length: Number(length) };
 }
 
-/** The subnets of a zone. Each pod has an address, so a quarter is private; balancers and NAT share the last quarter. */
+/**
+ * Returns a zone's subnets. Each pod needs an address, so each private subnet is a quarter of the VPC; load balancers and
+ * NAT share the last quarter.
+ */
 export function subnetsOf(network: string, zone: number): Record<"private" | "public", string> {
   const { first, length } = rangeOf(network);
   const part = (bits: number, index: number) => {

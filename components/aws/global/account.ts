@@ -1,12 +1,12 @@
-/** Whether the provider of AWS has what it needs to start. Judged by settings and files: nothing is asked of anybody. */
+/** Checks that the AWS provider has what it needs to start. Reads only settings and files, and sends no request. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Problem } from "@quorumkit/schema";
 import { problem } from "../args.ts";
 
-/** Where a program runs. */
+/** The environment that a Pulumi program runs in. */
 export interface Surroundings {
-  /** The config of the stack. */
+  /** The stack config. */
   config: Readonly<Record<string, string>>;
   env: Readonly<Record<string, string | undefined>>;
   home: string;
@@ -20,7 +20,7 @@ const variables = [
 const settings = ["accessKey", "assumeRoleWithWebIdentity", "sharedCredentialsFiles", "sharedConfigFiles"];
 
 function hasCredentials({ config, env, home }: Surroundings): boolean {
-  // A profile is in one of these.
+  // The files that can contain a profile.
   const files = [
     env["AWS_SHARED_CREDENTIALS_FILE"] ?? join(home, ".aws", "credentials"),
     env["AWS_CONFIG_FILE"] ?? join(home, ".aws", "config"),

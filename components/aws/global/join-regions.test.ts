@@ -34,7 +34,7 @@ const list = [
   { ...regionOf("eu", "eu-west-1", "east"), backups: { bucket: "orders-eu" } },
 ];
 
-/** `changes` are those of the regions, in their order. */
+/** `changes` has one entry per region, in order. */
 function argsOf(changes: object[] = [], regions: object = {}): StackArgs {
   return {
     name: "orders",
@@ -61,7 +61,7 @@ function problemsOf(args: StackArgs): string[] {
   return [...planned.errors, ...planned.warnings].map(({ severity, path }) => `${severity} ${path}`);
 }
 
-test("buckets, copies and records follow from the spec: no stack is read, nothing is in a cluster", async () => {
+test("derives buckets, replicas and records from the spec, without stack references or in-cluster resources", async () => {
   const secret = "0123456789abcdef".repeat(4);
   const { resources, of, result, comesAfter } = await make(argsOf([], { secret: pulumi.secret(secret) }));
   const pick = (type: string, ...keys: string[]) =>
@@ -108,7 +108,7 @@ test("buckets, copies and records follow from the spec: no stack is read, nothin
   });
 });
 
-test("a witness has no record; a region elsewhere has that of the nearest, and no bucket", async () => {
+test("creates no record for a witness, and gives a non-AWS region the nearest region's record and no bucket", async () => {
   const witness = await make(argsOf([{}, {}, { role: "witness", backups: {} }]));
   assert.deepEqual(
     witness.list.filter((line) => line.startsWith("g-eu")),
@@ -123,7 +123,7 @@ test("a witness has no record; a region elsewhere has that of the nearest, and n
   assert.deepEqual(elsewhere.of("g-eu-record").inputs["latencyRoutingPolicies"], [{ region: "eu-central-1" }]);
 });
 
-test("overrides reach the component that has the child", async () => {
+test("passes overrides to the component that owns the child", async () => {
   const tagged = { merge: { tags: { team: "shop" } } };
   const { of } = await make({ ...argsOf(), overrides: { check: tagged, bucket: tagged } });
   for (const name of ["g-eu-check", "g-eu-bucket"]) {
@@ -131,7 +131,7 @@ test("overrides reach the component that has the child", async () => {
   }
 });
 
-test("with nothing on AWS nothing is made, and no account is needed", async () => {
+test("creates nothing and needs no account if no region is on AWS", async () => {
   const own = list.map(({ name }) => ({ provider: "on_premises", backups: { bucket: `orders-${name}` } }));
   const { list: made } = await run(() =>
     joinRegions("g", argsOf(own, { dns: undefined }), { config: {}, env: {}, home }),
@@ -139,7 +139,7 @@ test("with nothing on AWS nothing is made, and no account is needed", async () =
   assert.deepEqual(made, []);
 });
 
-test("what can't be made is named by its option", () => {
+test("reports an invalid configuration with the option's path", () => {
   assert.deepEqual(problemsOf(argsOf()), []);
   const cases: [changes: object[], problems: string[]][] = [
     [[{ machines: {} }], ["error regions.list[0].machines.region"]],
@@ -157,7 +157,7 @@ test("what can't be made is named by its option", () => {
   for (const [changes, problems] of cases) assert.deepEqual(problemsOf(argsOf(changes)), problems);
 });
 
-test("an encrypted value is not put into a record in the open", async () => {
+test("rejects a secret value that would be published in a DNS record", async () => {
   const args = argsOf([{ endpoint: pulumi.secret("https://west.example.com") }]);
   assert.match(
     (await refusalOf(() => joinRegions("g", args, account))).join(),
@@ -165,13 +165,13 @@ test("an encrypted value is not put into a record in the open", async () => {
   );
 });
 
-test("without an account the settings are named, before anything is made", async () => {
+test("lists the missing account settings before creating anything", async () => {
   const [region, credentials] = await refusalOf(() => joinRegions("g", argsOf(), { config: {}, env: {}, home }));
   assert.match(region ?? "", /^aws:region: .*pulumi config set aws:region us-west-2$/);
   assert.match(credentials ?? "", /^aws:profile: there are no credentials for AWS.*AWS_ACCESS_KEY_ID/);
 });
 
-test("credentials are found in variables, settings and files", () => {
+test("finds credentials in environment variables, settings and files", () => {
   const other = join(home, "other");
   mkdirSync(join(other, ".aws"), { recursive: true });
   writeFileSync(join(other, ".aws", "config"), "");

@@ -1,4 +1,4 @@
-/** Makes what the global stack has at AWS. */
+/** Creates the AWS resources of the global stack. */
 import { homedir } from "node:os";
 import * as pulumi from "@pulumi/pulumi";
 import { describeProblem, type Problem, readClusterArgs } from "@quorumkit/schema";
@@ -14,19 +14,19 @@ import { childNames as recordChildren } from "../records/spec.ts";
 import { accountProblems, type Surroundings } from "./account.ts";
 import { type GlobalPlan, planGlobal } from "./plan.ts";
 
-/** What people need of the global stack. */
+/** The outputs of the global stack. */
 export interface GlobalOutputs {
-  /** Where clients reach the cluster, with `regions.dns`. */
+  /** The cluster's client address, if `regions.dns` is set. */
   address?: pulumi.Output<string>;
-  /** What the domain has to be delegated to, where its zone is made here. */
+  /** The name servers to delegate the domain to, if this stack creates the zone. */
   nameServers?: pulumi.Output<string[]>;
-  /** By the names of regions. `podIdentity` is the command that gives the role to the region's pods. */
+  /** Keyed by region name. `podIdentity` is the command that gives the role to the region's pods. */
   backups: Record<string, Record<string, pulumi.Input<string>>>;
 }
 
 /**
- * Makes the buckets of `regions.list[].backups` that are on AWS and the records of `regions.dns`, with the stack's default
- * provider. Rejects with one `pulumi.InputPropertiesError` that has every problem, before anything is made.
+ * Creates the AWS buckets in `regions.list[].backups` and the records in `regions.dns`, using the stack's default provider.
+ * Before creating anything, rejects with a single `pulumi.InputPropertiesError` that lists every problem.
  */
 export async function joinRegions(
   name: string,
@@ -72,7 +72,7 @@ export async function joinRegions(
 }
 
 async function planOf(subject: string, cluster: object): Promise<GlobalPlan> {
-  // The secrets of a stack file are Outputs, known at once. The spec is checked with them; none reaches the plan.
+  // Secrets in a stack file are Outputs that resolve immediately. They are validated but never reach the plan.
   const resolved = await new Promise((resolve) => pulumi.output(cluster).apply(resolve));
   const read = readClusterArgs(resolved);
   const { value, errors, warnings } = read.value === undefined ? { ...read, value: undefined } : planGlobal(read.value);

@@ -1,4 +1,4 @@
-/** What the global stack has at AWS, from the shared spec alone: no region's stack is read, or has to be there. Pure. */
+/** Plans the global stack's AWS resources from the shared spec alone: no regional stack is read or required. Pure. */
 import { type ClusterSpec, type Problem, type Region, regionsWithData, type Validation } from "@quorumkit/schema";
 import { namespaceOf } from "../../plan/kubernetes-names.ts";
 import { accountName } from "../../targets/kubernetes/nodes/objects.ts";
@@ -7,14 +7,14 @@ import { type BackupBucketArgs, prefixShape } from "../backups/spec.ts";
 import { recordProblems, type RegionRecordsArgs } from "../records/spec.ts";
 
 export interface GlobalPlan {
-  /** `of` and `copyTo` are names of regions in the spec. */
+  /** `of` and `copyTo` are region names from the spec. */
   buckets: { of: string; copyTo: string | undefined; args: BackupBucketArgs }[];
   records: RegionRecordsArgs | undefined;
-  /** Where buckets are, by the options that say so. */
+  /** The AWS regions of the buckets, keyed by the option that sets them. */
   places: Record<string, string>;
 }
 
-/** What is being found out about a spec. */
+/** A spec and the problems found in it so far. */
 interface Reading {
   spec: ClusterSpec;
   problems: Problem[];
@@ -26,12 +26,12 @@ const longestBucketName = 63;
 export function planGlobal(spec: ClusterSpec): Validation<GlobalPlan> {
   const reading: Reading = { spec, problems: [] };
   const { list } = spec.regions;
-  // With an endpoint the buckets are not Amazon's.
+  // If an endpoint is set, the buckets are not on AWS.
   const buckets = spec.backup.storage.endpoint === undefined ? list.flatMap((one) => planBucket(reading, one)) : [];
   const records = planRecords(reading);
   const holding = list.filter(({ name }) => buckets.some(({ of, copyTo }) => name === of || name === copyTo));
   const places = Object.fromEntries(holding.map((one) => [`machines.region of ${one.name}`, placeOf(reading, one)]));
-  // A region is looked at for each thing that it has.
+  // Deduplicate: a region is validated once for each of its resources.
   const problems = [...new Map(reading.problems.map((found) => [found.path + found.message, found])).values()];
   const errors = problems.filter(({ severity }) => severity === "error");
   const warnings = problems.filter(({ severity }) => severity === "warning");
@@ -53,7 +53,7 @@ function checkedPlace({ problems }: Reading, path: string, place: string): strin
   return place;
 }
 
-/** AWS's name of a region that is there. */
+/** Returns the AWS name of a region that is on AWS. */
 function placeOf(reading: Reading, region: Region): string {
   return checkedPlace(reading, pathOf(reading, region, "machines.region"), region.machines.region ?? region.name);
 }
@@ -78,7 +78,7 @@ function planBucket(reading: Reading, region: Region): GlobalPlan["buckets"] {
     problems.push(problem("backup.storage.prefix", "IAM would read it as a pattern", "a prefix without *, ? and $"));
   }
   const place = placeOf(reading, region);
-  // A bucket of its own: in that of the other region both clusters would write under one prefix.
+  // A separate bucket: in the other region's bucket, both clusters would write under the same prefix.
   const copy = copies ? { bucket: bucket + copySuffix, region: placeOf(reading, target) } : undefined;
   if (copy !== undefined && copy.bucket.length > longestBucketName) {
     const want = `at most ${longestBucketName - copySuffix.length} characters`;

@@ -10,7 +10,7 @@ const east = { name: "east", region: "us-east-1", endpoint: "https://east.exampl
 const args: RegionRecordsArgs = { host: "orders.example.com", mode: "standby", regions: [west, east] };
 const make = (changes: Partial<RegionRecordsArgs>) => run(() => new RegionRecords("r", { ...args, ...changes }));
 
-test("standby: each record has a check that asks its own region whether it is the primary", async () => {
+test("standby: gives each record a health check that tests whether its region is the primary", async () => {
   const { list, of, result } = await make({ zoneId: pulumi.output("ZGIVEN") });
   assert.deepEqual(list, [
     "r RegionRecords",
@@ -50,7 +50,7 @@ test("the health check and the address keep the path of an endpoint", async () =
   assert.equal(await valueOf(result.address), "https://orders.example.com/orders");
 });
 
-test("stretched: checks ask whether a region can answer reads, where and as often as is said", async () => {
+test("stretched: checks whether a region can serve reads, at the configured endpoint and interval", async () => {
   const regions = [{ ...west, endpoint: "http://west.example.com:8080" }];
   const { of, result } = await make({
     mode: "stretched",
@@ -71,7 +71,7 @@ test("stretched: checks ask whether a region can answer reads, where and as ofte
   assert.equal(await valueOf(result.address), "http://orders.example.com:8080");
 });
 
-test("a zone that is made is protected, and has accelerated recovery", async () => {
+test("protects a zone that it creates and enables accelerated recovery", async () => {
   const { of, result } = await make({});
   assert.partialDeepStrictEqual(of("r-zone"), {
     protect: true,
@@ -81,7 +81,7 @@ test("a zone that is made is protected, and has accelerated recovery", async () 
   assert.deepEqual(await valueOf(result.nameServers), ["ns.example.net"]);
 });
 
-test("bad args are named with their fix", async () => {
+test("reports invalid args with a fix", async () => {
   const refused = (changes: object) => refusalOf(() => new RegionRecords("r", { ...args, ...changes }));
   const second = (changes: object) => refused({ regions: [west, { ...east, ...changes }] });
   assert.deepEqual(await refused({ ttl: "5m" }), ["ttl: ttl must be between 1s and 1m0s, got 5m"]);

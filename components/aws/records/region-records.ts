@@ -1,4 +1,4 @@
-/** One name for all regions, in Route 53. */
+/** A single Route 53 DNS name for all regions. */
 import { HealthCheck } from "@pulumi/aws/route53/healthCheck.js";
 import { Record as DnsRecord } from "@pulumi/aws/route53/record.js";
 import { Zone } from "@pulumi/aws/route53/zone.js";
@@ -17,8 +17,8 @@ export type { RegionRecordsArgs };
 const type = "quorumkit:aws:RegionRecords";
 
 /**
- * A latency record and a health check for each region. They follow a switch and never lead one, so a fail-over changes nothing
- * at AWS. Tried with mocks only.
+ * A latency record and a health check for each region. They follow a change of primary and never trigger one, so a failover
+ * changes nothing in AWS. Tested with mocks only.
  *
  * ```typescript
  * new RegionRecords("orders", {
@@ -37,13 +37,13 @@ const type = "quorumkit:aws:RegionRecords";
 export class RegionRecords extends pulumi.ComponentResource {
   static override readonly isInstance = instancesOf<RegionRecords>(type);
 
-  /** Where clients reach the cluster. */
+  /** The cluster's client address. */
   readonly address: pulumi.Output<string>;
   readonly zoneId: pulumi.Output<string>;
-  /** What the domain has to be delegated to, where the zone is made here; else empty. */
+  /** The name servers to delegate the domain to if this component creates the zone; otherwise empty. */
   readonly nameServers: pulumi.Output<string[]>;
 
-  /** Throws one `pulumi.InputPropertiesError` with every problem of the args. */
+  /** Throws a single `pulumi.InputPropertiesError` that lists every problem in the args. */
   constructor(name: string, args: RegionRecordsArgs, opts?: pulumi.ComponentResourceOptions) {
     const { overrides, given } = requireComponentArgs(`${name} (${type})`, args, model, childNames);
     super(type, name, given, opts);
@@ -86,7 +86,7 @@ export class RegionRecords extends pulumi.ComponentResource {
   }
 }
 
-/** Protected: a new zone has other name servers, which the registrar doesn't know. */
+/** Protected, because a new zone gets different name servers from those set at the registrar. */
 function createZone(parent: Parent<ChildName>, host: string): Zone {
   const name = host.slice(host.indexOf(".") + 1);
   return child(parent, Zone, ["zone"], { name, enableAcceleratedRecovery: true, tags }, { protect: true });

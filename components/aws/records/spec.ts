@@ -1,4 +1,4 @@
-/** What {@link RegionRecords} takes. */
+/** The args of {@link RegionRecords}. */
 import { isIP } from "node:net";
 import type * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, clusterSpecSchema, type Problem } from "@quorumkit/schema";
@@ -10,22 +10,22 @@ export const childNames = ["zone", "check", "record"] as const;
 
 export type ChildName = (typeof childNames)[number];
 
-/** A region that clients may be sent to. */
+/** A region that clients can be routed to. */
 export interface RecordedRegion {
   name: string;
-  /** Its load balancer, under a public name of its own. */
+  /** The region's load balancer, under its own public host name. */
   endpoint: string;
-  /** The region of AWS that it is in, or nearest to. */
+  /** The AWS region that it is in or nearest to. */
   region: string;
 }
 
-/** One name for all regions. Beside `mode` and `regions` these are the options of `regions.dns`. */
+/** A single DNS name for all regions. Except for `mode` and `regions`, these are the options of `regions.dns`. */
 export interface RegionRecordsArgs {
   /** The name that clients use. */
   host: string;
   /** A public hosted zone. Default: a new one for the domain above `host`. */
   zoneId?: pulumi.Input<string> | undefined;
-  /** Decides what checks ask: whether a region is the primary (standby), or can answer reads (stretched). */
+  /** Selects what the health checks test: that a region is the primary (standby) or can serve reads (stretched). */
   mode: NonNullable<ClusterSpec["regions"]["mode"]>;
   regions: RecordedRegion[];
   /** 60s at most. Default: `30s`. */
@@ -34,14 +34,14 @@ export interface RegionRecordsArgs {
   checkInterval?: "10s" | "30s";
   /** Default: 3. */
   failureThreshold?: number;
-  /** Changes of the children's arguments; one of `check` or `record` holds for each region. */
+  /** Overrides for the arguments of child resources. An override of `check` or `record` applies to every region. */
   overrides?: Partial<Record<ChildName, Override>>;
 }
 
 const { dns, mode, list } = clusterSpecSchema.shape.regions.unwrap().shape;
 const listed = list.unwrap().element.shape;
 
-/** The options of `regions.dns` that a component has, with their defaults. */
+/** The timing options of `regions.dns`, with their defaults. */
 export const timing = z.object(dns.unwrap().shape).pick({ ttl: true, checkInterval: true, failureThreshold: true });
 
 const schema = dns
@@ -60,7 +60,10 @@ export const model: ArgsModel<z.output<typeof schema>> = {
   between: (args) => recordProblems(args, "host", (index, key) => `regions[${index}].${key}`),
 };
 
-/** What Route 53 would refuse, or take and never get right. The paths say where host and the values of a region were given. */
+/**
+ * Finds input that Route 53 would reject, or accept and route incorrectly. The paths locate the host and each region's
+ * values.
+ */
 export function recordProblems(
   { host, regions }: Pick<RegionRecordsArgs, "host" | "regions">,
   hostPath: string,

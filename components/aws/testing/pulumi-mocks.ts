@@ -1,4 +1,4 @@
-/** Runs components on Pulumi's mocks, and tells the options of resources too. No plugin is started, and nothing is asked. */
+/** Runs components on Pulumi's mocks and also records resource options. Starts no plugin and sends no request. */
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb.js";
@@ -7,20 +7,20 @@ import { recordResources, type Registered } from "../../../test/engine/mocks.ts"
 interface Options {
   protect: boolean;
   ignoreChanges: string[];
-  /** Names of what it depends on, by inputs or by `dependsOn`. */
+  /** The names of its dependencies, through inputs or `dependsOn`. */
   needs: string[];
 }
 
-/** What a program has registered. */
+/** The resources that a program registered. */
 export interface Made<Result> {
   result: Result;
   resources: Registered[];
-  /** `name type` of each, sorted. */
+  /** `name type` of each resource, sorted. */
   list: string[];
   of: (name: string) => Registered & Options;
-  /** The statements of a policy among the inputs of a resource. */
+  /** Returns the statements of a policy in a resource's inputs. */
   statements: (name: string, input?: string) => unknown[];
-  /** Asserts that a resource is made after others, and so is deleted before them. */
+  /** Asserts that a resource is created after the others, and therefore deleted before them. */
   comesAfter: (name: string, others: readonly string[]) => void;
 }
 
@@ -83,7 +83,7 @@ export async function run<Result>(program: () => Result): Promise<Made<Awaited<R
   };
 }
 
-/** The lines of the one error that a program ends with, having made nothing. */
+/** Returns the lines of the single error that a program fails with. Asserts that it created no resources. */
 export async function refusalOf(program: () => unknown): Promise<string[]> {
   const { result, list } = await run(() =>
     Promise.resolve()
@@ -98,7 +98,7 @@ export async function refusalOf(program: () => unknown): Promise<string[]> {
     .map((line) => line.trim());
 }
 
-/** Stands for what a program makes of an output. */
+/** Represents a user's resource that consumes an output. */
 export class Taker extends pulumi.CustomResource {
   constructor(value: pulumi.Input<string>) {
     super("test:index:Taker", "taker", { value });
