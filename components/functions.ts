@@ -1,4 +1,4 @@
-/** The functions that plan from plain data, as programs get them: an Output would be read as no number, or written as a text. */
+/** The public planning functions. They reject Outputs, which would otherwise be read as NaN or stringified. */
 import { anyArg, requirePlain } from "./plan/args/plain.ts";
 import * as plan from "./plan/plan.ts";
 import * as alertmanager from "./services/alertmanager.ts";

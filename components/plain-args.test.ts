@@ -10,7 +10,7 @@ import { decidingArgs } from "./plan/args/plain.ts";
 
 type Path = readonly string[];
 
-/** A copy with something else at a path; what isn't there on the way is made. */
+/** Returns a copy with the value at a path changed. Creates missing parents. */
 function changed(value: unknown, [key, ...rest]: Path, change: (old: unknown) => unknown): unknown {
   if (key === undefined) return change(value);
   const copy = (Array.isArray(value) ? [...(value as unknown[])] : { ...(value as object) }) as Record<string, unknown>;
@@ -18,7 +18,7 @@ function changed(value: unknown, [key, ...rest]: Path, change: (old: unknown) =>
   return copy;
 }
 
-/** The paths, and every section and list on the way to them, the whole first. */
+/** Returns the paths and all their ancestors, parents first. */
 function withWays(paths: readonly string[]): Path[] {
   const ways = paths.flatMap((path) => path.split(".").map((_, end, keys) => keys.slice(0, end + 1).join(".")));
   return [[], ...[...new Set(ways)].map((path) => path.split("."))];
@@ -85,7 +85,7 @@ const components: Record<string, { make: (args: never) => unknown; args: object;
 };
 
 for (const [title, { make, args, child, plain }] of Object.entries(components)) {
-  test(`members-as-output: ${title} names each arg that has to be plain and isn't, and makes nothing`, async () => {
+  test(`members-as-output: ${title} reports each arg that must be plain but is not, and creates no resources`, async () => {
     const given = { ...args, overrides: { [child]: { patch: [{ op: "add", path: "/a", value: 1 }] } } };
     const patch = `overrides.${child}.patch.0`;
     for (const path of withWays([...plain, `${patch}.op`, `${patch}.path`])) {
@@ -100,7 +100,7 @@ for (const [title, { make, args, child, plain }] of Object.entries(components)) 
   });
 }
 
-test("members-as-output: all of them are named at once", async () => {
+test("members-as-output: reports all such args at once", async () => {
   const args = { ...cluster("local-cluster"), members: pulumi.output(3), name: Promise.resolve("orders") };
   const lines = await refusalOf(() => new kit.LocalCluster("orders", args as never));
   assert.deepEqual(
@@ -109,7 +109,7 @@ test("members-as-output: all of them are named at once", async () => {
   );
 });
 
-test("members-as-output: functions that plan from plain data name an Output in it", async () => {
+test("members-as-output: planning functions report an Output in their input", async () => {
   const spec = { ...readClusterArgs(cluster("compose")).value, members: pulumi.output(3) };
   const names = Object.keys(kit).filter((name) => /^(?:plan|discover)|(?:Service|Config)$/.test(name));
   assert.equal(names.length, 13);
@@ -130,7 +130,7 @@ const rich = {
 };
 
 for (const title of ["LocalCluster", "ComposeCluster", "KubernetesCluster"]) {
-  test(`${title} makes the same of Outputs that decide nothing as of their values`, async () => {
+  test(`${title} creates the same resources from non-structural Outputs as from their values`, async () => {
     const { make, args } = components[title] ?? assert.fail();
     const given = { ...args, ...rich, ...(title === "KubernetesCluster" ? { p2p: {}, loadBalancer: {} } : {}) };
     const namesOf = async (each: unknown) => {
@@ -152,7 +152,7 @@ for (const title of ["LocalCluster", "ComposeCluster", "KubernetesCluster"]) {
   });
 }
 
-test("members-as-output: KubernetesCluster names an Output that nothing can stand in for, and doesn't miss its value", async () => {
+test("members-as-output: KubernetesCluster reports an Output that has no placeholder, and does not report its value as missing", async () => {
   const consensus = { heartbeatInterval: "10s", electionTimeout: pulumi.output("50s") };
   const lines = await refusalOf(
     () => new kit.KubernetesCluster("orders", { ...cluster("kubernetes"), consensus } as never),
@@ -160,7 +160,7 @@ test("members-as-output: KubernetesCluster names an Output that nothing can stan
   assert.match(lines.join("\n"), /^consensus\.electionTimeout: .*must be known beforehand/);
 });
 
-test("what decides is also found under the names of files", async () => {
+test("detects structural args under their snake_case names too", async () => {
   const argsOf = (runOn: unknown) =>
     ({ ...cluster("single-node", 1), target: { single_node: { run_on: runOn } } }) as never;
   const [line] = await refusalOf(() => new kit.SingleNode("orders", argsOf(pulumi.output("container"))));

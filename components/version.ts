@@ -1,2 +1,2 @@
-/** Version of the kit, and of its provider. */
+/** Version of the kit and its provider. */
 export const version = "0.1.0";

@@ -1,4 +1,4 @@
-/** To write down what holds already changes nothing, for every option and on every target. */
+/** Setting an option explicitly to its effective value changes nothing, for every option and target. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
@@ -26,7 +26,7 @@ const three = {
   backup: { storage: { prefix: "orders" } },
 };
 
-/** `chosen` is what the kit chooses there. */
+/** `chosen` contains the values that the kit derives for that target. */
 const targets: Record<string, { type: new (name: string, args: never) => unknown; args: Args; chosen: Args }> = {
   "a process": {
     type: SingleNode,
@@ -82,9 +82,9 @@ for (const [title, { type, args: own, chosen }] of Object.entries(targets)) {
     return Object.fromEntries(resources.map(({ name, inputs }) => [name, inputs]));
   };
 
-  test(`three-to-one: with every default and every choice written down, no resource of ${title} changes`, async () => {
+  test(`three-to-one: no resource of ${title} changes if all defaults and derived values are set explicitly`, async () => {
     const before = await resourcesOf(args);
-    // On this machine the target chooses where data lies.
+    // For local processes, the target chooses the data directory.
     const placed = title === "a process" || title === "a local cluster" ? { storage: { dataDir: undefined } } : {};
     assert.deepEqual(await resourcesOf(layer(specOf(args), placed, chosen)), before);
   });
@@ -94,7 +94,7 @@ const cluster = { name: "orders", system: "coordinator", target: { kind: "kubern
 const firstOf = (args: Args) => planCluster(specOf({ ...cluster, ...args })).nodes[0] ?? assert.fail();
 const etcd = { consensus: { engine: "etcd" } };
 
-test("three-to-one: the member that stays names its engine, and only hears of its peers", () => {
+test("three-to-one: only the peers of the remaining member change if the engine is set explicitly", () => {
   const [before, after] = [firstOf({ members: 3 }), firstOf({ members: 1, ...etcd })];
   assert.deepEqual(refuseMigrations(before.config, after.config), []);
   assert.deepEqual(
@@ -109,7 +109,7 @@ test("three-to-one: the member that stays names its engine, and only hears of it
   assert.deepEqual(one, many);
 });
 
-test("three-to-one: an engine or a port that isn't the chosen one is still a migration", () => {
+test("three-to-one: an engine or port that differs from the derived one is still a migration", () => {
   const refused = (before: Args, after: Args) =>
     refuseMigrations(firstOf(before).config, firstOf(after).config).map(({ path }) => path);
   assert.deepEqual(refused({ members: 3, ...etcd }, { members: 1 }), ["consensus.engine"]);
