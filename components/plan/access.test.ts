@@ -12,7 +12,7 @@ function compose(more: Record<string, unknown>): { access: string[]; told: strin
   return { access: describeOpenings(openings), told: reachedByOthers(value.spec, openings) };
 }
 
-test("a cluster of containers is this machine's alone", () => {
+test("a Compose cluster is reachable only from this host", () => {
   const { access, told } = compose({ target: { kind: "compose" } });
   assert.equal(told, undefined);
   assert.deepEqual(access, [
@@ -24,7 +24,7 @@ test("a cluster of containers is this machine's alone", () => {
   ]);
 });
 
-test("what is published is told of, with what it asks for and the options that say so", () => {
+test("reports published ports, their authentication and the options that control it", () => {
   const target = { kind: "compose", compose: { publishAddress: "0.0.0.0", pagesAddress: "10.0.0.5" } };
   assert.deepEqual(compose({ target }).told, [
     "others than this machine reach it:",
@@ -43,7 +43,7 @@ test("what is published is told of, with what it asks for and the options that s
   );
 });
 
-test("a node for others keeps its metrics and its etcd to its machine", () => {
+test("an exposed node keeps its metrics and etcd on loopback", () => {
   const { value } = planSingleNode(
     { name: "orders", system: "coordinator", api: { host: "10.0.0.5" }, consensus: { engine: "etcd" } },
     "/srv",

@@ -1,21 +1,21 @@
-/** Who reaches what of a cluster, and what it asks for: for people who look at a preview. Pure. */
+/** Describes, for previews, which ports a cluster exposes and what authentication they require. Pure. */
 import { type ClusterSpec, clientTlsOf, isLoopback, type NodeConfig, reachOf, snakeCase } from "@quorumkit/schema";
 import { bracketed, type Endpoint } from "./endpoints.ts";
 import type { PlannedNode } from "./plan.ts";
 import type { PlannedService } from "./service.ts";
 
-/** Something that listens for others than the cluster itself. */
+/** A port that accepts connections from outside the cluster. */
 export interface Opening {
   what: string;
   host: string;
   port: number;
-  /** What it asks for. */
+  /** The required authentication. */
   needs: string;
 }
 
 const nothing = "no credential";
 
-/** What clients of the API are asked for; `secure` says whether they speak TLS. */
+/** Describes the authentication that the API requires. `secure` is true if clients use TLS. */
 export function apiNeeds({ security }: Pick<ClusterSpec, "security">, secure: boolean): string {
   const open = security.localAdmin === true ? nothing : `${nothing} but for admin paths`;
   return `${security.auth.enabled ? "a credential" : open}${secure ? ", TLS" : ""}`;
@@ -23,7 +23,7 @@ export function apiNeeds({ security }: Pick<ClusterSpec, "security">, secure: bo
 
 const redirect = { what: "redirect to HTTPS", needs: nothing };
 
-/** What listens on nodes that have ports of a machine of their own. */
+/** Listeners of nodes that bind ports directly on their host. */
 const ofNodes: Partial<Record<Endpoint["purpose"], (config: NodeConfig) => Pick<Opening, "what" | "needs">>> = {
   api: (config) =>
     config.api.tls.enabled && config.api.plainHttp === "redirect"
@@ -36,7 +36,7 @@ const ofNodes: Partial<Record<Endpoint["purpose"], (config: NodeConfig) => Pick<
   p2p: () => ({ what: "libp2p", needs: "the key of a member" }),
 };
 
-/** What others find of nodes; `addressOf` says where each port is reached. */
+/** Returns the listeners of nodes. `getAddress` returns the address at which a port is reachable. */
 export function openingsOfNodes(
   nodes: readonly PlannedNode[],
   addressOf: (endpoint: Endpoint) => string = ({ host }) => host,
@@ -49,7 +49,7 @@ export function openingsOfNodes(
   );
 }
 
-/** What others find of services whose ports a host publishes. */
+/** Returns the listeners of services whose ports are published on the host. */
 export function openingsOfServices(spec: ClusterSpec, services: readonly PlannedService[]): Opening[] {
   return services.flatMap((service) =>
     service.ports.flatMap(({ name, publish }): Opening[] =>
@@ -58,7 +58,7 @@ export function openingsOfServices(spec: ClusterSpec, services: readonly Planned
   );
 }
 
-/** What clients find at a port of a service. */
+/** Describes what a service port serves and what authentication it requires. */
 export function ofService(
   spec: ClusterSpec,
   { name, kind }: Pick<PlannedService, "name" | "kind">,
@@ -73,12 +73,12 @@ export function ofService(
   if (redirects) return redirect;
   if (kind === "node") return { what: "nodes", needs: apiNeeds(spec, secure) };
   if (kind !== "load-balancer") return { what: name, needs: kind === "grafana" ? "its password" : nothing };
-  // What the load balancer shows of others.
+  // The load balancer proxies these ports to other services.
   if (port !== "http" && !secure) return { what: port, needs: "a password, TLS" };
   return { what: name, needs: apiNeeds(spec, secure) };
 }
 
-/** A line for each; what is alike shares one. */
+/** Formats one line per listener. Listeners that differ only by port share a line. */
 export function describeOpenings(openings: readonly Opening[]): string[] {
   const alike = Map.groupBy(openings, ({ what, host, needs }) => JSON.stringify([what, host, needs]));
   return [...alike.values()].flatMap((group) => {
@@ -90,7 +90,7 @@ export function describeOpenings(openings: readonly Opening[]): string[] {
   });
 }
 
-/** What people are told of a cluster that others than this machine reach, in lines; undefined for any other. */
+/** Returns the notice lines for a cluster that other hosts can reach, or undefined if they cannot. */
 export function reachedByOthers(spec: ClusterSpec, openings: readonly Opening[]): string[] | undefined {
   if (reachOf(spec) === "machine") return undefined;
   const options = `security.auth.enabled and ${snakeCase(clientTlsOf(spec))}.tls.enabled`;

@@ -1,41 +1,39 @@
-/** What targets decide for backups: the password of encrypted ones, and where those in a folder lie. Pure. */
+/** Backup settings that targets decide: the encryption password and the backup folder. Pure. */
 import type { ClusterSpec, NodeConfig } from "@quorumkit/schema";
 
-/** Name of the file with the password, beside the other credentials of a node. */
+/** Name of the password file, which is next to the node's other credentials. */
 export const backupPasswordFile = "backup-password";
 
-/** Name of its content in plans and among materials. */
+/** Key of the password in plans and materials. */
 export const backupPassword = "backup-password";
 
-/** What a target decides for the backups of a node. */
 export interface BackupPlace {
-  /** File with the password where the spec names none, as the node sees it. */
+  /** Password file as seen by the node. Used if the spec sets none. */
   passwordFile: string;
-  /** Folder of backups where the spec names none; without it that of the node: `<data_dir>-backups`. */
+  /** Backup folder, used if the spec sets none. Default: `<data_dir>-backups`. */
   path?: string;
 }
 
-/** Whether backups are encrypted with a password that the kit draws. */
+/** Whether backups are encrypted with a generated password. */
 export function drawsBackupPassword({ backup }: Pick<ClusterSpec, "backup">): boolean {
   return backup.enabled && backup.storage.encryption && backup.storage.passwordFile === undefined;
 }
 
-/** Whether backups go to a folder rather than to a bucket. */
 export function backsUpToFolder({ backup }: Pick<ClusterSpec, "backup">): boolean {
   return backup.enabled && backup.storage.type === "filesystem";
 }
 
-/** The folder that backups go to; undefined where they go to none. */
+/** Returns the backup folder, or undefined if backups do not use one. */
 export function backupFolder({ backup, storage }: Pick<NodeConfig, "backup" | "storage">): string | undefined {
   return backsUpToFolder({ backup }) ? (backup.storage.path ?? defaultBackupFolder(storage.dataDir)) : undefined;
 }
 
-/** The folder of backups where none is given: beside the data directory, since what lies in it is lost with it. */
+/** The default is next to the data directory, because backups inside it would be lost with the data. */
 export function defaultBackupFolder(dataDirectory: string): string {
   return `${dataDirectory.replace(/\/+$/, "")}-backups`;
 }
 
-/** A config with what its target decides for backups. One that makes none stays as it is. */
+/** Applies the target's backup settings to a config, if backups are enabled. */
 export function withBackups(config: NodeConfig, place: BackupPlace | undefined): NodeConfig {
   const { storage } = config.backup;
   if (place === undefined || !config.backup.enabled) return config;

@@ -1,4 +1,4 @@
-/** What targets that make several nodes of one kind have in common. Pure. */
+/** Planning shared by the multi-node targets. Pure. */
 import {
   type ClusterSpec,
   engineOf,
@@ -14,7 +14,7 @@ import { adminToken } from "./credentials.ts";
 import type { NodePlace } from "./derive.ts";
 import type { Plan } from "./plan.ts";
 
-/** Names of the files beside the config of a node. */
+/** Names of the files next to a node's config. */
 export const fileNames = {
   joinToken: "join-token",
   certFile: "node.crt",
@@ -22,28 +22,27 @@ export const fileNames = {
   caFile: "ca.crt",
 } as const;
 
-/** The members that a majority of so many needs. */
 export function quorumOf(members: number): number {
   return Math.floor(members / 2) + 1;
 }
 
-/** Whether the nodes share a join token and certificates: those of an etcd that they run. */
+/** Whether the nodes run etcd, and therefore share a join token and certificates. */
 export function isClustered(spec: ClusterSpec): boolean {
   return engineOf(spec.consensus, spec.members, mostGateways(spec)) === "etcd";
 }
 
-/** How many gateways there may be: on Kubernetes an autoscaler may decide how many there are. */
+/** Returns the maximum number of gateways. On Kubernetes, an autoscaler may set the actual number. */
 export function mostGateways(spec: ClusterSpec): number {
   return scalesGateways(spec) ? spec.autoscaling.maxGateways : spec.gateways;
 }
 
-/** Whether the kit issues a certificate for each node; `own`: the spec names those for the traffic between nodes. */
+/** Whether the kit issues a certificate per node. `own` is true if the spec provides node-to-node certificates. */
 export function isIssued(spec: ClusterSpec, own: boolean): boolean {
   const { tls } = spec.api;
   return !own && (isClustered(spec) || (tls.enabled && tls.certFile === undefined));
 }
 
-/** Where a node finds what the kit draws and issues for it. `directory` holds the files, as the node sees it. */
+/** Returns the paths of a node's generated credentials in `directory`, as seen by the node. */
 export function keyFiles(spec: ClusterSpec, directory: string, ownCertificates: boolean): NodePlace {
   const file = (name: keyof typeof fileNames) => `${directory}/${fileNames[name]}`;
   const certificates = { certFile: file("certFile"), keyFile: file("keyFile"), caFile: file("caFile") };
@@ -53,13 +52,13 @@ export function keyFiles(spec: ClusterSpec, directory: string, ownCertificates: 
   };
 }
 
-/** The same with what it shares with other nodes. */
+/** Like `getCredentialFiles`, plus the shared join token. */
 export function sharedFiles(spec: ClusterSpec, directory: string, ownCertificates: boolean): NodePlace {
   const joinTokenFile = `${directory}/${fileNames.joinToken}`;
   return { ...keyFiles(spec, directory, ownCertificates), ...(isClustered(spec) ? { joinTokenFile } : {}) };
 }
 
-/** What such a target can't make yet. */
+/** Rejects options that these targets do not support yet. */
 export function clusterProblems({ gateways, consensus, target: { kind } }: ClusterSpec): Problem[] {
   const problems: Problem[] = [];
   if (gateways > 0) {
@@ -89,8 +88,8 @@ export function clusterProblems({ gateways, consensus, target: { kind } }: Clust
 }
 
 /**
- * What the nodes themselves would refuse, each problem told once: a port that was moved too far, members that can be
- * reached without certificates.
+ * Returns the config errors that the nodes would report, deduplicated: for example a port shifted out of range, or members
+ * that are reachable without certificates.
  */
 export function configProblems(plan: Plan): Problem[] {
   const seen = new Set<string>();
@@ -105,7 +104,7 @@ export function configProblems(plan: Plan): Problem[] {
   );
 }
 
-/** Paths of the files that a node reads and doesn't make itself. `own` is the directory of files that the kit provides. */
+/** Returns the user-provided files that a node reads. `own` is the directory of the files that the kit provides. */
 export function userFiles(config: NodeConfig, own: string): string[] {
   const paths = listPaths(nodeConfigSchema, config, "reads").map(({ path }) => path);
   const named = paths.filter((path) => !path.startsWith(`${own}/`));

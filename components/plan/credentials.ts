@@ -1,20 +1,19 @@
-/** What the kit draws and issues, so that a cluster can be closed without anybody making keys. Pure. */
+/** Credentials that the kit generates, so that users can secure a cluster without creating keys. Pure. */
 import { type ClusterSpec, clientTlsOf, hasCredential, isLoopback, type NodeConfig } from "@quorumkit/schema";
 import { tryItLine } from "./endpoints.ts";
 import type { PlannedNode } from "./plan.ts";
 import { balancerName } from "./service.ts";
 
-/** The drawn admin token: name of the file beside a node's config, and of its content in plans and among materials. */
+/** File name of the generated admin token next to a node's config, and its key in plans and materials. */
 export const adminToken = "admin-token";
 
-/** Whether the kit draws the admin token. */
 export function drawsAdminToken({ security }: Pick<NodeConfig, "security">): boolean {
   return security.adminToken === undefined && security.adminTokenFile === undefined;
 }
 
 /**
- * A config with the drawn admin token. Where nobody asked for a credential, whoever is on the machine of a node that
- * listens on its loopback address goes on without one.
+ * Adds the generated admin token to a config. If no credential is configured and the node listens on loopback, local clients
+ * still need no authentication.
  */
 export function withAdminToken(config: NodeConfig, file: string | undefined, listens: string): NodeConfig {
   const { security } = config;
@@ -27,20 +26,19 @@ export function withAdminToken(config: NodeConfig, file: string | undefined, lis
   };
 }
 
-/** Who gets a certificate of the kit's authority, and for which names. */
+/** The subject and host names of a certificate issued by the kit's CA. */
 export interface CertificateSubject {
   id: string;
   hosts: string[];
-  /** `server`: it opens nothing that asks for certificates, as etcd does. Default: both. */
+  /** `server`: not valid for client authentication, for example with etcd. Default: server and client. */
   use?: "server";
 }
 
 const ownNames = ["localhost", "127.0.0.1", "::1"];
 
-/** Addresses that stand for all of a machine. */
 const wildcards = new Set(["0.0.0.0", "::", "[::]"]);
 
-/** The names by which clients reach a cluster that is published on an address, beside those of the machine itself. */
+/** Returns the non-loopback names that clients use to reach a cluster published on an address. */
 export function clientNames({ loadBalancer, security }: ClusterSpec, published?: string): string[] {
   const named = [published, loadBalancer.serverName, ...security.tls.names];
   return [...new Set(named.filter((name) => name !== undefined))].filter(
@@ -48,18 +46,17 @@ export function clientNames({ loadBalancer, security }: ClusterSpec, published?:
   );
 }
 
-/** The certificate that clients of a load balancer see. */
+/** Returns the subject of the load balancer's server certificate. */
 export function balancerSubject(names: readonly string[]): CertificateSubject {
   return { id: balancerName, hosts: [...ownNames, ...names], use: "server" };
 }
 
-/** Whether clients see a certificate that the kit issues. */
 export function issuesForClients(spec: ClusterSpec): boolean {
   const { tls } = spec[clientTlsOf(spec)];
   return tls.enabled && tls.certFile === undefined && (clientTlsOf(spec) === "loadBalancer" || !spec.p2p.tls.enabled);
 }
 
-/** The line by which people try a cluster, with the authority of its certificates where the kit issues them. */
+/** Returns a command for trying out the cluster. It trusts the kit's CA if the kit issues the certificates. */
 export function tryItOf(
   spec: ClusterSpec,
   node: PlannedNode | undefined,
@@ -67,7 +64,7 @@ export function tryItOf(
   options: Parameters<typeof tryItLine>[2] = {},
 ): string {
   if (node === undefined || address === "") return "";
-  // In the directory of the project; where its stack isn't the selected one, it takes --stack.
+  // Runs in the project directory. Needs --stack if the stack is not selected.
   const authority = issuesForClients(spec) ? "pulumi stack output caCertificate" : undefined;
   return tryItLine(node.config, address, { ...options, authority });
 }

@@ -1,4 +1,4 @@
-/** The config of one node, taken out of the spec of its cluster. */
+/** Derives a node's config from the cluster spec. */
 import {
   defaultEnginePorts,
   listenPort,
@@ -14,55 +14,53 @@ import { isClustered } from "./clustered.ts";
 import { withAdminToken } from "./credentials.ts";
 import { type SidecarPlacement, withEngine } from "./sidecar.ts";
 
-/** Which node of a cluster. */
 export interface NodeIdentity {
   id: string;
   role: "member" | "gateway";
 }
 
-/** What a target decides for one of its nodes. */
+/** Per-node settings that the target decides. */
 export interface NodePlace extends ModelServerPlacement {
-  /** Host name or address by which other nodes reach it. Default: its id as a host name. */
+  /** Host name or address that peers connect to. Default: the node id. */
   address?: string;
-  /** Added to each of its ports, where nodes share a machine. Default 0. */
+  /** Offset added to every port if nodes share a host. Default: 0. */
   portShift?: number;
-  /** Where the data is as the node sees it: a container has its volume there, wherever that lies on the host. */
+  /** Data directory as seen by the node. In a container, this is the volume's mount path. */
   dataDirectory?: string;
-  /** Where it keeps what recovery needs; the spec's directory where none is given. */
+  /** Directory for recovery data. Default: the directory in the spec. */
   recoveryDirectory?: string;
-  /** File with the join token of the cluster, as the node sees it. */
+  /** Join token file as seen by the node. */
   joinTokenFile?: string;
   /**
-   * Its certificate, as the node sees it. Where nodes talk to each other, or to an etcd of their own, it turns `p2p.tls` on;
-   * clients see the same where `api.tls` is on and names none.
+   * Certificate files as seen by the node. They enable `p2p.tls` if the node has peers or its own etcd. The API uses them
+   * too if `api.tls` is enabled without a certificate.
    */
   certificates?: { certFile: string; keyFile: string; caFile: string };
-  /** File with the admin token that the kit draws where the spec has none. */
+  /** File with the generated admin token. Used if the spec sets none. */
   adminTokenFile?: string;
-  /** The password of its backups, and where they lie. */
   backups?: BackupPlace;
   /** How its sidecar runs, if the workload has one. */
   sidecar?: SidecarPlacement;
 }
 
-/** What a target decides for its nodes. Everything else in a node config is the same on every target. */
+/** Settings that the target decides. The rest of a node config is the same on every target. */
 export interface Place {
-  /** Address that every listener binds: containers listen on all of theirs and publish some. */
+  /** Bind address of all listeners. Containers listen on all interfaces and publish some ports. */
   listenAddress?: string;
-  /** The load balancer in front, by the name that nodes find it under: it says who the client is. */
+  /** Host name of the load balancer, which the nodes trust to report the client address. */
   loadBalancer?: string | undefined;
   /**
-   * Names by which a node is asked for, where only this machine reaches it though it listens on all addresses of its own. A
-   * web site that leads to this machine has another one.
+   * Allowed Host header values for a node that binds all interfaces but is reachable only from this host. This prevents DNS
+   * rebinding.
    */
   names?: readonly string[] | undefined;
-  /** Where the nodes are what one region runs: of which cluster, with whom elsewhere, and what they know of the regions. */
+  /** Set if the nodes form one region: the cluster name, the nodes in other regions, and the multi-region config. */
   region?: { cluster: string; elsewhere: readonly NodeIdentity[]; multiRegion?: NodeConfig["multiRegion"] };
-  /** What differs from node to node; `position` counts from 0, members first. */
+  /** Returns the per-node settings. `position` is zero-based, members first. */
   of?: (identity: NodeIdentity, position: number) => NodePlace;
 }
 
-/** The options, as in files, that may differ between targets for one spec. */
+/** Options (snake_case) that may differ between targets for the same spec. */
 export const targetOptions = [
   "api.host",
   "api.port",
@@ -89,7 +87,7 @@ export const targetOptions = [
   ...engines.flatMap(({ options }) => [options.settings, options.url]),
 ] as const;
 
-/** Sections that a node config takes over from a spec as they are. */
+/** Sections that are derived per node. All others are copied from the spec. */
 const ownSections = new Set(["system", "node", "cluster", "multiRegion"]);
 
 /** Derives a node's config. Other nodes of the cluster become its peers. */
@@ -148,7 +146,6 @@ function placeOfNode(place: Place, identity: NodeIdentity, position: number): No
   return place.of?.(identity, position) ?? {};
 }
 
-/** A node as the others know it. */
 function peerOf(
   spec: ClusterSpec,
   identity: NodeIdentity,
@@ -169,7 +166,7 @@ function peerOf(
   };
 }
 
-/** Zones and racks are taken in turn, so that neighbours stand apart. */
+/** Assigns zones and racks round-robin, so that consecutive nodes are spread out. */
 function placementOf(
   { placement }: ClusterSpec,
   position: number,
@@ -205,7 +202,7 @@ function shownToClients(
   return { ...tls, ...(certFile === undefined || keyFile === undefined ? {} : { certFile, keyFile }) };
 }
 
-/** Moves every port of a node; a lone node keeps ports that nobody asked for out of its config. */
+/** Shifts all ports of a node. Unset etcd ports stay out of a single node's config. */
 function shiftPorts(config: NodeConfig, shift: number, several: boolean): NodeConfig {
   if (shift === 0) return config;
   const { api, monitoring, p2p, consensus } = config;

@@ -1,15 +1,15 @@
-/** What a spec may say of a Docker host, and how things are called there. Pure. */
+/** Validation and naming for Docker hosts. Pure. */
 import { type Problem, show } from "@quorumkit/schema";
 
 /**
- * Name of a container or network, and the beginning of the names of volumes. Names are the host's, so they carry the stack
- * that a cluster was made in: `stack` is `<project>/<stack>`.
+ * Returns the name of a container or network, or a volume name prefix. Names are global to the host, so they include the
+ * stack name. `stack` is `<project>/<stack>`.
  */
 export function dockerName(stack: string, service: string): string {
   return `${stack.slice(stack.lastIndexOf("/") + 1)}-${service}`;
 }
 
-/** Files of containers are mounted from this machine, so that their Docker host has to be this machine. */
+/** Rejects remote Docker hosts, because container files are bind-mounted from this host. */
 export function dockerHostProblems(option: string, dockerHost: string, alternative = ""): Problem[] {
   if (dockerHost.startsWith("unix://")) return [];
   const want = `a unix:// endpoint of this machine${alternative}`;
@@ -26,7 +26,7 @@ export function dockerHostProblems(option: string, dockerHost: string, alternati
 }
 
 /**
- * How containers look up names, as in resolv.conf. Docker asks servers of the host for a name that it doesn't know, such as
- * that of a stopped container: where they don't answer, a program would wait for ten seconds, and could not end meanwhile.
+ * resolv.conf options for containers. Docker forwards unknown names, such as that of a stopped container, to the host's DNS
+ * servers. If those do not respond, a process would block for ten seconds and could not exit.
  */
 export const dnsOptions: readonly string[] = ["timeout:1", "attempts:2"];

@@ -30,7 +30,7 @@ test("a wildcard address is reached on the loopback address", () => {
   assert.equal(apiAddress(config, "2001:db8::1"), "http://[2001:db8::1]:8090");
 });
 
-test("with TLS the address is the one that answers, not the one that redirects", () => {
+test("with TLS, returns the address that serves the API and not the one that redirects", () => {
   const config = configOf({ api: { tls } });
   assert.equal(apiAddress(config), "https://127.0.0.1:8443");
   assert.deepEqual(
@@ -45,7 +45,7 @@ test("with TLS the address is the one that answers, not the one that redirects",
   assert.match(healthCheckCommand(config).join(" "), /node:https.*https:\/\/127\.0\.0\.1:8443\/api\/v1\/health/);
 });
 
-test("TLS alone", () => {
+test("TLS only", () => {
   const config = configOf({ api: { tls, tls_port: 9443, plain_http: "off" } });
   assert.deepEqual(
     listEndpoints(config).map(({ option }) => option),
@@ -53,7 +53,7 @@ test("TLS alone", () => {
   );
 });
 
-test("no metrics, no address", () => {
+test("has no metrics address if metrics are disabled", () => {
   assert.equal(metricsAddress(configOf({ monitoring: { enabled: false } })), undefined);
 });
 
@@ -67,11 +67,11 @@ test("P2P ports", () => {
   });
 });
 
-/** What a shell prints for a line whose curl prints its arguments, and the authority that it gets through a pipe. */
+/** Runs a command line with a fake curl that prints its arguments and any CA certificate piped to it. */
 function curlOf(line: string): string[] {
   const programs = [
     `curl() { for word; do case $word in /dev/*) cat "$word";; *) printf '%s\\n' "$word";; esac; done; }`,
-    // As ssh does, it gives its words to another shell.
+    // Like ssh, this passes its arguments to another shell.
     'ssh() { shift; eval "$*"; }',
   ];
   return execFileSync("bash", ["-c", [...programs, line].join("\n")], { encoding: "utf8" })
@@ -79,7 +79,7 @@ function curlOf(line: string): string[] {
     .split("\n");
 }
 
-test("path-in-try-it: curl gets the path of the certificate as it is, here and through ssh", () => {
+test("path-in-try-it: curl receives the certificate path unchanged, locally and through ssh", () => {
   const path = "/srv/Clés d'été; $HOME `id`/node.crt";
   const config = configOf({ api: { host: "::1", tls: { ...tls, cert_file: path } } });
   for (const login of [undefined, "ssh db-1"]) {

@@ -1,4 +1,4 @@
-/** What a node listens on, read from its config, and how others reach it. */
+/** Derives a node's listening ports and their addresses from its config. */
 import {
   defaultEnginePorts,
   engineOfNode,
@@ -13,19 +13,18 @@ import type { EngineKind } from "@quorumkit/schema/internal/workloads.ts";
 import type { PlannedNode } from "./plan.ts";
 import { findManagedEngine } from "./sidecar.ts";
 
-/** One listening port of a node. */
 export interface Endpoint {
-  /** The option that sets it, as in files. */
+  /** The option (snake_case) that sets the port. */
   option: string;
   purpose: "api" | "api-tls" | "metrics" | "p2p" | "p2p-discovery" | "consensus-client" | "consensus-peer" | EngineKind;
-  /** The address that is bound. */
+  /** The bind address. */
   host: string;
   port: number;
 }
 
 const wildcardAddresses = new Set(["0.0.0.0", "::", "[::]"]);
 
-/** The ports of a node, in the order of the model. */
+/** Returns a node's ports in schema order. */
 export function listEndpoints(config: NodeConfig): Endpoint[] {
   const { api, monitoring, p2p } = config;
   const endpoints: Endpoint[] = [];
@@ -66,42 +65,41 @@ export function listEndpoints(config: NodeConfig): Endpoint[] {
   return endpoints;
 }
 
-/** Whether two listeners of one machine can't both be there. */
+/** Whether two listeners on the same host conflict. */
 export function portsMeet(a: Pick<Endpoint, "host" | "port">, b: Pick<Endpoint, "host" | "port">): boolean {
   return a.port === b.port && (a.host === b.host || wildcardAddresses.has(a.host) || wildcardAddresses.has(b.host));
 }
 
-/** The address of the API that answers requests itself (a redirect to HTTPS doesn't), as a client on `host` writes it. */
+/** Returns the URL at `host` that serves the API, as opposed to redirecting to HTTPS. */
 export function apiAddress(config: NodeConfig, host = reachable(config.api.host)): string {
   const { api } = config;
   const tlsPort = api.plainHttp === "serve" ? undefined : tlsPortOf(api);
   return `${tlsPort === undefined ? "http" : "https"}://${bracketed(host)}:${tlsPort ?? api.port}`;
 }
 
-/** The address of another node's API, as a node with this config reaches it: options of the API are the same on all. */
+/** Returns the URL of a peer's API. All nodes have the same API options. */
 export function addressOfPeer({ api }: NodeConfig, { host, port }: NodeConfig["cluster"]["peers"][number]): string {
   const secure = api.plainHttp !== "serve" && tlsPortOf(api) !== undefined;
   return `${secure ? "https" : "http"}://${bracketed(host)}:${port}`;
 }
 
-/** The address of the metrics; undefined where they are off. */
+/** Returns the metrics URL, or undefined if metrics are disabled. */
 export function metricsAddress(config: NodeConfig, host?: string): string | undefined {
   if (!config.monitoring.enabled) return undefined;
   const bound = host ?? reachable(config.monitoring.metricsHost ?? config.api.host);
   return `http://${bracketed(bound)}:${config.monitoring.metricsPort}/metrics`;
 }
 
-/** An address that a client on the same machine can use for one that a server binds. */
+/** Converts a bind address to an address that a local client can connect to. */
 export function reachable(host: string): string {
   return wildcardAddresses.has(host) ? "127.0.0.1" : host;
 }
 
-/** A host as URLs have it. */
 export function bracketed(host: string): string {
   return host.includes(":") && !host.startsWith("[") ? `[${host}]` : host;
 }
 
-/** The endpoint of a node that answers requests itself: a redirect to HTTPS doesn't. */
+/** Returns the endpoint that serves the API, as opposed to redirecting to HTTPS. */
 export function apiEndpoint({ id, config, endpoints }: PlannedNode): Endpoint {
   const purpose = config.api.tls.enabled && config.api.plainHttp !== "serve" ? "api-tls" : "api";
   const found = endpoints.find((endpoint) => endpoint.purpose === purpose);
@@ -110,8 +108,8 @@ export function apiEndpoint({ id, config, endpoints }: PlannedNode): Endpoint {
 }
 
 /**
- * By which a container runtime finds out whether a node is alive. Runs in the container, with the Node.js of the image:
- * there is no curl. Ends with 0 when the node is alive.
+ * Returns the container's liveness command, which exits with 0 if the node is alive. It uses Node.js because the image has
+ * no curl.
  */
 export function healthCheckCommand(config: NodeConfig): string[] {
   const url = `${apiAddress(config, "127.0.0.1")}/api/v1/health`;
@@ -122,17 +120,16 @@ export function healthCheckCommand(config: NodeConfig): string[] {
   return ["node", "-e", program];
 }
 
-/** What a client needs besides the address. */
 interface TryIt {
-  /** An ssh command, for a node that only its own host reaches. */
+  /** An ssh command, if the node is reachable only from its own host. */
   login?: string | undefined;
-  /** A command that prints the authority of the certificate; the node's own certificate where none is given. */
+  /** A command that prints the CA certificate. Default: trust the node's own certificate. */
   authority?: string | undefined;
-  /** The name in the certificate, where the address isn't. */
+  /** The name in the certificate, if it differs from the address. */
   name?: string | undefined;
 }
 
-/** One line for a shell that works as it stands: the health of the node, which anybody may ask for. */
+/** Returns a ready-to-run shell command that requests the node's unauthenticated health endpoint. */
 export function tryItLine(config: NodeConfig, address: string, { login, authority, name }: TryIt = {}): string {
   const secure = address.startsWith("https:");
   const { host, port } = new URL(address);
@@ -147,9 +144,9 @@ export function tryItLine(config: NodeConfig, address: string, { login, authorit
   const { certFile } = config.api.tls;
   const own = certFile === undefined ? undefined : shellQuote(certFile);
   if (login === undefined) return curl(authority === undefined ? own : `<(${authority})`);
-  // What this machine knows gets there through ssh alone.
+  // The CA certificate is local, so it has to be piped through ssh.
   const piped = secure && authority !== undefined;
   const there = curl(piped ? "/dev/stdin" : own);
-  // The shell of that host reads the words once more.
+  // The remote shell parses the command a second time.
   return `${piped ? `${authority} | ` : ""}${login} ${there.includes("'") ? shellQuote(there) : there}`;
 }

@@ -1,4 +1,4 @@
-/** A text for a place that is read as a template of Go, as many of Alertmanager and of a swarm are: it comes out as it is. */
+/** Escapes a string for a field that is evaluated as a Go template, as many are in Alertmanager and Swarm. */
 export function goTemplateText(text: string): string {
   return text.replaceAll("{{", '{{"{{"}}');
 }

@@ -1,10 +1,10 @@
 /** Names and labels of a cluster's objects. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
 
-/** What pods are for: their label `app.kubernetes.io/component`. */
+/** Values of the label `app.kubernetes.io/component`. */
 export type PodComponent = "node" | "gateway" | "load-balancer" | "prometheus" | "alertmanager" | "grafana" | "backup";
 
-/** Annotation of the members' pods that changes when they have to be made anew; the provider reads it. */
+/** Annotation on member pods that changes if they must be recreated. The provider reads it. */
 export const rollsAnnotation = "quorumkit.io/checksum";
 
 /**
@@ -15,15 +15,11 @@ export const managedRollout = { key: "quorumkit.io/rollout", value: "pulumi" } a
 
 type Named = Pick<ClusterSpec, "name" | "system" | "target">;
 
-/** The namespace of a cluster. */
 export function namespaceOf({ name, target }: Named): string {
   return target.kubernetes.namespace ?? name;
 }
 
-/**
- * The name of an object: that of the cluster, and what it is for. Without that it is the StatefulSet of the members and the
- * Service of the API.
- */
+/** Returns `<cluster>-<purpose>`. Without a purpose, returns the name of the member StatefulSet and API Service. */
 export function objectName({ name }: Pick<ClusterSpec, "name">, purpose?: string): string {
   return purpose === undefined ? name : `${name}-${purpose}`;
 }
@@ -33,20 +29,19 @@ export function serviceHost(spec: Named, purpose?: string): string {
   return `${objectName(spec, purpose)}.${namespaceOf(spec)}.svc`;
 }
 
-/** The fully qualified DNS name of a Service. */
 export function serviceFqdn(spec: Named, purpose?: string): string {
   return `${serviceHost(spec, purpose)}.${spec.target.kubernetes.clusterDomain}`;
 }
 
-/** The Service by which members have names: `orders-1.orders-nodes`. */
+/** The headless Service that gives members their DNS names: `orders-1.orders-nodes`. */
 export function headlessName(spec: Pick<ClusterSpec, "name">): string {
   return objectName(spec, "nodes");
 }
 
-/** Label of every object of a cluster, with its name. */
+/** Label that carries the cluster name on every object. */
 export const instanceLabel = "app.kubernetes.io/instance";
 
-/** Labels by which pods of a cluster are selected. They never change: selectors of workloads can't. */
+/** Selector labels of a cluster's pods. They must never change, because workload selectors are immutable. */
 export function selectorLabels({ name }: Pick<ClusterSpec, "name">, component?: PodComponent): Record<string, string> {
   return {
     [instanceLabel]: name,
@@ -54,7 +49,6 @@ export function selectorLabels({ name }: Pick<ClusterSpec, "name">, component?: 
   };
 }
 
-/** Labels of every object of a cluster. */
 export function labelsOf(spec: Named, component?: PodComponent): Record<string, string> {
   return {
     ...spec.target.kubernetes.labels,
@@ -65,5 +59,5 @@ export function labelsOf(spec: Named, component?: PodComponent): Record<string, 
   };
 }
 
-/** How a preview begins to say that it has gone on without the Kubernetes cluster. */
+/** Prefix of the message that a preview logs if it continues without access to the Kubernetes cluster. */
 export const unseenMark = "The Kubernetes cluster was not looked at:";

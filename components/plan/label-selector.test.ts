@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { selects } from "./label-selector.ts";
 
-test("expressions of selectors", () => {
+test("evaluates selector expressions", () => {
   const meets = (operator: string, values?: string[], key = "app") =>
     selects({ matchExpressions: [{ key, operator, ...(values === undefined ? {} : { values }) }] }, { app: "a" });
   assert.deepEqual(

@@ -1,9 +1,9 @@
-/** Selectors of labels, as Kubernetes has them. */
+/** Kubernetes label selectors. */
 import { mapAt } from "@quorumkit/schema";
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Whether a selector finds what has these labels; the empty one finds all. It may be anybody's, and so in any form. */
+/** The empty selector matches everything. The selector may come from a third party and have any shape. */
 export function selects(selector: unknown, labels: Labels): boolean {
   const { matchLabels, matchExpressions } = mapAt(selector);
   const expressions: readonly unknown[] = Array.isArray(matchExpressions) ? matchExpressions : [];

@@ -25,7 +25,7 @@ function specOf(wire: Record<string, unknown>): ClusterSpec {
   return value;
 }
 
-/** Specs that are valid, with what a plan looks at varied. */
+/** Valid specs that vary the options that planning reads. */
 const specs = fc
   .record(
     {
@@ -45,7 +45,7 @@ const specs = fc
   .map((wire) => readClusterSpec(wire).value)
   .filter((spec) => spec !== undefined);
 
-test("a lone member", () => {
+test("plans a single-member cluster", () => {
   const spec = specOf({ name: "orders", system: "coordinator", security: { admin_token: "t".repeat(40) } });
   const plan = planCluster(spec);
   assert.equal(plan.name, "orders");
@@ -68,7 +68,7 @@ test("a lone member", () => {
   assert.deepEqual(plan.nodes[0]?.content.secretConfig, { security: { admin_token: "t".repeat(40) } });
 });
 
-test("nodes take zones and racks in turn", () => {
+test("assigns zones and racks round-robin", () => {
   const placement = { region: "us-west-2", zones: ["a", "b"], racks: ["r1"], labels: { disk: "nvme" } };
   const { nodes } = planCluster(specOf({ name: "orders", system: "coordinator", members: 3, placement }));
   const common = { role: "member", region: "us-west-2", rack: "r1", labels: { disk: "nvme" } };
@@ -82,7 +82,7 @@ test("nodes take zones and racks in turn", () => {
   );
 });
 
-test("members and gateways know each other", () => {
+test("members and gateways list each other as peers", () => {
   const spec: ClusterSpec = { ...specOf({ name: "orders", system: "coordinator" }), members: 3, gateways: 1 };
   const { nodes } = planCluster(spec);
   assert.deepEqual(
@@ -97,7 +97,7 @@ test("members and gateways know each other", () => {
 });
 
 describe("every plan", () => {
-  test("is the same for the same spec, and leaves the spec alone", () => {
+  test("is deterministic and does not mutate the spec", () => {
     fc.assert(
       fc.property(specs, (spec) => {
         const before = structuredClone(spec);
@@ -107,7 +107,7 @@ describe("every plan", () => {
     );
   });
 
-  test("holds configs that a node reads back unchanged, with the checksum that was planned", () => {
+  test("contains configs that a node parses unchanged, with the planned checksum", () => {
     fc.assert(
       fc.property(specs, (spec) => {
         for (const { config, content, checksum } of planCluster(spec).nodes) {
@@ -121,7 +121,7 @@ describe("every plan", () => {
     );
   });
 
-  test("names nodes by DNS labels", () => {
+  test("uses DNS labels as node ids", () => {
     fc.assert(
       fc.property(specs, fc.constantFrom(1, 3, 5, 7), (spec, members) => {
         const ids = planCluster({ ...spec, members, gateways: 12 }).nodes.map(({ id }) => id);
@@ -145,7 +145,7 @@ describe("every plan", () => {
     );
   });
 
-  test("keeps the restart checksum exactly where all changes are hot", () => {
+  test("keeps the restart checksum if and only if all changes are hot-reloadable", () => {
     fc.assert(
       fc.property(specs, specs, (first, second) => {
         const [a] = planCluster(first).nodes;
@@ -181,7 +181,7 @@ describe("secrets", () => {
     assert.deepEqual(joinSecrets(parts), wire);
   });
 
-  test("are never in the open part, whichever option holds them", () => {
+  test("never appear in the plain part, for any secret option", () => {
     const secretPaths = listOptions(nodeConfigSchema)
       .filter(({ details }) => details.secret === true)
       .map(({ path }) => path);

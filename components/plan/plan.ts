@@ -1,4 +1,4 @@
-/** Turns a cluster spec into a plan: what has to exist, as plain data. Same spec, same plan; nothing is read or written. */
+/** Turns a cluster spec into a plan: the desired state as plain data. Deterministic, and does no I/O. */
 import {
   chosenValues,
   configChecksum,
@@ -21,36 +21,36 @@ export interface PlannedFile {
   name: string;
   /** Permissions, as in chmod. */
   mode: number;
-  /** Which content it has. */
+  /** The kind of content. */
   holds: "config";
 }
 
-/** One node. */
+/** The plan of one node. */
 export interface PlannedNode {
   id: string;
   role: "member" | "gateway";
   config: NodeConfig;
-  /** Checksum of the whole config, as the node answers it. */
+  /** Checksum of the full config, as reported by the node. */
   checksum: string;
-  /** Checksum without hot options: where it changes, the node restarts. */
+  /** Checksum without the hot-reloadable options. The node restarts if it changes. */
   coldChecksum: string;
   dataDirectory: string;
   endpoints: Endpoint[];
-  /** The config as files have it (snake_case), secrets apart. */
+  /** The config in file format (snake_case), with secrets split off. */
   content: ConfigParts;
   files: PlannedFile[];
 }
 
-/** Everything that a spec asks for. */
+/** The plan of a cluster. */
 export interface Plan {
   /** Name of the cluster. */
   name: string;
   system: ClusterSpec["system"];
-  /** Members first, then gateways, in the order of their numbers. */
+  /** Members first, then gateways, each in numeric order. */
   nodes: PlannedNode[];
 }
 
-/** Plans a cluster. `place` says what the target decides for its nodes; see {@link Place}. */
+/** Plans a cluster. `placement` contains the settings that the target decides; see {@link Placement}. */
 export function planCluster(spec: ClusterSpec, place: Place = {}): Plan {
   const members = Array.from({ length: spec.members }, (_, index) => identityOf(spec.name, "member", index + 1));
   const gateways = Array.from({ length: spec.gateways }, (_, index) => identityOf(spec.name, "gateway", index + 1));
@@ -62,8 +62,8 @@ export function planCluster(spec: ClusterSpec, place: Place = {}): Plan {
 }
 
 /**
- * The configs without options that only write down what is chosen anyway. So files and checksums stay as they were, and no
- * target finds anything to replace.
+ * Derives the configs without options that are explicitly set to their derived value. Files and checksums then stay the
+ * same, so no target replaces anything.
  */
 function leanestConfigs(given: ClusterSpec, derive: (spec: ClusterSpec) => NodeConfig[]): NodeConfig[] {
   let [spec, configs] = [given, derive(given)];
@@ -97,10 +97,7 @@ function identityOf(cluster: string, role: NodeIdentity["role"], number: number)
   return { id: nodeIdOf(cluster, role, number), role };
 }
 
-/**
- * The id of a node; numbers of each role count from 1. An id is a DNS label, so a long cluster name is cut to leave room
- * for the number.
- */
+/** Numbers start at 1 for each role. An id is a DNS label, so a long cluster name is truncated to fit the number. */
 export function nodeIdOf(cluster: string, role: NodeIdentity["role"], number: number): string {
   const suffix = role === "member" ? `-${number}` : `-gateway-${number}`;
   return `${cluster.slice(0, 63 - suffix.length).replace(/-+$/, "")}${suffix}`;

@@ -1,27 +1,25 @@
 /**
- * Keeps secrets apart from the rest of a node config. A secret inside a map would hide the whole map in previews and
- * state, so a config travels as two maps: one that can be shown and one that can't.
+ * Separates secrets from the rest of a node config. One secret inside a map would hide the entire map in previews and state,
+ * so a config is passed as a plain map and a secret map.
  */
 import { camelCase, isMap, layer, listOptions, nodeConfigSchema, schemaAt } from "@quorumkit/schema";
 
-/** A map as it stands in a file (snake_case). */
+/** A map in file format (snake_case). */
 export type WireMap = Record<string, unknown>;
 
-/** A node config in two parts. */
 export interface ConfigParts {
-  /** Everything that may be shown. */
+  /** The non-secret options. */
   config: WireMap;
-  /** Options that are secret, and lists of which an item holds one; undefined where there are none. */
+  /** Secret options, and lists with a secret in any item. Undefined if there are none. */
   secretConfig: WireMap | undefined;
 }
 
-/** Splits a node config in its wire form. */
 export function splitSecrets(wire: Readonly<WireMap>): ConfigParts {
   const { open, secret } = split(wire, []);
   return { config: open ?? {}, secretConfig: secret };
 }
 
-/** Puts the parts together again. */
+/** The inverse of `splitSecrets`. */
 export function joinSecrets({ config, secretConfig }: ConfigParts): WireMap {
   return secretConfig === undefined ? config : layer(config, secretConfig);
 }
@@ -45,7 +43,7 @@ function split(map: Readonly<WireMap>, path: readonly string[]): { open?: WireMa
   };
 }
 
-/** Cached, because a plan asks for every option of every node. */
+/** Cached, because planning checks every option of every node. */
 const secretSchemas = new WeakMap<object, boolean>();
 
 function holdsSecret(path: readonly string[]): boolean {

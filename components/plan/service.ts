@@ -1,87 +1,86 @@
 /**
- * A program of a cluster, as every target makes it: a container, a service of a compose file, a workload of Kubernetes.
- * Pure data: a plan of services is the same for all of them.
+ * Target-independent description of a service. Targets turn it into a container, a Compose service or a Kubernetes workload.
+ * Pure data.
  */
 import { checksumOf } from "@quorumkit/schema";
 import type { EngineKind } from "@quorumkit/schema/internal/workloads.ts";
 
-/** Name of the load balancer among the services, and of the certificate that the kit issues for it. */
+/** Service name of the load balancer, and the id of the certificate that the kit issues for it. */
 export const balancerName = "load-balancer";
 
 /** A file of a service. */
 export interface ServiceFile {
-  /** Name within its directory; may have folders, for example `rules/cluster.yaml`. */
+  /** Path relative to the directory, for example `rules/cluster.yaml`. */
   name: string;
-  /** What it holds; `from` names what exists only when the cluster does, for example `join-token`. */
+  /** The content. `from` refers to a value that is generated at deployment, for example `join-token`. */
   content: { text: string; secret?: boolean } | { from: string };
 }
 
-/** Files that a service reads, in one directory of its own. */
+/** A directory of files that a service reads. */
 export interface ServiceFiles {
-  /** Where the service sees them, read-only. */
+  /** Read-only mount path in the service. */
   directory: string;
   files: ServiceFile[];
-  /** What makes the service take over changed files while it runs; without it a change makes a new container. */
+  /** How the running service reloads changed files. If unset, a change recreates the container. */
   reload?: ServiceReload;
 }
 
-/** How a running service takes over changed files. */
+/** How a running service reloads changed files. */
 export type ServiceReload =
-  /** A signal to its first process. */
+  /** A signal is sent to its main process. */
   | { kind: "signal"; signal: "SIGHUP" }
-  /** It looks by itself. */
+  /** The service watches the files. */
   | { kind: "watches" };
 
 /** A port on which a service listens. */
 export interface ServicePort {
-  /** What it is for: `api`, `metrics`, `http`, `https`, `ui`, … */
+  /** The port's purpose: `api`, `metrics`, `http`, `https`, `ui`, … */
   name: string;
   port: number;
-  /** Where the host publishes it; without it only other services reach it. */
+  /** Where the host publishes the port. If unset, only other services can reach it. */
   publish?: {
     address: string;
     port: number;
-    /** The option that sets the port, as in files, for errors: `observability.grafana.port`. */
+    /** The option (snake_case) that sets the port, for error messages: `observability.grafana.port`. */
     option: string;
   };
 }
 
-/** A command that says whether a service is well, run in its container; exit code 0 is well. */
+/** A health check command that runs in the container. Exit code 0 means healthy. */
 export interface ServiceHealthCheck {
-  /** Empty where the image has no program that could ask: then running is well. */
+  /** Empty if the image has no suitable program. A running container then counts as healthy. */
   command: string[];
   /** Durations, for example `10s`. */
   interval: string;
   timeout: string;
   startPeriod: string;
-  /** Failures in a row after which it is unwell. */
+  /** Consecutive failures after which the service is unhealthy. */
   retries: number;
-  /** Name of a port that it listens on as soon as it is well: to connect to it costs less than the command. */
+  /** Name of a port that opens once the service is healthy. A TCP probe is cheaper than the command. */
   port?: ServicePort["name"];
 }
 
-/** Graphics processors of the host that a service is given. */
+/** Host GPUs assigned to a service. */
 export interface ServiceGpus {
   /** Driver of the device request, for example `nvidia`. */
   driver: string;
-  /** How many, or certain ones by number or UUID. */
+  /** A number of GPUs, or specific ones by index or UUID. */
   devices: { count: number } | { ids: string[] };
 }
 
-/** A volume: data that outlives the container. */
 export interface ServiceVolume {
   name: string;
   path: string;
   keep: boolean;
-  /** Another service before this one makes the volume: both have it. */
+  /** An earlier service creates the volume, and both mount it. */
   shared?: boolean;
-  /** It holds backups. */
+  /** Whether the volume contains backups. */
   backups?: boolean;
 }
 
-/** One program of a cluster. */
+/** One service of a cluster. */
 export interface PlannedService {
-  /** Host name by which other services reach it; a DNS label, different for every service of a cluster. */
+  /** Host name that other services connect to. A DNS label that is unique within the cluster. */
   name: string;
   kind:
     | "node"
@@ -94,62 +93,62 @@ export interface PlannedService {
     | "nginx-exporter";
   image: {
     name: string;
-    /** The option that sets it, as in files, for errors: `target.compose.image`. */
+    /** The option (snake_case) that sets the image, for error messages: `target.compose.image`. */
     option: string;
   };
-  /** Takes the place of the image's own entry point. */
+  /** Overrides the image's entry point. */
   entryPoint?: string[];
-  /** Arguments, given to the entry point. */
+  /** Arguments for the entry point. */
   command: string[];
   environment: Record<string, { text: string; secret?: boolean }>;
-  /** Account in the container; never root. */
+  /** User in the container. Never root. */
   user: { uid: number; gid: number };
   files: ServiceFiles[];
-  /** Files and directories of the host that the spec or the service names: seen under the same or another path, read-only. */
+  /** Host files and directories that the spec or the service refers to, mounted read-only. */
   hostPaths: { host: string; path: string }[];
-  /** Directories of the host that it writes to, seen under the same path. They have to be there. */
+  /** Host directories that are mounted writable at the same path. They must exist. */
   writtenPaths?: string[];
   /** Data that outlives the container. */
   volumes: ServiceVolume[];
-  /** Directories in memory; everything else is read-only. Sizes as `64m`. */
+  /** tmpfs mounts, with sizes such as `64m`. The rest of the file system is read-only. */
   temporary: { path: string; size: string }[];
   ports: ServicePort[];
   healthCheck: ServiceHealthCheck;
   /** As in Kubernetes: `500m`, `1Gi`. */
   limits: { cpu: string; memory: string };
-  /** What it is given in any case, where the spec says so for the service itself. */
+  /** Resource requests, if the spec sets them for this service. */
   requests?: { cpu: string; memory: string };
   gpus?: ServiceGpus;
-  /** Files that it may have open. */
+  /** Maximum number of open files. */
   openFiles?: number;
-  /** How long it may take to stop before it is killed. */
+  /** Grace period before the service is killed. */
   stopTimeout: string;
-  /** Names of services that have to be there before it starts. */
+  /** Services that must start before this one. */
   after: string[];
-  /** Further names by which other services reach it. */
+  /** Additional host names. */
   aliases: string[];
   /**
-   * Takes part in rolling: changes when a running container can't take over what is new. For nodes it is the checksum of
-   * what is not hot, otherwise one of everything that the container is made from.
+   * Changes if the container must be recreated, which triggers a rollout. For nodes, it covers the options that are not
+   * hot-reloadable. For other services, it covers the entire container definition.
    */
   checksum: string;
   labels: Record<string, string>;
 }
 
-/** Everything that runs for a cluster on one network. */
+/** All services of a cluster on one network. */
 export interface ServicePlan {
   /** Name of the cluster. */
   cluster: string;
-  /** In an order in which they can start. */
+  /** In start order. */
   services: PlannedService[];
-  /** Network of the services; Docker chooses where none is given. */
+  /** Subnet of the services. Docker chooses one if unset. */
   subnet?: string;
 }
 
 /**
- * Covers everything that a container is made from: not what it waits for at its start, and of files that it reloads only
- * where they are. Secret texts are left out, since a checksum of a short one could be guessed: whoever writes the files
- * has a better one of them.
+ * Computes a checksum of the container definition. It excludes start dependencies and covers only the directory of
+ * reloadable files. It excludes secret content, because a short secret could be guessed from its checksum; the resource that
+ * writes the files has a safer one.
  */
 export function fixedChecksum({ after: _order, files, ...made }: Omit<PlannedService, "checksum">): string {
   const fixed = files.map(({ directory, files: held, reload }) => {

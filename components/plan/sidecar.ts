@@ -1,4 +1,4 @@
-/** The part of a workload's engine and volumes that all targets plan alike. Pure. */
+/** Target-independent planning of a workload's engine and volumes. Pure. */
 import type { ClusterSpec, NodeConfig } from "@quorumkit/schema";
 import {
   type Engine,
@@ -31,7 +31,7 @@ export interface PlannedVolume extends Pick<VolumeSpec, "name" | "options"> {
   keep: boolean;
 }
 
-/** The sidecar of the nodes of a role, if they have one. */
+/** Returns the sidecar of the nodes with this role, if any. */
 export function findSidecar(spec: ClusterSpec, role: Role = "member"): Sidecar | undefined {
   const { engine } = getWorkload(spec.system);
   if (role !== "member" || engine === undefined || !isDeployed(engine, spec)) return undefined;
@@ -72,7 +72,7 @@ export function planVolumes(spec: ClusterSpec, role: Role = "member"): PlannedVo
   return [...volumes, ...(findSidecar(spec)?.engine.volumes ?? [])].map((volume) => planVolume(spec, volume));
 }
 
-/** Tells a node whether to run its engine and where it listens. `portShift` separates the nodes of one host. */
+/** Configures whether a node runs its engine and where the engine listens. `portShift` separates nodes on one host. */
 export function withEngine(
   spec: ClusterSpec,
   config: NodeConfig,

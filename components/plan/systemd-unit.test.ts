@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { renderUnit, unitName, type UnitOptions } from "./systemd-unit.ts";
 
-/** Runs systemd-analyze; without it the test fails and says how to get it. */
+/** Runs systemd-analyze. If it is missing, the test fails with installation instructions. */
 async function analyze(args: string[], env = process.env): Promise<{ stdout: string; stderr: string }> {
   return promisify(execFile)("systemd-analyze", args, { env }).catch((error: unknown) => {
     const { code } = error as NodeJS.ErrnoException;
@@ -41,7 +41,7 @@ async function withUnit(text: string, check: (path: string) => Promise<void>): P
   }
 }
 
-test("the settings of the guides are in the unit", () => {
+test("the unit contains the settings from the guides", () => {
   const lines = renderUnit(options).split("\n");
   for (const line of [
     "After=network-online.target network.target",
@@ -60,7 +60,7 @@ test("the settings of the guides are in the unit", () => {
   ]) {
     assert.ok(lines.includes(line), line);
   }
-  // It would hide how much memory the machine has left.
+  // This setting would hide the host's available memory.
   assert.ok(!lines.some((line) => line.startsWith("ProcSubset=")));
 });
 
@@ -74,7 +74,7 @@ test("paths with spaces, quotes and specifiers stay one word", () => {
   assert.match(text, /^ReadWritePaths="\/data with space" \/b$/m);
 });
 
-test("systemd accepts the unit without a word", async () => {
+test("systemd accepts the unit without warnings", async () => {
   await withUnit(renderUnit(options), async (path) => {
     const { stdout, stderr } = await analyze(["verify", "--man=no", path]);
     assert.equal(stdout + stderr, "");
@@ -89,7 +89,7 @@ test("systemd rates the exposure of the unit as OK (2.0 or less)", async () => {
   });
 });
 
-test("unit-dollar-path: systemd reads folders and the program as they are; $ is doubled in arguments alone", async (t) => {
+test("unit-dollar-path: systemd reads directories and the executable unchanged, and $ is doubled only in arguments", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-unit-"));
   t.after(() => rm(directory, { recursive: true }));
   const writable = ["/srv/100$", "/srv/$HOME/50%", `/srv/Clés d'été/"a"\\b`];
@@ -99,14 +99,14 @@ test("unit-dollar-path: systemd reads folders and the program as they are; $ is 
     const text = renderUnit({ ...options, nodeBinary, writable, configFile: "/etc/$HOME/node.yaml" });
     assert.match(text, /--config \/etc\/\$\$HOME\/node\.yaml$/m);
     await withUnit(text, async (path) => {
-      // It fails where the program isn't found, and at this level prints what it has understood.
+      // The command fails if the executable is missing. At this log level it prints the parsed settings.
       const { stdout } = await analyze(["verify", "--man=no", path], { ...process.env, SYSTEMD_LOG_LEVEL: "debug" });
       assert.equal(/^\s*ReadWritePaths: (.*)$/m.exec(stdout)?.[1], writable.join(" "));
     });
   }
 });
 
-test("unit-dollar-path: a line break in a path is refused, and makes no line of the unit", () => {
+test("unit-dollar-path: rejects a line break in a path, so that it cannot inject a line", () => {
   assert.throws(
     () => renderUnit({ ...options, writable: ["/srv/a\nUser=root"] }),
     /systemd can't use the path "\/srv\/a\\nUser/,

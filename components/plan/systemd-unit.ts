@@ -1,37 +1,33 @@
-/** The text of the systemd unit of a node: hardened. */
+/** Renders the hardened systemd unit of a node. */
 
-/** What a unit needs to know. */
 export interface UnitOptions {
   nodeId: string;
   system: string;
   /** Absolute path of Node.js on the host. */
   nodeBinary: string;
-  /** Absolute path of the entry file of the runtime on the host. */
+  /** Absolute path of the runtime's entry file on the host. */
   entry: string;
   configFile: string;
-  /** Account that the node runs as. */
   user: string;
-  /** Directories that the node writes to. Everything else is read-only for it. */
+  /** Directories that the node may write to. Everything else is read-only. */
   writable: readonly string[];
-  /** Wait before a failed node is restarted, in seconds. */
+  /** Delay before a failed node is restarted. */
   restartSeconds: number;
-  /** How long the node may take to stop, in seconds. */
+  /** Grace period for shutdown. */
   stopSeconds: number;
   /** A systemd size or `infinity`. */
   memoryMax: string;
 }
 
-/** Name of a node's unit. */
 export function unitName(nodeId: string): string {
   return `quorumkit-${nodeId}.service`;
 }
 
-/** Where the config of a node and the files beside it are on its host. */
+/** The directory on the host that contains a node's config and related files. */
 export function unitConfigDirectory(nodeId: string): string {
   return `/etc/quorumkit/${nodeId}`;
 }
 
-/** The unit file. */
 export function renderUnit(options: UnitOptions): string {
   const { nodeId, system, nodeBinary, entry, configFile, user, writable, restartSeconds, stopSeconds, memoryMax } =
     options;
@@ -96,7 +92,7 @@ export function renderUnit(options: UnitOptions): string {
   return lines.join("\n");
 }
 
-/** A text as it stands within a word: systemd expands `%` everywhere. */
+/** systemd expands `%` everywhere. */
 function escaped(text: string): string {
   if (/\p{Cc}/u.test(text)) {
     throw new Error(`systemd can't use the path ${JSON.stringify(text)}; rename it without line breaks and tabs`);
@@ -104,7 +100,7 @@ function escaped(text: string): string {
   return text.replaceAll("%", "%%").replaceAll(/["\\]/g, "\\$&");
 }
 
-/** The same within an argument of a command, where alone it expands `$` too. */
+/** systemd also expands `$`, but only in command arguments. */
 export function withinArgument(text: string): string {
   return escaped(text).replaceAll("$", "$$$$");
 }
@@ -115,7 +111,7 @@ function word(text: string): string {
 }
 
 function commandLine(program: string, args: readonly string[]): string {
-  // systemd starts no program with one of these in its path.
+  // systemd rejects executable paths that contain these characters.
   if (/["'\\]/.test(program)) return commandLine("/usr/bin/env", [program, ...args]);
   return [escaped(program), ...args.map(withinArgument)].map(word).join(" ");
 }

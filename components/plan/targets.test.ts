@@ -1,4 +1,4 @@
-/** One spec on every target: its nodes have the same config, byte for byte, but for what is declared. */
+/** One spec yields byte-identical node configs on every target, except for the declared target options. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -19,7 +19,7 @@ import { targetOptions } from "./derive.ts";
 import type { PlannedNode } from "./plan.ts";
 import { joinSecrets, type WireMap } from "./secrets.ts";
 
-/** Specs that every target takes, with what a plan looks at varied. */
+/** Specs that are valid on every target and vary the options that planning reads. */
 const anySpecs = fc.record(
   {
     name: fc.constant("orders"),
@@ -31,7 +31,7 @@ const anySpecs = fc.record(
     security: fc.record({ adminToken: fc.stringMatching(/^[A-Za-z0-9]{40}$/), auth: fc.constant({ enabled: true }) }),
     placement: fc.record({ zones: fc.constantFrom([], ["a"], ["a", "b", "c"]), racks: fc.constantFrom([], ["r1"]) }),
     storage: fc.constant({ maxSize: "1GB" }),
-    // A folder of backups is refused on Kubernetes, where presets that make backups have several members.
+    // Kubernetes rejects a backup folder here, because the presets that enable backups have several members.
     backup: fc.constant({ storage: { type: "s3", bucket: "orders-backups" } }),
     modelServers: fc.record({ placement: fc.constantFrom("auto", "beside", "external") }),
     inference: fc.record({
@@ -54,7 +54,7 @@ function valueOf<Plan>({ value, errors }: Validation<Plan>): Plan {
   return value;
 }
 
-/** What is the same everywhere, as the bytes that checksums are made of. */
+/** Returns the target-independent part of a config, serialized as for checksums. */
 function shared({ config }: PlannedNode): string {
   const wire = structuredClone(toWire(nodeConfigSchema, config)) as WireMap;
   for (const option of targetOptions) remove(wire, option.split("."));
@@ -86,7 +86,6 @@ test("processes, Compose and Kubernetes give their nodes the same config", () =>
   );
 });
 
-/** The text of a file in a pod. */
 function fileIn(objects: readonly { key: string; manifest: KubernetesObject }[], key: string, file: string): WireMap {
   const { manifest } = objects.find((object) => object.key === key) ?? {};
   const content = (manifest?.["data"] ?? manifest?.["stringData"]) as Record<string, string> | undefined;
@@ -102,7 +101,7 @@ function madeObjects(plan: KubernetesPlan) {
   return resolveObjects(plan, { "name-key": "a key", ...made });
 }
 
-test("the files of a pod, laid over each other, are the config that was planned", () => {
+test("merging a pod's config files yields the planned config", () => {
   fc.assert(
     fc.property(specs, fc.boolean(), (spec, scaled) => {
       const autoscaling = { enabled: scaled && spec.members > 1, minGateways: 1, maxGateways: 3 };

@@ -5,11 +5,11 @@ import { applyOverride, checkOverrides, type PatchOperation } from "./overrides.
 const args = { name: "a", limits: { cpu: 1, memory: 2 }, labels: [{ label: "x" }, { label: "y" }] };
 const patched = (...patch: PatchOperation[]) => applyOverride(args, { patch }, ["name"]);
 
-test("without an override nothing changes", () => {
+test("changes nothing without an override", () => {
   assert.deepEqual(applyOverride(args, undefined, ["name"]), { args, ownedKeys: [], problems: [] });
 });
 
-test("merge lays maps over each other, replaces the rest, and null removes", () => {
+test("merge combines maps, replaces other values and removes keys set to null", () => {
   const before = structuredClone(args);
   const { args: result } = applyOverride(
     args,
@@ -20,7 +20,7 @@ test("merge lays maps over each other, replaces the rest, and null removes", () 
   assert.deepEqual(args, before);
 });
 
-test("what the kit owns is reported, from merge and patch", () => {
+test("reports keys managed by the kit that merge or patch changes", () => {
   assert.deepEqual(applyOverride(args, { merge: { name: "b" } }, ["name"]).ownedKeys, ["name"]);
   assert.deepEqual(patched({ op: "replace", path: "/name", value: "b" }).ownedKeys, ["name"]);
   assert.deepEqual(patched({ op: "test", path: "/name", value: "a" }).ownedKeys, []);
@@ -57,7 +57,7 @@ describe("patch", () => {
     ]);
   });
 
-  test("escapes of pointers", () => {
+  test("unescapes JSON pointers", () => {
     const { args: result } = applyOverride(
       { "a/b": 1, "c~d": 2 },
       {
@@ -71,7 +71,7 @@ describe("patch", () => {
     assert.deepEqual(result, { "c~d": 3 });
   });
 
-  test("says what is wrong, all of it", () => {
+  test("reports all problems", () => {
     const { problems } = patched(
       { op: "remove", path: "/nothing" },
       { op: "replace", path: "/labels/7", value: 1 },
@@ -89,7 +89,7 @@ describe("patch", () => {
   });
 });
 
-test("the form of overrides is checked", () => {
+test("validates the structure of overrides", () => {
   const children = ["process", "container"];
   assert.deepEqual(checkOverrides({ process: { merge: {}, patch: [] } }, children), []);
   assert.deepEqual(checkOverrides({ proces: {}, container: { merge: 1, patch: {}, set: 1 }, process: "x" }, children), [

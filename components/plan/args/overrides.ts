@@ -1,4 +1,4 @@
-/** Overrides of what the kit gives to a child resource: plain data, so that they work from a stack file too. */
+/** Overrides for the args of child resources. They are plain data, so they also work in a stack file. */
 
 import { nearest, type Problem } from "@quorumkit/schema";
 import { isPlainMap } from "./leaves.ts";
@@ -15,23 +15,21 @@ export interface PatchOperation {
   value?: unknown;
 }
 
-/** Changes the arguments of one child: first `merge`, then `patch`. Names are those of the child's own arguments. */
+/** Changes the args of one child resource: first `merge`, then `patch`. Keys are the child's own arg names. */
 export interface Override {
-  /** Laid over the arguments: maps key by key, everything else whole; null removes a key. */
+  /** Merged into the args. Maps are merged by key, other values are replaced, and null removes a key. */
   merge?: Record<string, unknown>;
   patch?: PatchOperation[];
 }
 
-/** The arguments of a child after its overrides. */
 export interface Overridden<Args> {
   args: Args;
-  /** Keys that the kit decides by itself and that were overridden all the same. */
+  /** Keys that the kit manages but that were overridden anyway. */
   ownedKeys: string[];
-  /** What is wrong with the overrides. */
   problems: string[];
 }
 
-/** What is wrong with the form of overrides, which may come from a stack file: paths and messages. */
+/** Validates the structure of overrides, which may come from a stack file. */
 export function checkOverrides(overrides: unknown, children: readonly string[]): { path: string; message: string }[] {
   if (!isPlainMap(overrides)) return [{ path: "overrides", message: "overrides must be a map of children" }];
   return Object.entries(overrides).flatMap(([name, override]) => {
@@ -56,12 +54,11 @@ export function checkOverrides(overrides: unknown, children: readonly string[]):
   });
 }
 
-/** Such a mistake as a problem. */
 export function overrideProblem(path: string, message: string): Problem {
   return { severity: "error", path, message, want: "an override of a child", rule: "override" };
 }
 
-/** Applies overrides. The arguments themselves are left alone. Outputs among them are replaced, never looked into. */
+/** Applies an override without mutating the args. Outputs can be replaced but are never inspected. */
 export function applyOverride<Args extends object>(
   args: Args,
   override: Override | undefined,
@@ -135,7 +132,7 @@ function patch(document: unknown, operation: PatchOperation): unknown {
 
 type Edit = (before: unknown) => { value: unknown; insert: boolean } | undefined;
 
-/** Copies the way to a place and changes what is there; undefined removes it. */
+/** Copies the nodes along a path and changes the value at its end. A result of undefined removes it. */
 function edit(node: unknown, path: readonly string[], operation: PatchOperation, change: Edit): unknown {
   const [key, ...rest] = path;
   if (key === undefined)

@@ -1,4 +1,4 @@
-/** Which args have to be plain values, and the refusal of Outputs and promises there. */
+/** Lists the args that must be plain values, and rejects Outputs and promises in them. */
 import { camelCase, clusterSpecSchema, listOptions, listSections, type OptionDetails } from "@quorumkit/schema";
 import { findOutputs, mustBePlain, problemsError } from "./problems.ts";
 import { argsPath } from "./wire.ts";
@@ -9,10 +9,7 @@ function deciding(place: NonNullable<OptionDetails["decides"]>[number]): string[
   return declared.filter(({ details }) => details.decides?.includes(place)).map(({ path }) => path.join("."));
 }
 
-/**
- * Options and whole sections, in the names of TypeScript, that decide which resources there are: on each target, and in the
- * global stack of regions.
- */
+/** Options and sections (camelCase) that determine which resources exist, per target and for the global multi-region stack. */
 export const decidingArgs = {
   "single-node": deciding("single-node"),
   "local-cluster": deciding("local-cluster"),
@@ -21,15 +18,15 @@ export const decidingArgs = {
   global: deciding("global"),
 };
 
-/** Stands for any key or position in a path. */
+/** Wildcard for any key or index in a path. */
 export const anyArg = "*";
 
-/** Of overrides only values may come later. */
+/** In a patch, only `value` may be an Output. */
 const ofOverrides = ["op", "path", "from"].map((part) => `overrides.${anyArg}.patch.${anyArg}.${part}`);
 
 /**
- * Throws one `pulumi.InputPropertiesError` that names every Output and promise at one of the paths, below one, or on the way to
- * one. It comes before anything is read of the args: an Output answers for every key with another Output.
+ * Throws one `pulumi.InputPropertiesError` that lists every Output and promise at, below or above one of the paths. Call it
+ * before reading the args, because any property of an Output is another Output.
  */
 export function requirePlain(subject: string, args: unknown, paths: readonly string[] = []): void {
   const problems = findOutputs(args)
@@ -38,7 +35,7 @@ export function requirePlain(subject: string, args: unknown, paths: readonly str
   if (problems.length > 0) throw problemsError(subject, problems, argsPath);
 }
 
-/** Whether a place of args, or of a file, is one of the paths, below one, or on the way to one. */
+/** Whether a camelCase or snake_case key path is at, below or above one of the paths. */
 export function meetsAny(place: readonly (string | number)[], paths: readonly string[]): boolean {
   return paths.some((path) =>
     path

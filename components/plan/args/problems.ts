@@ -1,11 +1,14 @@
-/** What is wrong with args, as the one error that Pulumi has for it; which of them have to be known, and may be shown. */
+/** Reports invalid args as a single Pulumi error, and finds Outputs in args. */
 import * as pulumi from "@pulumi/pulumi";
 import { describeProblem, type Problem, snakeCase } from "@quorumkit/schema";
 
-/** Where a problem is, for people: `stacks/Pulumi.dev.yaml:12:7 api.port`. */
+/** Formats a problem's location: `stacks/Pulumi.dev.yaml:12:7 api.port`. */
 type Locate = (problem: Problem) => string;
 
-/** One error with all problems, in their order. It has no stack: the mistake is in the values, not in the program. */
+/**
+ * Creates one error that lists all problems in order. It has no stack trace, because the values are at fault and not the
+ * program.
+ */
 export function problemsError(
   subject: string,
   problems: readonly Problem[],
@@ -18,21 +21,21 @@ export function problemsError(
     return place === "" ? describeProblem(problem) : `${place}: ${describeProblem(problem)}`;
   });
   const error = new pulumi.InputPropertiesError({
-    // Pulumi prints the message alone, so it says itself what kind of error it is.
+    // Pulumi prints only the message, so the message includes the error type.
     message: [`pulumi.InputPropertiesError: ${subject} has ${count}:`, ...lines.map((line) => `  ${line}`)].join("\n"),
     errors: problems.map((problem) => ({ propertyPath: pathOf(problem), reason: describeProblem(problem) })),
   });
-  // Without a stack Pulumi prints the message alone, and as a RunError (which it knows by this mark) without a preamble.
+  // With an empty stack, Pulumi prints only the message. The RunError marker suppresses the preamble.
   error.stack = "";
   return Object.assign(error, { __pulumiRunError: true });
 }
 
-/** Whether a value is known only later. */
+/** Whether a value is an Output or a promise. */
 export function isOutput(value: unknown): boolean {
   return pulumi.Output.isInstance(value) || value instanceof Promise;
 }
 
-/** The problem of an Output among args that decide what exists. `path` is in the names of TypeScript. */
+/** Returns the problem for an Output in a structural arg. `path` is in camelCase. */
 export function mustBePlain(path: string): Problem {
   const option = path.split(".").map(snakeCase).join(".");
   return {
@@ -44,13 +47,12 @@ export function mustBePlain(path: string): Problem {
   };
 }
 
-/** An Output among args, with its place. */
 interface FoundOutput {
   path: readonly (string | number)[];
   output: pulumi.Output<unknown>;
 }
 
-/** Every Output (or promise) in args, from the outside in. */
+/** Returns every Output and promise in the args, outermost first. */
 export function findOutputs(value: unknown, path: readonly (string | number)[] = []): FoundOutput[] {
   if (pulumi.Output.isInstance(value)) return [{ path, output: value }];
   if (value instanceof Promise) return [{ path, output: pulumi.output(value as Promise<unknown>) }];

@@ -1,13 +1,13 @@
-/** Which args a component records. What only writes down what holds is left out, or a preview would show it as an update. */
+/** Selects the args that a component records. Explicit defaults are omitted, or a preview would show an update. */
 import { isDeepStrictEqual } from "node:util";
 import { chosenValues, defaultsOf, engineOf, valueAt } from "@quorumkit/schema";
 import { isOutput } from "./problems.ts";
 import { isPlainMap } from "./leaves.ts";
 
-/** The defaults come from these. */
+/** The defaults depend on these. */
 const always = new Set(["name", "system", "preset", "size"]);
 
-/** Only the plan knows what is chosen for these; where one does change, the resources beneath show it. */
+/** Only the plan can derive these values. If one changes, the child resources show the diff. */
 const shownBeneath = new Set([
   ...Object.keys(chosenValues).filter((path) => path !== "consensus.engine"),
   "storage.dataDir",
@@ -15,7 +15,7 @@ const shownBeneath = new Set([
   "target.kubernetes.namespace",
 ]);
 
-/** The args of a cluster without those that say nothing new. Outputs stay. */
+/** Returns a cluster's args without those that equal their default. Outputs are kept. */
 export function withoutWhatHolds(args: object): object {
   const known = defaultsOf(without(args, isOutput));
   if (known === undefined) return args;
@@ -28,7 +28,7 @@ export function withoutWhatHolds(args: object): object {
   });
 }
 
-/** A copy without some values, and without the sections that are empty then. A list goes whole, or stays. */
+/** Copies a map without some values and without the sections that become empty. Lists are treated as single values. */
 function without(map: object, goes: (value: unknown, path: string[]) => boolean, above: string[] = []): object {
   const entries = Object.entries(map).flatMap(([key, value]: [string, unknown]): [string, unknown][] => {
     const path = [...above, key];

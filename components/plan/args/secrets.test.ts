@@ -7,7 +7,7 @@ import { hideSecrets, recordedArgs, reveal } from "./secrets.ts";
 
 const marked = (value: unknown) => mapLeaves(value, (leaf) => (pulumi.Output.isInstance(leaf) ? "[secret]" : leaf));
 
-test("values below arguments that hold secrets are hidden, and can be read by the kit", () => {
+test("hides values in secret-bearing args but lets the kit read them", () => {
   const overrides: Record<string, Override> = {
     process: {
       merge: {
@@ -45,7 +45,7 @@ test("values below arguments that hold secrets are hidden, and can be read by th
   assert.deepEqual(reveal(hidden), overrides);
 });
 
-test("a patch can test a secret, and doesn't tell it", () => {
+test("a patch can test a secret without revealing it", () => {
   const test = (value: string) => {
     const patch = [{ op: "test" as const, path: "/files/a", value }];
     return applyOverride(
@@ -58,7 +58,7 @@ test("a patch can test a secret, and doesn't tell it", () => {
   assert.deepEqual(test("guess").problems, ['patch test: /files/a is not "(hidden)"']);
 });
 
-/** Args as a state shows them. */
+/** Returns the args as they appear in the state. */
 async function shown(value: unknown): Promise<unknown> {
   if (pulumi.Output.isInstance(value)) {
     if (await pulumi.isSecret(value)) return "[secret]";
@@ -70,7 +70,7 @@ async function shown(value: unknown): Promise<unknown> {
   return Object.fromEntries(await Promise.all(entries));
 }
 
-test("secret options are marked wherever they stand, the rest can be read", async () => {
+test("marks secret options at any depth and leaves the rest readable", async () => {
   const users = [{ username: "ann", passwordHash: "$argon2id$" }];
   const args = {
     name: "orders",
@@ -89,7 +89,7 @@ test("secret options are marked wherever they stand, the rest can be read", asyn
   });
 });
 
-test("what the schema doesn't know may have been meant for a secret", async () => {
+test("marks unknown keys as secret", async () => {
   assert.deepEqual(await shown(recordedArgs({ security: { adminTokn: "t" } }, {})), {
     security: { adminTokn: "[secret]" },
   });

@@ -1,23 +1,23 @@
-/** Secrets among plain data: Pulumi sees Outputs that are secret, and the kit can still read what it put there itself. */
+/** Secrets in plain data. Pulumi sees secret Outputs, but the kit can still read the values that it wrapped. */
 import * as pulumi from "@pulumi/pulumi";
 import { camelCase, clusterSpecSchema, findDetails, listOptions, nodeConfigSchema, schemaAt } from "@quorumkit/schema";
 import { isPlainMap, mapLeaves } from "./leaves.ts";
 
 const hidden = new WeakMap<object, unknown>();
 
-/** The value as a secret. */
+/** Wraps a value in a secret Output that `reveal` can unwrap. */
 export function hide(value: unknown): pulumi.Output<unknown> {
   const secret = pulumi.secret(value);
   hidden.set(secret, value);
   return secret;
 }
 
-/** Plain data with every value as it was before {@link hide}. Outputs of others stay. */
+/** Undoes {@link hide} for every value. Other Outputs are left unchanged. */
 export function reveal(value: unknown): unknown {
   return mapLeaves(value, (leaf) => (isObject(leaf) && hidden.has(leaf) ? hidden.get(leaf) : leaf));
 }
 
-/** Whether any of its values was given to {@link hide}. */
+/** Whether any nested value was wrapped by {@link hide}. */
 export function holdsHidden(value: unknown): boolean {
   let found = false;
   mapLeaves(value, (leaf) => {
@@ -26,7 +26,6 @@ export function holdsHidden(value: unknown): boolean {
   return found;
 }
 
-/** Plain data as JSON for people, without its secrets. */
 export function showOpenly(value: unknown): string {
   return JSON.stringify(mapLeaves(value, (leaf) => (pulumi.Output.isInstance(leaf) ? "(hidden)" : leaf)));
 }
@@ -35,7 +34,7 @@ function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }
 
-/** Arguments of children below which everything may be a secret: contents of files, variables, options of drivers. */
+/** Child args in which any value may be secret: file contents, environment variables, driver options. */
 const secretBelow = new Set([
   ...["files", "secretFiles", "secretConfig", "uploads"],
   ...["envs", "environment", "buildArgs", "driverOpts", "logOpts"],
@@ -44,7 +43,7 @@ const secretBelow = new Set([
 
 const secretByName = /(password|passphrase|secret|token|credentials?|(access|api|private|secret)_?key)$/i;
 
-/** Overrides with every secret hidden, also where the program gave a plain text. What has no form of overrides stays. */
+/** Marks every secret in overrides, even if the program passed a plain string. Malformed overrides are left unchanged. */
 export function hideSecrets<Overrides>(overrides: Overrides): Overrides {
   return mapOverrides(overrides, (value, { names }) => {
     if (value === null || value === undefined || !isSecretPlace(names)) return value;
@@ -52,17 +51,16 @@ export function hideSecrets<Overrides>(overrides: Overrides): Overrides {
   });
 }
 
-/** Where a value of overrides is. */
 interface OverridePlace {
-  /** Keys and positions in the overrides. */
+  /** The path within the overrides. */
   path: readonly string[];
-  /** Those in the arguments of the child. */
+  /** The path within the child's args. */
   names: readonly string[];
-  /** Whether a patch only compares it (`test`) and puts it nowhere. */
+  /** True for a `test` operation, which only compares the value. */
   compared: boolean;
 }
 
-/** Changes the values of overrides. The rest of a patch (`op`, `path`, `from`) has to be plain, and stays. */
+/** Maps the values in overrides. A patch's `op`, `path` and `from` must be plain and are left unchanged. */
 export function mapOverrides<Overrides>(
   overrides: Overrides,
   change: (value: unknown, place: OverridePlace) => unknown,
@@ -89,7 +87,7 @@ export function mapOverrides<Overrides>(
 
 function isSecretPlace(names: readonly string[]): boolean {
   if (names.some((name) => secretBelow.has(name)) || secretByName.test(names.at(-1) ?? "")) return true;
-  // A variable of a pod: its name isn't secret.
+  // The value of a pod's environment variable is secret, but its name is not.
   if (names.includes("env") && names.at(-1) === "value") return true;
   if (names[0] !== "config") return false;
   const schema = schemaAt(nodeConfigSchema, names.slice(1).map(camelCase));
@@ -104,8 +102,8 @@ function mapMap(value: unknown, change: (item: unknown, key: string) => unknown)
 type Schema = typeof clusterSpecSchema | ReturnType<typeof schemaAt>;
 
 /**
- * The args of a cluster (names of the schema) as inputs of its component: a preview shows what changed in them. Every
- * secret option is marked, also where the program gave a plain text; overrides have to be marked already.
+ * Converts a cluster's args (schema names) to component inputs, so that a preview shows their diff. Marks every secret
+ * option, even if the program passed a plain string. The overrides must already be marked.
  */
 export function recordedArgs(cluster: object, overrides: object, others: pulumi.Inputs = {}): pulumi.Inputs {
   return {
@@ -117,7 +115,7 @@ export function recordedArgs(cluster: object, overrides: object, others: pulumi.
 
 function mark(value: unknown, schema: Schema): unknown {
   if (value === undefined || value === null) return value;
-  // A name that the schema doesn't know is refused soon, but may have been meant for a secret.
+  // An unknown key is rejected later, but it may be a misspelled secret option.
   if (schema === undefined || findDetails(schema)?.secret === true) return pulumi.secret(value);
   if (value instanceof Promise) return mark(pulumi.output(value as Promise<unknown>), schema);
   if (pulumi.Output.isInstance(value)) return value.apply((known: unknown) => mark(known, schema));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { holdsTrace, tracesOf } from "./traces.ts";
 
-test("a text is found again however it is written", () => {
+test("detects a string regardless of quoting, escaping or case", () => {
   const holds = (secret: string, value: unknown) => holdsTrace(value, tracesOf(secret));
   assert.ok(holds("https://10.20.0.5:9000/", { egress: [{ cidr: "10.20.0.5/32" }] }));
   assert.ok(holds("https://10.20.0.5:9000/", { port: 9000 }));

@@ -1,10 +1,10 @@
-/** Finds a text again in what is made of it: quoted, escaped, in other case, or only the host of an address. Pure. */
+/** Detects a string in derived values, even if it is quoted, escaped, in another case or reduced to a URL's host. Pure. */
 import { mapLeaves } from "./leaves.ts";
 
-/** A shorter one is in everything. */
+/** Shorter fragments would match almost anything. */
 const shortest = 4;
 
-/** The parts of a text that no way of writing it changes; none where it has only short ones. */
+/** Returns the parts of a string that survive any such change. Short parts are dropped. */
 export function tracesOf(text: string): string[] {
   return text
     .replace(/^[a-z][a-z\d+]*:\/\//i, "")
@@ -13,7 +13,7 @@ export function tracesOf(text: string): string[] {
     .filter((part) => part.length >= shortest);
 }
 
-/** Whether any key or value in plain data has one of them. */
+/** Whether any key or value in plain data contains one of the fragments. */
 export function holdsTrace(value: unknown, traces: readonly string[]): boolean {
   let holds = false;
   mapLeaves(value, (leaf, path) => {

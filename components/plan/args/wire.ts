@@ -1,17 +1,17 @@
-/** Between the args of components and the form that files have. Pure. */
+/** Converts between component args (camelCase) and the file format (snake_case). Pure. */
 import { camelCase, clusterSpecSchema, fromWire, isMap, type Problem, snakeCase } from "@quorumkit/schema";
 
-/** A map as a file has it, in the names of the component args. It is checked when the component gets it. */
+/** Converts a map in file format to component args. The component validates them. */
 export function argsFromWire(wire: unknown): unknown {
   return fromWire(clusterSpecSchema, wire).value;
 }
 
-/** The path of a problem in the names of the component args: `api.tls_port` -> `api.tlsPort`. */
+/** Converts a problem's path to arg names: `api.tls_port` -> `api.tlsPort`. */
 export function argsPath(problem: Problem): string {
   return problem.path.split(".").map(camelCase).join(".");
 }
 
-/** The value that args have of an option (`storage.wal_dir`), under either name; undefined where there is none. */
+/** Returns the value of an option (`storage.wal_dir`) under either spelling, or undefined if it is unset. */
 export function optionAt(args: object, option: string): unknown {
   return option
     .split(".")
@@ -19,8 +19,8 @@ export function optionAt(args: object, option: string): unknown {
 }
 
 /**
- * Whether args turn on certificates of their own for the traffic between nodes. Where only an Output knows, they don't: those
- * of the kit are issued, and may stay unused.
+ * Whether the args enable user-provided node-to-node certificates. An Output counts as false, so the kit issues certificates
+ * that may go unused.
  */
 export function hasOwnCertificates(args: object): boolean {
   return optionAt(args, "p2p.tls.enabled") === true;

@@ -1,40 +1,39 @@
-/** What the loss of one thing means, and the losses of members that make one quorum. Pure. */
+/** Describes the impact of a failure, including the loss of members of a quorum. Pure. */
 import { type ClusterSpec, inSeconds } from "@quorumkit/schema";
 import { quorumOf } from "../clustered.ts";
 
-/** What it means, in a few words each. */
+/** The impact of a failure, as short table cells. */
 export interface Outcome {
-  /** Whether writes go on, or come back by themselves, and none that was answered is lost. */
+  /** Whether writes continue or resume automatically, and no acknowledged write is lost. */
   borne: boolean;
   writes: string;
   reads: string;
   data: string;
-  /** What may be lost beyond it. */
+  /** The further failures that can be tolerated. */
   spare: string;
 }
 
-/** The loss of one thing. Nodes of one kind in one region are alike, and have one loss. */
+/** One failure scenario. Nodes of the same kind in the same region share one entry. */
 export interface Loss extends Outcome {
   kind: "member" | "gateway" | "witness" | "machine" | "zone" | "region" | "other";
-  /** Of the zone or region; of a node that of its region. Undefined where the spec names none. */
+  /** Name of the zone or region, or of a node's region. Undefined if the spec names none. */
   name?: string | undefined;
-  /** Of a zone, where there are several. */
+  /** The region of a zone, if there are several regions. */
   region?: string;
 }
 
-/** A loss that changes nothing for clients. */
+/** A failure that does not affect clients. */
 export const unfelt = { borne: true, writes: "go on", reads: "go on", data: "kept", spare: "-" } as const;
 
-/** Members that vote together. */
 export interface Quorum {
   members: number;
   /** Election timeout, in milliseconds. */
   election: number;
-  /** What it means when they have no majority any more; `left` of them are still there. */
+  /** Returns the impact of losing the quorum with `left` members remaining. */
   broken: (left: number) => Outcome;
 }
 
-/** What it means when so many members are lost at once, the leader among them. */
+/** Returns the impact of losing `lost` members at once, including the leader. */
 export function losing(lost: number, { members, election, broken }: Quorum): Outcome {
   const spare = members - lost - quorumOf(members);
   if (spare < 0) return broken(members - lost);
@@ -46,17 +45,17 @@ export function losing(lost: number, { members, election, broken }: Quorum): Out
   };
 }
 
-/** The same where nobody takes over. */
+/** Returns the impact of losing the quorum if there is no failover. */
 export function stopped({ backup }: ClusterSpec, left: number): Outcome {
   const stop = { borne: false, writes: "stop", spare: "none" };
-  // What a majority has acknowledged may have missed those that are left.
+  // The remaining members may lack writes that a majority acknowledged.
   if (left > 0) return { ...stop, reads: "stale only", data: "latest writes at risk" };
   if (!backup.enabled) return { ...stop, reads: "stop", data: "lost with the disk: no backups" };
   const last = backup.delta.enabled ? `last ${backup.delta.interval} lost` : "back to the last backup";
   return { ...stop, reads: "stop", data: backup.storage.type === "s3" ? last : `${last}, if backups lie elsewhere` };
 }
 
-/** Members by zone, in turn. Without names nothing says that they stand apart, so one zone has them all. */
+/** Counts members per zone, assigned round-robin. If no zones are named, assumes that all members share one. */
 export function membersByZone(members: number, zones: readonly string[]): [string | undefined, number][] {
   if (zones.length === 0) return [[undefined, members]];
   const taken = Array.from({ length: members }, (_, index) => zones[index % zones.length]);

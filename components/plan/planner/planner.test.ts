@@ -14,7 +14,7 @@ function plan(values: Values) {
   return planLosses(value);
 }
 
-/** The lines of the table below its head, cell by cell. */
+/** Returns the cells of the table's rows, without the header. */
 const rows = (values: Values) =>
   describeLosses({ ...plan(values), notes: [] })
     .slice(1)
@@ -24,7 +24,7 @@ const kubernetes = { target: { kind: "kubernetes" } };
 const zoned = (name: string) => ({ zones: ["a", "b", "c"].map((zone) => `${name}-${zone}`) });
 const zones = ["west", "east", "eu"].map(zoned);
 
-test("a lone node bears nothing; its backups say what is left", () => {
+test("a single node tolerates no failure, and its backups determine the data loss", () => {
   assert.deepEqual(rows({}), [
     "a member | stop | stop | lost with the disk: no backups | none",
     "the machine | stop | stop | lost with the disk: no backups | none",
@@ -33,7 +33,7 @@ test("a lone node bears nothing; its backups say what is left", () => {
   assert.equal(rows({ backup })[0], "a member | stop | stop | last 1m lost | none");
 });
 
-test("zones of nodes on one machine are labels", () => {
+test("treats the zones of nodes on one host as labels", () => {
   const planned = plan({ members: 3, target: { kind: "compose" }, placement: zoned("west") });
   assert.deepEqual(
     unborneZones(planned).map(({ kind }) => kind),
@@ -41,7 +41,7 @@ test("zones of nodes on one machine are labels", () => {
   );
 });
 
-test("five members in two zones bear the loss of the smaller one alone", () => {
+test("five members in two zones tolerate losing only the smaller zone", () => {
   assert.deepEqual(rows({ ...kubernetes, members: 5, gateways: 2, placement: { region: "west", zones: ["a", "b"] } }), [
     "a member | pause, up to 4 s | go on | kept | 1 member",
     "a gateway | go on | go on | kept | -",
@@ -51,7 +51,7 @@ test("five members in two zones bear the loss of the smaller one alone", () => {
   ]);
 });
 
-test("zones that nobody names count as one, and that is said", () => {
+test("counts unnamed zones as one and adds a note", () => {
   const planned = plan({ ...kubernetes, members: 3 });
   assert.equal(unborneZones(planned).length, 1);
   assert.deepEqual(planned.notes, ["Where placement.zones names no zones, members count as standing in one."]);
@@ -62,7 +62,7 @@ for (const [members, spares] of [
   [5, ["none", "none", "1 member"]],
   [7, ["none", "1 member", "1 member"]],
 ] as const) {
-  test(`${members} stretched members bear the loss of each region; spare: ${spares.join(", ")}`, () => {
+  test(`${members} stretched members tolerate the loss of any region; spare: ${spares.join(", ")}`, () => {
     const regions = plan(threeRegions("stretched", [], { members })).losses.filter(({ kind }) => kind === "region");
     assert.deepEqual(
       regions.map(({ borne, data, spare }) => [borne, data, spare]),
@@ -71,7 +71,7 @@ for (const [members, spares] of [
   });
 }
 
-test("stretched: a write goes to the leader and its nearest majority; an election takes ten round trips, twice", () => {
+test("stretched: a write reaches the leader and its nearest majority; an election takes twice ten round trips", () => {
   const trips = [{ round_trips: { east: "70ms", eu: "140ms" } }, { round_trips: { eu: "300ms" } }];
   assert.deepEqual(plan(threeRegions("stretched", trips, { members: 5 })).notes.slice(0, 3), [
     "Stretched: one quorum (west 2, east 2, eu 1). A write is answered when two regions have it, so no region takes one along.",
@@ -81,7 +81,7 @@ test("stretched: a write goes to the leader and its nearest majority; an electio
   assert.match(plan(threeRegions("stretched")).notes[1] ?? "", /not known: measure regions\.list\[\]\.round_trips/);
 });
 
-test("standby: the primary's region takes the lag along, after take-over, checks and TTL", () => {
+test("standby: losing the primary region loses the lag and pauses writes for failover, DNS checks and TTL", () => {
   const spec = threeRegions("standby", zones, { regions: { dns: { host: "orders.example.com" } } });
   assert.deepEqual(rows(spec), [
     "a member | pause, up to 4 s | go on | kept | none",
@@ -97,7 +97,7 @@ test("standby: the primary's region takes the lag along, after take-over, checks
   );
 });
 
-test("standby: a zone that takes its region along is a failover, and isn't borne", () => {
+test("standby: a zone failure that takes down its region causes a failover and is not tolerated", () => {
   const spec = threeRegions("standby", [zoned("west"), { members: 1 }, { role: "witness" }], {
     regions: { disaster_recovery: { automated_failover: false } },
   });

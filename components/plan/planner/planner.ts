@@ -1,17 +1,16 @@
-/** The failure planner: what the loss of each node, zone and region means, from the spec alone. Pure. */
+/** The failure planner: derives the impact of losing each node, zone and region from the spec. Pure. */
 import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
 import { mostGateways } from "../clustered.ts";
 import { type Loss, losing, membersByZone, type Quorum, stopped, unfelt } from "./loss.ts";
 import { standbyLosses, standbyNotes, stretchedLosses, stretchedNotes } from "./regions.ts";
 
-/** What a spec bears. */
 export interface LossPlan {
   losses: Loss[];
-  /** What the table rests on, and what a mode loses when. */
+  /** The table's assumptions, and when each mode loses data. */
   notes: string[];
 }
 
-/** `spec` is that of all regions. `kind` is its target: the args of a component needn't name it. */
+/** `spec` covers all regions. `kind` is the target, which a component's args may omit. */
 export function planLosses(spec: ClusterSpec, kind = spec.target.kind): LossPlan {
   const gateways: Loss[] = mostGateways(spec) > 0 ? [{ kind: "gateway", ...unfelt }] : [];
   const { mode } = spec.regions;
@@ -43,7 +42,7 @@ function inOnePlace(spec: ClusterSpec, kind: ClusterSpec["target"]["kind"]): Los
   };
   const notes = external ? ["What the external etcd bears is not known here."] : [];
   const member: Loss = { kind: "member", ...outcome(1) };
-  // Zones are labels there: all nodes share one machine.
+  // On these targets all nodes share one host, so zones are only labels.
   if (kind !== "kubernetes") return { losses: [member, { kind: "machine", ...outcome(members) }], notes };
   const zones = membersByZone(members, placement.zones).map(([name, lost]): Loss => ({
     kind: "zone",
@@ -53,7 +52,7 @@ function inOnePlace(spec: ClusterSpec, kind: ClusterSpec["target"]["kind"]): Los
   return { losses: [member, ...zones, { kind: "region", name: placement.region, ...outcome(members) }], notes };
 }
 
-/** The losses of a zone that aren't borne. A machine stands in one zone. */
+/** Returns the zone failures that the cluster does not tolerate. A host counts as a zone. */
 export function unborneZones({ losses }: LossPlan): Loss[] {
   return losses.filter(({ kind, borne }) => (kind === "zone" || kind === "machine") && !borne);
 }

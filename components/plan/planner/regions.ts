@@ -1,4 +1,4 @@
-/** Losses of a cluster over several regions, and what each mode loses when. Pure. */
+/** Failure scenarios of multi-region clusters, for each mode. Pure. */
 import {
   type ClusterSpec,
   failoverTimesOf,
@@ -15,7 +15,7 @@ import {
 import { quorumOf } from "../clustered.ts";
 import { type Loss, losing, membersByZone, type Outcome, type Quorum, stopped, unfelt } from "./loss.ts";
 
-/** A member and each zone of a region that has so many members of a quorum. */
+/** Returns the member and zone failures in a region that has `members` members of a quorum. */
 function lossesInside(spec: ClusterSpec, region: Region, members: number, quorum: Quorum): Loss[] {
   const zones = region.zones.length > 0 ? region.zones : spec.placement.zones;
   return [
@@ -60,7 +60,7 @@ export function stretchedNotes(spec: ClusterSpec): string[] {
   ];
 }
 
-/** To the leader and back, and from there to the nearest regions that make a majority with it. */
+/** The round trip to the leader, plus the leader's round trip to its nearest majority. */
 function writeMilliseconds({ members, regions }: ClusterSpec, from: Region): number | undefined {
   const leader = firstPrimaryOf(regions) ?? from;
   const voters = votersOf(regions, members);
@@ -72,7 +72,7 @@ function writeMilliseconds({ members, regions }: ClusterSpec, from: Region): num
   return (roundTripBetween(from, leader) ?? 0) + (known[quorumOf(members) - 1] ?? 0);
 }
 
-/** A cluster in each region. Any of them may come to be the primary, so what is lost inside one is told for that case. */
+/** One cluster per region. Any region may become the primary, so failures within a region assume that it is. */
 export function standbyLosses(spec: ClusterSpec): Loss[] {
   const { regions, consensus } = spec;
   const { automatedFailover, rpoTarget } = regions.disasterRecovery;
@@ -85,7 +85,7 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
   };
   const election = parseDuration(consensus.electionTimeout);
   const first = firstPrimaryOf(regions);
-  // Who loses a place with a witness has no witness to spare.
+  // Losing a region that hosts a witness leaves no spare witness.
   const spareWithout = (region: Region) => (witnessesOf(regions).includes(region) ? "no witness" : "1 witness");
   return [
     ...regionsWithData(regions).flatMap((region) =>

@@ -1,10 +1,10 @@
-/** Writes a plan of losses down: things whose loss means the same have one line. Pure. */
+/** Formats a failure plan as a table. Failures with the same impact share a row. Pure. */
 import type { Loss } from "./loss.ts";
 import type { LossPlan } from "./planner.ts";
 
 const order: readonly Loss["kind"][] = ["member", "gateway", "witness", "machine", "zone", "region", "other"];
 
-/** The table, and its notes. */
+/** Returns the table's lines, followed by the notes. */
 export function describeLosses({ losses, notes }: LossPlan): string[] {
   const rows = order.flatMap((kind) => {
     const all = losses.filter((loss) => loss.kind === kind);
@@ -34,7 +34,7 @@ export function subjectOf(kind: Loss["kind"], losses: readonly Loss[], areAll = 
   return names === "" ? `the ${kind}` : `${kind} ${names}`;
 }
 
-/** Zones of different regions may have one name. */
+/** Zones in different regions may have the same name. */
 function nameOf({ name, region }: Loss): string {
   if (region === undefined || name?.startsWith(region) === true) return name ?? "";
   return name === undefined ? `of ${region}` : `${name} of ${region}`;

@@ -1,15 +1,15 @@
-/** What Kubernetes is called in each cloud. Zones need no row: machines have `topology.kubernetes.io/zone` everywhere. */
+/** Cloud-specific Kubernetes settings. Zones need none, because every cloud sets `topology.kubernetes.io/zone`. */
 import type { Region } from "@quorumkit/schema";
 
-/** What makes a Service of type LoadBalancer one of a kind. */
+/** Settings that select the kind of load balancer for a Service of type LoadBalancer. */
 export interface Balancer {
-  /** `loadBalancerClass`; it can't change once the Service is there. */
+  /** `loadBalancerClass`, which is immutable. */
   className?: string;
   annotations: Readonly<Record<string, string>>;
 }
 
 interface Cloud {
-  /** Of disks in one zone: members copy their data themselves. Without it the Kubernetes cluster's default. */
+  /** A class of zonal disks, because members replicate their own data. If unset, the default class is used. */
   storageClass?: string;
   /** By `exposure`. */
   balancers: Readonly<Record<Region["exposure"], Balancer>>;
@@ -23,7 +23,7 @@ function networkLoadBalancer(scheme: "internal" | "internet-facing"): Balancer {
     annotations: {
       [`${aws}scheme`]: scheme,
       [`${aws}nlb-target-type`]: "ip",
-      // A member stands in one zone, and the name of its balancer has an address in each.
+      // A member runs in one zone, but its load balancer's name resolves to an address in every zone.
       [`${aws}attributes`]: "load_balancing.cross_zone.enabled=true",
     },
   };
@@ -59,7 +59,7 @@ const clouds: Readonly<Record<NonNullable<Region["provider"]>, Cloud>> = {
   on_premises: { balancers: { public: plain, private: plain } },
 };
 
-/** The row of a region; one that names no provider is on own premises. */
+/** A region without a provider counts as on-premises. */
 export function cloudOf({ provider = "on_premises" }: Pick<Region, "provider">): Cloud {
   return clouds[provider];
 }

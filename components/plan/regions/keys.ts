@@ -1,13 +1,12 @@
-/** What all regions share, derived from `regions.secret`, so that no stack reads another's state. Pure. */
+/** Derives the credentials that all regions share from `regions.secret`, so that no stack reads another's state. Pure. */
 import { createECDH, createPrivateKey, hkdfSync } from "node:crypto";
 
-/** What a token is for. The names go into the derivation: another one is another token. */
+/** The purpose of a token. These names are inputs to the derivation, so renaming one changes the token. */
 export type SharedToken = "join-token" | "admin-token" | "backup-password" | "witness-join-token" | "witness-token";
 
-/** Whose they are. */
 export interface KeySource {
   secret: string;
-  /** Name of the cluster: two of them that were given one secret share nothing. */
+  /** The cluster name, so that two clusters with the same secret get different keys. */
   name: string;
 }
 
@@ -20,12 +19,12 @@ export function sharedToken(source: KeySource, purpose: SharedToken): string {
   return derive(source, purpose, 32).toString("hex");
 }
 
-/** Of the group of P-256. */
+/** The order of the P-256 group. */
 const order = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 
-/** The private key of the authority (ECDSA P-256), in PEM. */
+/** Derives the CA's private key (ECDSA P-256, PEM). */
 export function authorityKey(source: KeySource): string {
-  // 64 bits more than the order has leave no bias (FIPS 186-5, A.2.1).
+  // Using 64 more bits than the order avoids modulo bias (FIPS 186-5, A.2.1).
   const scalar = (BigInt(`0x${derive(source, "authority", 40).toString("hex")}`) % (order - 1n)) + 1n;
   const d = Buffer.from(scalar.toString(16).padStart(64, "0"), "hex");
   const curve = createECDH("prime256v1");

@@ -1,4 +1,4 @@
-/** From the spec of all regions to what one of them runs. Pure. */
+/** Derives what one region runs from the multi-region spec. Pure. */
 import {
   type ClusterSpec,
   firstPrimaryOf,
@@ -18,33 +18,33 @@ import { cloudOf } from "./clouds.ts";
 import { regionHosts } from "./hosts.ts";
 import { type KeySource, type SharedToken, sharedToken } from "./keys.ts";
 
-/** A member that votes across regions. */
+/** A voting member of a cross-region quorum. */
 export interface Voter {
   id: string;
   region: string;
-  /** By which all regions reach it. */
+  /** Host name that is reachable from all regions. */
   host: string;
 }
 
-/** Nodes that one region runs of one cluster. */
+/** The nodes of one cluster that run in one region. */
 export interface Part {
-  /** Of these nodes alone: `members` are those that stand here, and ids and objects begin with `name`. */
+  /** The spec of only these nodes: `members` counts the local ones, and `name` prefixes node ids and objects. */
   spec: ClusterSpec;
   region: Region;
-  /** Name of the cluster, as its nodes have it. */
+  /** The cluster name in the node configs. */
   cluster: string;
-  /** Its members in all regions; empty where they all stand here. */
+  /** The members in all regions. Empty if they are all in this region. */
   voters: Voter[];
-  /** But for the authority's file, which the target places. */
+  /** Excludes the CA file, whose path the target sets. */
   multiRegion?: NonNullable<NodeConfig["multiRegion"]>;
-  /** Where the nodes ask the witnesses; `name` is that of the part of this region's own. */
+  /** The witnesses' port, and the part name of this region's witness, if it has one. */
   witnesses?: { port: number; name?: string };
   keys: KeySource;
-  /** What its join token and its admin token are derived as. */
+  /** The purposes from which the join token and the admin token are derived. */
   tokens: { join: SharedToken; admin: SharedToken };
 }
 
-/** The parts of a region: its nodes with data first, then its witness. The spec has no `regionProblems`. */
+/** Returns a region's data part, then its witness part. The spec must have no `regionProblems`. */
 export function partsOf(spec: ClusterSpec, region: Region): Part[] {
   if (spec.regions.mode === "stretched") return [stretchedPart(spec, region)];
   return [
@@ -97,7 +97,7 @@ function stretchedPart(spec: ClusterSpec, region: Region): Part {
   };
 }
 
-/** What both modes make of a region with data. */
+/** The settings of a data region that both modes share. */
 function dataPart(spec: ClusterSpec, region: Region, mode: "stretched" | "standby"): Required<Omit<Part, "witnesses">> {
   const { backup, consensus, placement, regions, security } = spec;
   const { bucket } = region.backups;
@@ -106,7 +106,7 @@ function dataPart(spec: ClusterSpec, region: Region, mode: "stretched" | "standb
   return {
     spec: {
       ...spec,
-      // A lone member, too: it needs the authority and the tokens of a cluster.
+      // Even a single member uses etcd, because it needs the CA and tokens of a cluster.
       consensus: { ...consensus, engine: "etcd" },
       placement: { ...placement, region: region.name, zones: region.zones.length > 0 ? region.zones : placement.zones },
       backup: { ...backup, storage: { ...backup.storage, ...storage } },
@@ -132,13 +132,13 @@ function dataPart(spec: ClusterSpec, region: Region, mode: "stretched" | "standb
   };
 }
 
-/** A witness keeps one record. */
+/** A witness stores only one record. */
 const witnessResources = {
   requests: { cpu: "100m", memory: "192Mi", storage: "1Gi" },
   limits: { cpu: "1", memory: "512Mi" },
 };
 
-/** A plain coordinator, whatever the system is, with nothing around it. */
+/** A witness is a plain coordinator without add-ons, regardless of the system. */
 function witnessPart(spec: ClusterSpec, region: Region): Part {
   const cluster = `${spec.name}-witness`;
   const { value: plain, errors } = readClusterArgs({
@@ -158,7 +158,7 @@ function witnessPart(spec: ClusterSpec, region: Region): Part {
   const own = plain.target.kubernetes;
   const kubernetes = {
     ...shared,
-    // Beside nodes with data it stands in their namespace.
+    // In a data region, the witness shares the namespace of the data nodes.
     createNamespace: shared.createNamespace && region.role === "witness",
     serviceAccount: undefined,
     joinTokenSecret: undefined,
@@ -186,7 +186,7 @@ function witnessPart(spec: ClusterSpec, region: Region): Part {
   };
 }
 
-/** The namespace is that of the cluster, whatever a part is called. */
+/** The namespace defaults to the cluster's name, not the part's. */
 function kubernetesOf({ name, target: { kubernetes } }: ClusterSpec, region: Region) {
   const storageClass = kubernetes.storageClass ?? cloudOf(region).storageClass;
   return {
@@ -207,7 +207,7 @@ function keysOf({ name, regions: { secret } }: ClusterSpec): KeySource {
   return { name, secret };
 }
 
-/** Ids name the region, so that those of one stay as they are whatever the others have. */
+/** Node ids include the region, so they stay stable if other regions change. */
 function partName(cluster: string, { name }: Region): string {
   return `${cluster}-${name}`;
 }
@@ -217,7 +217,6 @@ function voterOf(cluster: string, region: Region, number: number): Voter {
   return { id, region: region.name, host: `${id}.${region.domain ?? ""}` };
 }
 
-/** The voters of a part's cluster that stand in other regions. */
 export function votersElsewhere(part: Part | undefined): Voter[] {
   return part?.voters.filter(({ region }) => region !== part.region.name) ?? [];
 }

@@ -1,4 +1,4 @@
-/** What keeps Kubernetes from making the part of a region. Pure. */
+/** Validates that a region can be deployed on Kubernetes. Pure. */
 import { type ClusterSpec, type Problem, show } from "@quorumkit/schema";
 import { backsUpToFolder } from "../backups.ts";
 import { mostGateways } from "../clustered.ts";
@@ -9,7 +9,7 @@ function problem(rule: string, path: string, got: unknown, want: string, because
   return { severity: "error", path, message, ...(got === undefined ? {} : { got }), want, rule };
 }
 
-/** Those that the rules of the schema leave: they also judge the global stack, and specs without their secrets. */
+/** These checks are not schema rules, because those also run on the global stack and on specs without secrets. */
 export function regionProblems(spec: ClusterSpec): Problem[] {
   const { mode, here, list, secret } = spec.regions;
   if (mode === undefined) return [];

@@ -1,4 +1,4 @@
-/** From the config of a stack to its cluster: the one way for `pulumi up` and for the commands that do without Pulumi. Pure. */
+/** Reads the cluster from a stack's config. Shared by `pulumi up` and the commands that run without Pulumi. Pure. */
 import { fromPulumiTime, isMap, isTime, type Problem, typeOf } from "@quorumkit/schema";
 import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
 import type { Path } from "../args/leaves.ts";
@@ -14,18 +14,17 @@ import {
 } from "./config.ts";
 import { type FilePlace, layOverShared, type PlacedProblem, type SharedFile } from "./shared-spec.ts";
 
-/** What a stack says. */
 export interface StackCluster {
-  /** As files have it, not yet checked; undefined where the stack has none, or its shared spec is of no use. */
+  /** Unvalidated, in file format. Undefined if the stack has no cluster or its shared spec is unusable. */
   wire: unknown;
   overrides: unknown;
-  /** What is wrong with the files, rather than with the cluster. */
+  /** Problems with the files, as opposed to the cluster spec. */
   problems: PlacedProblem[];
-  /** The place of an option, or of a path that begins with `overrides`. */
+  /** Returns the location of an option, or of a path that starts with `overrides`. */
   locate: (path: string) => FilePlace;
 }
 
-/** Reads it. The values are those of `config`; `file`, where they are from one, gives nothing but places. */
+/** Values come from `config`. `file` is the file that they came from, if any, and provides their locations. */
 export function readCluster(
   config: Readonly<Record<string, unknown>>,
   file: StackText | undefined,
@@ -84,7 +83,7 @@ function toStringOption(leaf: unknown, types: readonly string[], source: string 
   return (source ?? text) === text ? text : leaf;
 }
 
-/** How such a text was written is lost, also in the file, which Pulumi writes anew. */
+/** The original spelling of such a string is lost, even in the file, because Pulumi rewrites it. */
 function changedTexts(value: unknown, start: Path): Problem[] {
   return leavesOf(isMap(value) ? value : {}, start).flatMap(({ path, leaf }) => {
     const got = [leaf, ...path].find((text) => typeof text === "string" && fromPulumiTime(text) !== undefined);
@@ -102,7 +101,6 @@ function octal({ path, value }: StackText["octals"][number]): Problem {
   return { severity: "warning", path, message, want: "no 0 before it, or quotes around a text", rule: "octal" };
 }
 
-/** The problem of a stack without a cluster. */
 export function missingCluster(config: Readonly<Record<string, unknown>>): Problem {
   const other = Object.keys(config).find((key) => key.endsWith(":cluster"));
   const hint =

@@ -1,4 +1,4 @@
-/** What the config of a stack file is made of: its keys, and how Pulumi reads and writes values. Pure. */
+/** The config keys of a stack file, and the way Pulumi reads and writes their values. Pure. */
 import {
   camelCase,
   clusterSpecSchema,
@@ -23,7 +23,7 @@ export function isEncrypted(value: unknown): boolean {
   return isMap(value) && typeof value["secure"] === "string" && Object.keys(value).length === 1;
 }
 
-/** Pulumi hands over maps and lists as JSON, and `pulumi config set` writes them so. Other texts are what they are. */
+/** Parses a string if it is JSON. Pulumi passes maps and lists as JSON, and `pulumi config set` writes them that way. */
 export function fromJson(value: unknown): unknown {
   if (typeof value !== "string") return value;
   try {
@@ -33,20 +33,20 @@ export function fromJson(value: unknown): unknown {
   }
 }
 
-/** The text of a stack file, read as Pulumi reads it. */
+/** A stack file, parsed the way Pulumi parses it. */
 export interface StackText {
-  /** By keys that have their namespace. */
+  /** Keyed by namespaced key. */
   config: Readonly<Record<string, unknown>>;
   syntaxErrors: readonly SyntaxProblem[];
-  /** Numbers of the cluster that are other ones than they look: `07001` is 3585. */
+  /** Numbers in the cluster that Pulumi reads as octal: `07001` is 3585. */
   octals: readonly { path: string; value: number }[];
-  /** A scalar of the cluster as it is spelled in the file; undefined if it is not written at that path. */
+  /** Returns a scalar of the cluster as it is spelled in the file, or undefined if it is not written at that path. */
   sourceOf: (path: Path) => string | undefined;
-  /** The place of a path below a key. */
+  /** Returns the location of a path below a key. */
   locate: (key: string, path?: string) => Location;
 }
 
-/** Reads it. A key without a namespace has that of its project. */
+/** Keys without a namespace get the project's namespace. */
 export function readStackText(text: string, project = ""): StackText {
   const { value, syntaxErrors, locate, tree } = readLocated(text, [], "pulumi");
   const written = mapAt(value, "config");
@@ -74,19 +74,18 @@ export function mapConfigLeaves(value: unknown, change: (leaf: unknown, path: Pa
   return mapLeaves(value, change, (inner) => isMap(inner) && !isEncrypted(inner));
 }
 
-/** Everything in a value that is neither a list nor a map. What is encrypted is one. */
+/** Lists all nested values that are neither lists nor maps. An encrypted value counts as one leaf. */
 export function leavesOf(value: unknown, start: Path = []): { path: Path; leaf: unknown }[] {
   const leaves: { path: Path; leaf: unknown }[] = [];
   mapConfigLeaves(value, (leaf, path) => leaves.push({ path: [...start, ...path], leaf }));
   return leaves;
 }
 
-/** Whether anything in a value is encrypted. */
 export function hasEncrypted(value: unknown): boolean {
   return leavesOf(value).some(({ leaf }) => isEncrypted(leaf));
 }
 
-/** Finds the options of a cluster as files have it. */
+/** Returns a function that looks up an option's schema by its path in the file. */
 export function optionsOf(wire: unknown): (path: Path) => ReturnType<typeof schemaAt> {
   const named = fromWire(clusterSpecSchema, wire).value;
   return (path) =>

@@ -1,6 +1,6 @@
 /**
- * Which values of a stack are secrets. Pulumi tells a program which keys hold some, but not where in them: that is in the
- * file alone. So a value of such a key is a secret unless a file shows it in plain text.
+ * Determines which stack values are secret. Pulumi reports which keys contain secrets, but only the file shows where in
+ * them. Every value under such a key is therefore secret unless a file shows it in plain text.
  */
 import { mapAt, typeOf, valueAt } from "@quorumkit/schema";
 import type { Path } from "../args/leaves.ts";
@@ -17,15 +17,15 @@ import {
   mapConfigLeaves,
 } from "./config.ts";
 
-/** What Pulumi has. */
+/** The config that Pulumi passes to the program. */
 export interface Given {
-  /** Decrypted, as `pulumi.runtime.allConfig()` has it. */
+  /** Decrypted, as returned by `pulumi.runtime.allConfig()`. */
   config: Readonly<Record<string, string>>;
-  /** The keys that hold a secret. */
+  /** The keys that contain a secret. */
   secretKeys: readonly string[];
 }
 
-/** Whether a file says what Pulumi has, and has something encrypted wherever Pulumi knows of that. */
+/** Whether a file matches Pulumi's config and has an encrypted value under every key that Pulumi marks as secret. */
 export function isSourceOf(file: StackText, { config, secretKeys }: Given): boolean {
   return [clusterKey, overridesKey].every((key) => {
     const filed = fromJson(file.config[key]);
@@ -41,14 +41,14 @@ function agree(filed: unknown, known: unknown): boolean {
   return ours?.size === theirs?.size && [...(ours ?? [])].every(([key, value]) => agree(value, theirs?.get(key)));
 }
 
-/** Judges the places below a key. `perhaps` is one in something that is encrypted as a whole, or that no file shows. */
+/** Classifies the paths below a key. `perhaps` means that an ancestor is encrypted or that no file shows the value. */
 function secrecyIn(key: string, file: StackText, { config, secretKeys }: Given) {
   const [filed, known] = [file.config[key], config[key]].map(fromJson);
-  // A file that has all of it in plain text, while Pulumi knows of a secret, is another one than Pulumi has read.
+  // If the file is all plain text but Pulumi reports a secret, Pulumi read a different file.
   const isExplained = hasEncrypted(filed) || !agree(filed, known);
   return (path: Path): "secret" | "perhaps" | "plain" => {
     const value = valueAt(known, path);
-    // It is from the shared spec.
+    // The value comes from the shared spec.
     if (value === undefined) return "plain";
     if (isEncrypted(valueAt(filed, path))) return "secret";
     if (path.some((_, length) => isEncrypted(valueAt(filed, path.slice(0, length))))) return "perhaps";
@@ -56,14 +56,14 @@ function secrecyIn(key: string, file: StackText, { config, secretKeys }: Given) 
   };
 }
 
-/** The cluster of a stack, which is valid, with its secrets marked. */
+/** Marks the secrets in a stack's cluster, which must be valid. */
 export function hideInCluster(wire: unknown, file: StackText, given: Given): unknown {
   const secrecyAt = secrecyIn(clusterKey, file, given);
   const optionAt = optionsOf(wire);
   const { kind = "single-node" } = mapAt(wire, "target") as { kind?: keyof typeof decidingArgs };
   const { mode, here } = mapAt(wire, "regions");
   const deciding = decidingArgs[mode !== undefined && here === undefined ? "global" : kind];
-  // Pulumi encrypts texts alone, and a choice among a few words is no secret.
+  // Pulumi encrypts only strings, and an enum value is not a secret.
   const mayBeSecret = (path: Path) => {
     const option = optionAt(path);
     return (option === undefined || /\bstring\b/.test(typeOf(option))) && !meetsAny(path, deciding);
@@ -76,7 +76,7 @@ export function hideInCluster(wire: unknown, file: StackText, given: Given): unk
   });
 }
 
-/** The same for its overrides. */
+/** Marks the secrets in a stack's overrides. */
 export function hideInOverrides<Overrides>(overrides: Overrides, file: StackText, given: Given): Overrides {
   const secrecyAt = secrecyIn(overridesKey, file, given);
   return mapOverrides(overrides, (value, { path }) => (secrecyAt(path) === "plain" ? value : hide(value)));

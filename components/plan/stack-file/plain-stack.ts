@@ -1,4 +1,4 @@
-/** Reads a stack file into the args of its cluster, as `pulumi up` does; there is no Pulumi around. */
+/** Reads a stack file into cluster args as `pulumi up` does, but without Pulumi. */
 import type { Override } from "../args/overrides.ts";
 import { argsFromWire } from "../args/wire.ts";
 import { readCluster } from "./cluster.ts";
@@ -17,17 +17,18 @@ import { projectNameAt } from "./project.ts";
 import { describePlace, type FilePlace, openShared, type PlacedProblem } from "./shared-spec.ts";
 import { placedError, requireCluster, type StackArgs } from "./stack-file.ts";
 
-/** The args of a stack file that is read without Pulumi. */
 interface PlainStack {
   cluster: Omit<StackArgs, "overrides">;
   overrides: Record<string, Override>;
-  /** About the file; those about the cluster come with its plan. */
+  /** Warnings about the file. Warnings about the cluster are part of its plan. */
   warnings: PlacedProblem[];
-  /** Finds the place of an option. */
   locate: (path: string) => FilePlace;
 }
 
-/** Reads and checks it; `path` starts at `directory`. Throws one error with every problem and its place in the file. */
+/**
+ * Reads and validates a stack file. `path` is relative to `directory`. Throws one error with all problems and their
+ * locations.
+ */
 export function readPlainStack(path: string, text: string, directory = "."): PlainStack {
   const file = readStackText(text, projectNameAt(directory));
   requireSyntax(path, file);
@@ -38,9 +39,9 @@ export function readPlainStack(path: string, text: string, directory = "."): Pla
   return { cluster: argsFromWire(read.wire) as StackArgs, overrides, warnings, locate: read.locate };
 }
 
-/** Throws where the stack is for another target than the command. */
+/** Throws if the stack's target differs from the command's. */
 export function requireTarget(path: string, { cluster, locate }: PlainStack, wanted: "compose" | "kubernetes"): void {
-  // A file without encrypted values has plain ones alone.
+  // A file without encrypted values yields no Outputs.
   const { kind } = (cluster.target ?? {}) as { kind?: string };
   if (kind === wanted) return;
   const got = kind ?? "single-node";
@@ -55,7 +56,7 @@ function requireSyntax(path: string, { syntaxErrors }: StackText): void {
   throw new Error([`${path} is no YAML:`, ...lines].join("\n"));
 }
 
-/** Only Pulumi can decrypt, with the passphrase of the stack. */
+/** Only Pulumi can decrypt values, using the stack's passphrase. */
 function requirePlainValues(path: string, { config, locate }: StackText): void {
   const lines = [clusterKey, overridesKey].flatMap((key) =>
     leavesOf(fromJson(config[key]))

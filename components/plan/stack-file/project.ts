@@ -1,4 +1,4 @@
-/** Finds the files of stacks, as Pulumi does: beside Pulumi.yaml, or in the `stackConfigDir` that it names. */
+/** Finds stack files as Pulumi does: next to Pulumi.yaml, or in its `stackConfigDir`. */
 import { type Dirent, existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { decodeText, mapAt, readLocated } from "@quorumkit/schema";
@@ -11,14 +11,14 @@ const reasons: Readonly<Record<string, string>> = {
   EACCES: "this account may not read it",
 };
 
-/** Its text, however an editor has saved it. */
+/** Reads a text file in any encoding that `decodeText` supports. */
 export function readTextFile(path: string): string {
   const text = decodeText(readFileSync(path));
   if (text === undefined) throw Object.assign(new Error(`${path} is not UTF-8 text`), { code: "EILSEQ" });
   return text;
 }
 
-/** Why a file can't be read, in a few words. */
+/** Returns a short reason for a read error. */
 export function whyUnreadable(error: unknown): string {
   const { code = "", message } = error as NodeJS.ErrnoException;
   return reasons[code] ?? message;
@@ -27,16 +27,15 @@ export function whyUnreadable(error: unknown): string {
 /** A Pulumi project. */
 export interface Project {
   name: string | undefined;
-  /** Plugins that it names itself. */
+  /** The provider plugins that the project declares. */
   providers: readonly string[];
   directory: string;
-  /** Where its stack files are. */
   stackDirectory: string;
-  /** That of its stack files: `.yaml`. */
+  /** Extension of the stack files, for example `.yaml`. */
   extension: string;
 }
 
-/** What is read of its file. */
+/** The fields that are read from the project file. */
 interface ProjectFile {
   name?: unknown;
   stackConfigDir?: unknown;
@@ -45,7 +44,7 @@ interface ProjectFile {
 
 const projectFiles = ["Pulumi.yaml", "Pulumi.yml", "Pulumi.json"];
 
-/** The project around a directory; undefined where there is none. */
+/** Returns the project that contains a directory, or undefined. */
 export function findProject(from: string): Project | undefined {
   for (let directory = resolve(from); ; directory = dirname(directory)) {
     const file = projectFiles.map((name) => join(directory, name)).find((path) => existsSync(path));
@@ -65,12 +64,12 @@ export function findProject(from: string): Project | undefined {
   }
 }
 
-/** Its name, which keys of stack files get where they have no namespace; empty where there is no project. */
+/** Returns the project name, which is the default namespace of config keys. Empty if there is no project. */
 export function projectNameAt(from: string): string {
   return findProject(from)?.name ?? "";
 }
 
-/** The stacks that have a file, by their names. */
+/** Returns the sorted names of the stacks that have a file. */
 export function listStacks(from: string): string[] {
   const { stackDirectory = from, extension = ".yaml" } = findProject(from) ?? {};
   if (!existsSync(stackDirectory)) return [];
@@ -85,7 +84,10 @@ export function stackFile(stack: string, from: string): string {
   return join(stackDirectory, `Pulumi.${stack}${extension}`);
 }
 
-/** Files that `--config-file` may have named, which Pulumi tells no program: those of a folder, then of the folders in it. */
+/**
+ * Yields candidates for `--config-file`, which Pulumi does not pass to programs: a directory's files, then its
+ * subdirectories'.
+ */
 export function* configFilesIn(directory: string, depth = 3): Generator<string> {
   let entries: Dirent[];
   try {

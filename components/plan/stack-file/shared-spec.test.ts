@@ -29,7 +29,7 @@ function places(...args: Parameters<typeof read>): string[] {
   }
 }
 
-test("the stack's own cluster lies over the shared spec: maps are merged, lists replaced", () => {
+test("the stack's cluster overrides the shared spec: maps are merged and lists are replaced", () => {
   assert.deepEqual(read(spec, { api: { allowed_hosts: ["c.example.com"] } }), {
     name: "a",
     system: "coordinator",
@@ -41,14 +41,14 @@ test("a stack needs no cluster of its own", () => {
   assert.equal(read(spec).name, "a");
 });
 
-test("each mistake is located in the file that has it", () => {
+test("reports each problem in the file that contains it", () => {
   assert.deepEqual(places(spec.replace("8000", "80800"), { api: { hots: "x" } }), [
     "stacks/Pulumi.eu.yaml:5:7 api.hots",
     "stacks/prod.yaml:4:3 api.port",
   ]);
 });
 
-test("a shared spec holds no secret, plain or encrypted, and none is shown", () => {
+test("rejects plain or encrypted secrets in a shared spec without revealing them", () => {
   const text = `${spec}regions:\n  secret: ${"s".repeat(40)}\nplacement:\n  region: { secure: v1:abc }\n`;
   assert.deepEqual(places(text), ["stacks/prod.yaml:7:3 regions.secret", "stacks/prod.yaml:9:3 placement.region"]);
   assert.throws(
@@ -57,7 +57,7 @@ test("a shared spec holds no secret, plain or encrypted, and none is shown", () 
   );
 });
 
-test("a file that is missing, empty, no YAML, or a stack file is refused", () => {
+test("rejects a shared file that is missing, empty, invalid YAML or a stack file", () => {
   const missing = { path: "stacks/prod.yaml", unreadable: "there is no such file" };
   assert.throws(
     () => read(missing),

@@ -1,4 +1,4 @@
-/** A spec that several stacks share: `quorumkit:spec` names its file, and `quorumkit:cluster` is laid over it. */
+/** A spec that several stacks share. `quorumkit:spec` names its file, and `quorumkit:cluster` is merged over it. */
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import {
   findDetails,
@@ -14,25 +14,24 @@ import type { Path } from "../args/leaves.ts";
 import { clusterKey, isEncrypted, leavesOf, optionsOf, specKey, type StackText } from "./config.ts";
 import { readTextFile, whyUnreadable } from "./project.ts";
 
-/** The file of a shared spec, by the path that people are shown: its text, or why there is none. */
+/** A shared spec's display path, with its text or the reason why it is unreadable. */
 export type SharedFile = { path: string; text: string } | { path: string; unreadable: string };
 
-/** A place in the stack file, or in the shared one. Its line is 0 where the config has no file. */
+/** A location in the stack file or the shared file. The line is 0 if the config has no file. */
 export interface FilePlace extends Location {
-  /** Path of the shared file, where the place is in that. */
+  /** Path of the shared file, if the location is in it. */
   file?: string;
 }
 
-/** A problem and where it stands. */
 export interface PlacedProblem extends Problem, FilePlace {}
 
-/** The path of the spec that a stack file names, from where its own path starts. */
+/** Resolves the shared spec's path relative to the stack file. */
 export function sharedPathOf(stackPath: string, name: unknown): string | undefined {
   if (typeof name !== "string" || name === "") return undefined;
   return isAbsolute(name) ? name : join(dirname(stackPath), name);
 }
 
-/** Reads the file that `name` leads to from a stack file; `stackPath` starts at `directory`. */
+/** Reads the shared spec that a stack file names. `stackPath` is relative to `directory`. */
 export function openShared(stackPath: string, name: unknown, directory = "."): SharedFile | undefined {
   const path = sharedPathOf(stackPath, name);
   if (path === undefined) return undefined;
@@ -43,22 +42,20 @@ export function openShared(stackPath: string, name: unknown, directory = "."): S
   }
 }
 
-/** What a stack says of its cluster, in both files. */
 interface Layered {
-  /** As files have it; undefined where neither has a cluster. */
+  /** In file format. Undefined if neither file has a cluster. */
   wire: unknown;
-  /** Why the shared file is of no use. */
+  /** Why the shared file is unusable. */
   problems: PlacedProblem[];
-  /** The place of an option, in the file that has it. */
+  /** Returns the location of an option in the file that sets it. */
   locate: (path: string) => FilePlace;
 }
 
-/** What is no YAML, with its place. */
 export function syntaxProblem({ message, ...place }: SyntaxProblem): PlacedProblem {
   return { severity: "error", path: "", message, want: "well-formed YAML or JSON", rule: "syntax", ...place };
 }
 
-/** Lays `own`, the cluster of a stack, over the spec that `name` leads to. Lists are replaced as a whole. */
+/** Merges `own`, the stack's cluster, over the shared spec `name`. Lists are replaced, not merged. */
 export function layOverShared(
   inStack: StackText["locate"],
   own: unknown,
@@ -92,7 +89,7 @@ export function layOverShared(
   };
 }
 
-/** The stack file first, then the shared one, each from its top. */
+/** Sorts the stack file before the shared file, then by line and column. */
 export function byPlace(a: FilePlace, b: FilePlace): number {
   return Number(a.file !== undefined) - Number(b.file !== undefined) || a.line - b.line || a.column - b.column;
 }
@@ -102,7 +99,7 @@ export function describePlace(stackPath: string, { file = stackPath, line, colum
   return line === 0 ? file : `${file}:${line}:${column}`;
 }
 
-/** What neither file has is missed in the shared one: there it is mended for all stacks. */
+/** An option that both files lack is attributed to the shared file, where one fix covers all stacks. */
 function isOwn(own: unknown, shared: unknown, [key, ...rest]: readonly string[]): boolean {
   if (own === undefined) return false;
   if (key === undefined || !isMap(own) || !isMap(shared)) return true;

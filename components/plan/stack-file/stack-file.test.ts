@@ -15,13 +15,13 @@ function read(cluster: string, value: unknown, more: Record<string, string> = {}
   return readStackFile({ path, text, config: { "quorumkit:cluster": JSON.stringify(value), ...more } });
 }
 
-test("a valid file becomes args in the names of the components, without defaults", () => {
+test("converts a valid file to camelCase args without defaults", () => {
   const value = { name: "a", system: "coordinator", fault_tolerance: { retry_attempts: 4 } };
   const { args } = read("name: a\nsystem: coordinator\nfault_tolerance: {retry_attempts: 4}", value);
   assert.deepEqual(args, { name: "a", system: "coordinator", faultTolerance: { retryAttempts: 4 } });
 });
 
-test("overrides come along", () => {
+test("includes overrides", () => {
   const overrides = { process: { merge: { startTimeout: "90s" } } };
   const { args } = read(
     "name: a\nsystem: coordinator",
@@ -33,7 +33,7 @@ test("overrides come along", () => {
   assert.deepEqual(args.overrides, overrides);
 });
 
-test("what is encrypted in the file is a secret, the rest isn't", async () => {
+test("marks only the encrypted values as secret", async () => {
   const token = "t".repeat(40);
   const value = { name: "a", system: "coordinator", security: { admin_token: token } };
   const { args } = read("name: a\nsystem: coordinator\nsecurity:\n  admin_token:\n    secure: v1:abc", value);
@@ -43,7 +43,7 @@ test("what is encrypted in the file is a secret, the rest isn't", async () => {
   assert.equal(args.name, "a");
 });
 
-test("what is encrypted among overrides is a secret, wherever it stands", async () => {
+test("marks encrypted values in overrides as secret at any depth", async () => {
   const text = [
     "config:",
     "  quorumkit:cluster: {name: a, system: coordinator}",
@@ -68,7 +68,7 @@ test("what is encrypted among overrides is a secret, wherever it stands", async 
   assert.deepEqual(reveal(process), value.process);
 });
 
-test("problems are in the order of the file, each with its place", () => {
+test("reports problems in file order, each with its location", () => {
   const value = { api: { port: 0 }, name: "a", system: "nothing", storage: "here" };
   assert.throws(
     () => read("api:\n  port: 0\nname: a\nsystem: nothing\nstorage: here", value),
@@ -89,18 +89,18 @@ test("problems are in the order of the file, each with its place", () => {
   );
 });
 
-test("a value that is no map is refused", () => {
+test("rejects a value that is not a map", () => {
   assert.throws(() => read("hello", "hello"), /stacks\/Pulumi\.test\.yaml:2:3 quorumkit:cluster: /);
 });
 
-test("a missing cluster is named", () => {
+test("reports a missing cluster", () => {
   assert.throws(
     () => readStackFile({ path, text: "config: {}\n", config: {} }),
     /:1:1 quorumkit:cluster: quorumkit:cluster is required/,
   );
 });
 
-test("date-without-quotes: a time is a time again, and a text that Pulumi has changed is refused", () => {
+test("date-without-quotes: restores a timestamp and rejects a string that Pulumi has altered", () => {
   const key = {
     name: "ci",
     key: "k".repeat(32),
@@ -114,7 +114,7 @@ test("date-without-quotes: a time is a time again, and a text that Pulumi has ch
   });
 
   const backup = { storage: { type: "s3", bucket: "copies", prefix: "2027-01-01 00:00:00 +0000 UTC" } };
-  // Before Pulumi has written the file anew, and after it.
+  // Before and after Pulumi rewrites the file.
   for (const prefix of ["2027-01-01", backup.storage.prefix]) {
     const text = `name: a\nsystem: coordinator\nbackup:\n  storage:\n    type: s3\n    bucket: copies\n    prefix: ${prefix}`;
     assert.throws(
@@ -126,7 +126,7 @@ test("date-without-quotes: a time is a time again, and a text that Pulumi has ch
   assert.throws(() => read("{}", cluster, { "quorumkit:overrides": JSON.stringify(overrides) }), /without quotes/);
 });
 
-/** Runs as the program of a stack, in a project with these files. */
+/** Sets up the runtime as a stack's program in a project with these files. */
 async function inProject(t: TestContext, files: Record<string, string>, project = "quorumkit"): Promise<void> {
   const [directory, before] = [mkdtempSync(join(tmpdir(), "quorumkit-stack-")), process.cwd()];
   t.after(() => {
@@ -144,7 +144,7 @@ async function inProject(t: TestContext, files: Record<string, string>, project 
 
 const storage = { type: "s3", bucket: "hidden-bucket", prefix: "nightly" };
 
-/** Gives Pulumi a cluster that holds a secret. */
+/** Sets Pulumi's config to a cluster that contains a secret. */
 function configure(more: Record<string, unknown> = {}): void {
   const cluster = { name: "orders", system: "coordinator", backup: { storage }, ...more };
   pulumi.runtime.setAllConfig({ "quorumkit:cluster": JSON.stringify(cluster) }, ["quorumkit:cluster"]);
@@ -168,14 +168,14 @@ for (const [form, files] of Object.entries({
     "other.yaml": fileWith(encrypted),
   },
 })) {
-  test(`secret-in-plain-state: what is encrypted, and nothing else, is a secret with ${form}`, async (t) => {
+  test(`secret-in-plain-state: only encrypted values are secret with ${form}`, async (t) => {
     await inProject(t, files);
     configure();
     assert.deepEqual(secretPaths(), ["backup.storage.bucket"]);
   });
 }
 
-test("where config holds a secret, every text that no file shows is one, but those that decide what exists", async (t) => {
+test("if the config contains a secret, every non-structural string that no file shows is secret", async (t) => {
   await inProject(t, {});
   configure({ members: 1, monitoring: { log_level: "debug" } });
   assert.deepEqual(secretPaths(), ["backup.storage.bucket", "backup.storage.prefix"]);
@@ -185,7 +185,7 @@ test("where config holds a secret, every text that no file shows is one, but tho
   assert.deepEqual(secretPaths(), ["backup.storage.bucket", "backup.storage.prefix"]);
 });
 
-test("config from elsewhere needs no file; its overrides are secrets where Pulumi says that they hold one", async (t) => {
+test("accepts config without a file, and marks its overrides as secret if Pulumi reports a secret in them", async (t) => {
   await inProject(t, {}, "orders");
   const config = {
     "quorumkit:cluster": '{ "name": "orders", "system": "coordinator" }',
@@ -199,7 +199,7 @@ test("config from elsewhere needs no file; its overrides are secrets where Pulum
   assert.throws(loadStack, /quorumkit:cluster is required/);
 });
 
-test("config-file-option: a mistake is placed in the file that has it, and nowhere where none has", async (t) => {
+test("config-file-option: locates a problem in the file that contains it, and gives no location otherwise", async (t) => {
   const wrong = fileWith(encrypted, { more: "    api: { port: 0 }\n" });
   await inProject(t, { "Pulumi.dev.yaml": fileWith(encrypted), "stacks/Pulumi.wrong.yaml": wrong });
   configure({ api: { port: 0 } });

@@ -1,4 +1,4 @@
-/** Reads a stack file into the args of a cluster. Problems are located in the file. */
+/** Reads a stack file into cluster args, and reports problems with their locations in the file. */
 import { statSync } from "node:fs";
 import { relative } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
@@ -13,27 +13,30 @@ import { type Given, hideInCluster, hideInOverrides, isSourceOf } from "./encryp
 import { configFilesIn, findProject, readTextFile, stackFile } from "./project.ts";
 import { byPlace, describePlace, openShared, type PlacedProblem, type SharedFile } from "./shared-spec.ts";
 
-/** What a stack file holds. Which children there are to override is the component's to check. */
+/** The args in a stack file. The component validates the child names in `overrides`. */
 export interface StackArgs extends ClusterArgs {
   overrides?: Record<string, Override>;
 }
 
-/** A stack file and what Pulumi made of it. */
+/** A stack file and the config that Pulumi read from it. */
 export interface StackFile {
-  /** As it is shown, from the root of the project. */
+  /** Display path, relative to the project root. */
   path: string;
   text: string;
-  /** The config of the stack, secrets decrypted, as `pulumi.runtime.allConfig()` has it. */
+  /** The stack's config with secrets decrypted, as returned by `pulumi.runtime.allConfig()`. */
   config: Readonly<Record<string, string>>;
-  /** The keys of it that hold a secret. */
+  /** The config keys that contain a secret. */
   secretKeys?: readonly string[];
-  /** The name of the project, which keys without a namespace get. */
+  /** The project name, which is the default namespace of config keys. */
   project?: string;
   /** The file that `quorumkit:spec` names. */
   shared?: SharedFile | undefined;
 }
 
-/** Checks a stack file and returns the args. Throws one `pulumi.InputPropertiesError` with every problem and its place. */
+/**
+ * Validates a stack file and returns the args. Throws one `pulumi.InputPropertiesError` with all problems and their
+ * locations.
+ */
 export function readStackFile(stack: StackFile): { args: StackArgs } {
   return readParsedStack(stack, readStackText(stack.text, stack.project));
 }
@@ -56,7 +59,7 @@ function readParsedStack({ path, config, secretKeys = [], shared }: StackFile, f
   };
 }
 
-/** Throws one error with every problem of a cluster, and its place. Returns the warnings about its files. */
+/** Throws one error with all problems of a cluster and their locations. Returns the warnings about its files. */
 export function requireCluster(
   path: string,
   { wire, problems, locate }: StackCluster,
@@ -71,7 +74,6 @@ export function requireCluster(
   return problems;
 }
 
-/** One error of problems with their places. */
 export function placedError(path: string, problems: readonly PlacedProblem[]): Error {
   return problemsError(
     path,
@@ -89,9 +91,9 @@ export function placeOf(path: string, problem: PlacedProblem): string {
 }
 
 /**
- * The args that `quorumkit:cluster` of the stack's file has, over those of the file that `quorumkit:spec` names:
- * `new SingleNode("orders", loadStack())`.
- * @throws pulumi.InputPropertiesError with every mistake of the file, and its place
+ * Returns the args in the stack's `quorumkit:cluster`, merged over the file that `quorumkit:spec` names: `new
+ * SingleNode("orders", loadStack())`.
+ * @throws pulumi.InputPropertiesError with all problems in the file and their locations
  */
 export function loadStack(): StackArgs {
   const from = process.cwd();
@@ -105,12 +107,12 @@ export function loadStack(): StackArgs {
   return readParsedStack({ path, text, ...given, project, shared }, parsed ?? readStackText(text, project)).args;
 }
 
-/** The SDK has the function, but leaves it out of its types. Should it go, every key counts as one with a secret. */
+/** The SDK has this function but omits it from its types. If it is removed, every key counts as secret. */
 function holdsSecret(key: string): boolean {
   return (pulumi.runtime as { isConfigSecret?: (key: string) => boolean }).isConfigSecret?.(key) ?? true;
 }
 
-/** The stack's own file, unless another one of the project has what Pulumi has (`--config-file`). */
+/** Returns the stack's own file, unless only another project file matches Pulumi's config (`--config-file`). */
 function findSource(
   own: string,
   directory: string,
@@ -137,7 +139,7 @@ function findSource(
   return first;
 }
 
-/** Empty where there is none to be had: it serves only to find lines and marks of secrets. */
+/** Returns "" on failure, because the text is only used to find line numbers and secret markers. */
 function readIfSmall(file: string): string {
   try {
     const found = statSync(file);
