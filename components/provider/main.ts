@@ -1,4 +1,7 @@
-/** Entry of the provider plugin `quorumkit`: nodes on this machine, in containers and as systemd units, and what they share. */
+/**
+ * Entry point of the `quorumkit` provider plugin: nodes as local processes, containers or systemd units, and their shared
+ * resources.
+ */
 import { byStateAlone, byStateVariable } from "./core/by-state.ts";
 import { serve } from "./core/server.ts";
 import { handlers } from "./registry.ts";

@@ -1,4 +1,4 @@
-/** The script by which the engine starts the provider. */
+/** The script that the engine runs to start the provider. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -11,7 +11,7 @@ import { after, before, test } from "node:test";
 
 const script = join(import.meta.dirname, "pulumi-resource-quorumkit");
 let directory: string;
-/** Stands for the engine, whose address a plugin gets. */
+/** A fake Pulumi engine, whose address is passed to the plugin. */
 let engine: Http2Server;
 let address: string;
 
@@ -27,7 +27,7 @@ after(async () => {
   await rm(directory, { recursive: true });
 });
 
-/** Starts a plugin, and stops it as soon as it has said something. */
+/** Starts a plugin and stops it after its first output. */
 async function firstWords(
   command: string,
   path: string,
@@ -45,7 +45,7 @@ async function firstWords(
   return { stdout, stderr, code };
 }
 
-/** A directory with programs that say which version of Node.js they are, and run nothing. */
+/** Creates a directory of fake Node.js executables that only print their version. */
 async function fakeNode(name: string, version: number): Promise<string> {
   const path = join(directory, name);
   await mkdir(path, { recursive: true });
@@ -55,14 +55,14 @@ async function fakeNode(name: string, version: number): Promise<string> {
   return path;
 }
 
-test("starts with the Node.js of the project, through links, and prints its port", async () => {
+test("starts with the project's Node.js, through symlinks, and prints its port", async () => {
   const link = join(directory, "pulumi-resource-quorumkit");
   await symlink(script, link);
   const { stdout } = await firstWords(link, "/usr/bin:/bin");
   assert.match(stdout, /^\d+\n$/);
 });
 
-test("without one in the project it takes a recent one on PATH", async () => {
+test("falls back to a recent Node.js on PATH if the project has none", async () => {
   const alone = join(directory, "alone");
   await mkdir(alone);
   await cp(script, join(alone, "pulumi-resource-quorumkit"));
@@ -71,7 +71,7 @@ test("without one in the project it takes a recent one on PATH", async () => {
   assert.equal(stdout, `fake ${alone}/main.mjs ${address}\n`);
 });
 
-test("an old Node.js is refused with the fix", async () => {
+test("rejects an old Node.js and explains the fix", async () => {
   const path = await fakeNode("old", 18);
   const { code, stderr } = await firstWords(
     join(directory, "alone", "pulumi-resource-quorumkit"),

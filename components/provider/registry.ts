@@ -1,4 +1,4 @@
-/** The resources of the provider, by type token. */
+/** The provider's resource handlers, by type token. */
 import { bootstrapCheck } from "./backup/bootstrap-check.ts";
 import { inspectMembers } from "./backup/member-storage.ts";
 import { readBackups } from "./backup/read-backups.ts";
@@ -26,7 +26,7 @@ import { clusterCertificates } from "./security/cluster-certificates.ts";
 import { randomToken } from "./security/random-token.ts";
 import { nodeUnit } from "./unit/handler.ts";
 
-/** How long members may take to be ready before others are stopped, in milliseconds. */
+/** How long to wait for members to be ready before others are stopped. */
 const patience = 10_000;
 
 export const handlers: ReadonlyMap<string, Handler> = new Map([

@@ -11,7 +11,7 @@ const empty: MembersState = { hasData: false, reasons: [] };
 const running: MembersState = { hasData: true, reasons: [] };
 const refused: BackupsFinding = { kind: "refused", code: "backup-wrong-key", message: "wrong password" };
 
-/** The failures and log lines of a check. */
+/** Returns the failures and log lines of a check. */
 async function check(members: MembersState, finding: BackupsFinding, news: object, olds?: object): Promise<string[]> {
   const lines: string[] = [];
   const handler = bootstrapCheck({
@@ -25,24 +25,24 @@ async function check(members: MembersState, finding: BackupsFinding, news: objec
   return [...lines, ...(failures ?? []).map(({ reason }) => `error: ${reason}`)];
 }
 
-test("a new cluster names its backup, or fails with the cause", async () => {
+test("reports the backup that a new cluster will restore, or fails with the cause", async () => {
   assert.deepEqual(await check(empty, { kind: "ok", summary: "restores x", warnings: [] }, restoring), [
     "info: restores x",
   ]);
   assert.deepEqual(await check(empty, refused, restoring), ["error: restore would fail: wrong password"]);
 });
 
-test("backups that cannot be read from here give a warning, never a promise", async () => {
+test("only warns if the backups cannot be read from this host", async () => {
   const [line = ""] = await check(empty, refused, { ...restoring, unreachable: "/mnt is not on this host" });
   assert.match(line, /^warning: the backups could not be checked from here: \/mnt is not on this host/);
 });
 
-test("restore cannot fail a cluster that has data", async () => {
+test("does not fail because of restore if the cluster has data", async () => {
   assert.deepEqual(await check(running, refused, restoring, restoring), []);
   assert.match((await check(running, refused, restoring, plain)).join(), /^warning: restore has no effect/);
 });
 
-test("a running cluster's conflict is a warning, and adding restore to it is an error", async () => {
+test("warns about a running cluster's backup conflict, and rejects adding restore to it", async () => {
   const blocked = { hasData: true, reasons: [backupConflict] };
   assert.match((await check(blocked, refused, plain, plain)).join(), /^warning: backups are stopped/);
   assert.match((await check(blocked, refused, restoring, plain)).join(), /^error: restore cannot replace a cluster/);

@@ -1,4 +1,4 @@
-/** `quorumkit:backup:BootstrapCheck`: tells a preview what a cluster without data will find in its backups. */
+/** `quorumkit:backup:BootstrapCheck`: reports during a preview what a cluster without data will find in its backups. */
 import { randomUUID } from "node:crypto";
 import { backupConflict, canonicalJson, valueAt } from "@quorumkit/schema";
 import { z } from "zod";
@@ -24,13 +24,13 @@ type Inputs = z.output<typeof shape>;
 
 const { standard, byState, inputsOf } = kindOf(shape, []);
 
-/** What the handler reaches. A test puts others in its place. */
+/** The handler's dependencies, which tests replace. */
 export interface BootstrapCheckDeps {
   inspectMembers: (storage: MemberStorage, signal: AbortSignal) => Promise<MembersState>;
   readBackups: (query: BackupsQuery, signal: AbortSignal) => Promise<BackupsFinding>;
 }
 
-/** The check itself is all that the resource does, so other inputs are no change. */
+/** The resource only runs the check, so changed inputs produce no diff. */
 const unchanged = (): Promise<Difference> => Promise.resolve({ changes: [], notes: [] });
 
 export function bootstrapCheck(deps: BootstrapCheckDeps): Handler {

@@ -1,4 +1,4 @@
-/** Finds out, on any target, whether the members of a cluster have data and what a running one reports. */
+/** Checks, on any target, whether the members of a cluster have data and what running members report. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
@@ -20,7 +20,7 @@ export const memberStorageInput = z.object({
       sshUser: z.string(),
       identityFile: z.string().optional(),
       knownHostsFile: z.string().optional(),
-      /** Node.js on that host. */
+      /** The path of Node.js on that host. */
       node: z.string(),
     })
     .optional(),
@@ -34,19 +34,19 @@ export const memberStorageInput = z.object({
 export type MemberStorage = z.output<typeof memberStorageInput>;
 
 export interface MembersState {
-  /** For volumes this only says that one exists. */
+  /** For volumes, this only means that a volume exists. */
   hasData: boolean;
   /** The readiness reasons of the members that are ready. */
   reasons: string[];
 }
 
-/** What a data directory of a started member has (node-runtime/backup/restore/data-places.ts). */
+/** Files in the data directory of a member that has started (see node-runtime/backup/restore). */
 const stateFiles = ["store/store.sqlite", "formation.json", "member.json"];
 /** Left by a member that stopped without any data (node-runtime/backup/restore/empty-store.ts). */
 const emptyMarker = "empty.json";
 const askMilliseconds = 2_000;
 
-/** @throws Error if the host, Docker or Kubernetes cannot be asked */
+/** @throws Error if the host, Docker or Kubernetes cannot be queried */
 export async function inspectMembers(storage: MemberStorage, signal: AbortSignal): Promise<MembersState> {
   if (!(await hasData(storage, signal))) return { hasData: false, reasons: [] };
   const answers = await readiness(storage, signal);

@@ -7,7 +7,7 @@ const context: Context = { urn: "urn", log: () => Promise.resolve(), signal: new
 const inputs = (values: Record<string, string>) => ({ values, way: "Make a new stack." });
 const west = inputs({ "aws:region": "us-west-2" });
 
-test("another value is refused with the option, both values and the way", async () => {
+test("rejects a changed value and reports the option, both values and the alternative", async () => {
   assert.deepEqual(await fixedOptions.check?.(context, west, inputs({ "aws:region": "us-east-1" })), [
     {
       property: "values",
@@ -17,7 +17,7 @@ test("another value is refused with the option, both values and the way", async 
   ]);
 });
 
-test("the first values, the same ones, and options that come or go pass", async () => {
+test("accepts initial values, unchanged values, and added or removed options", async () => {
   assert.deepEqual(await fixedOptions.check?.(context, undefined, west), []);
   for (const news of [west, inputs({ other: "a" })])
     assert.deepEqual(await fixedOptions.check?.(context, west, news), []);

@@ -1,13 +1,13 @@
-/** `quorumkit:cloud:FixedOptions`: remembers what something in a cloud was made with, and refuses other values. */
+/** `quorumkit:cloud:FixedOptions`: records the values that a cloud resource was created with, and rejects changes. */
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, kindOf } from "../core/inputs.ts";
 
 const shape = z.object({
-  /** By the names of the options. One that comes or goes is no change. */
+  /** Keyed by option name. Adding or removing an option is allowed. */
   values: z.record(z.string(), z.string()),
-  /** What to do instead. */
+  /** The alternative to suggest in the error message. */
   way: z.string(),
 });
 

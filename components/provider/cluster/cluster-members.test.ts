@@ -5,16 +5,15 @@ import type { ReadyAnswer } from "../node/ready.ts";
 import { clusterMembers } from "./cluster-members.ts";
 import { readView, type NodeApi } from "./node-api.ts";
 
-/** A cluster that exists in this test only. */
 interface Model {
-  /** Ids of nodes that answer; those that are ready are members too, or learners. */
+  /** IDs of the nodes that respond; the ready ones are also members or learners. */
   up: Set<string>;
   voters: string[];
   learners: string[];
   leader: string;
-  /** What was asked of it, and through whom. */
+  /** The removal requests, each with the node that received it. */
   removed: [string, string][];
-  /** What the nodes say against a removal. */
+  /** The error with which the nodes reject a removal. */
   objection: string | undefined;
 }
 
@@ -80,17 +79,17 @@ beforeEach(() => {
 });
 
 describe("create", () => {
-  test("is done when the nodes are one cluster", async () => {
+  test("completes when the nodes form one cluster", async () => {
     const { id, state } = await handler.create(context, inputsFor(5));
     assert.equal(id, "orders");
     assert.equal(state["clusterId"], "c1");
   });
 
-  test("a lone node only has to be ready", async () => {
+  test("only waits for a single node to be ready", async () => {
     assert.equal((await handler.create(context, inputsFor(1))).state["clusterId"], "");
   });
 
-  test("says what is missing when the time is over", async () => {
+  test("reports the unmet conditions on timeout", async () => {
     model.up.delete("n2");
     await assert.rejects(
       handler.create(context, inputsFor(3)),
@@ -103,11 +102,11 @@ describe("create", () => {
   });
 });
 
-describe("fewer members", () => {
+describe("scaling down", () => {
   const update = (from: number, to: number) =>
     handler.update(context, "orders", { ...inputsFor(from), clusterId: "c1" }, inputsFor(to));
 
-  test("leave through one that stays, the youngest first", async () => {
+  test("removes members via a remaining member, newest first", async () => {
     const state = await update(5, 3);
     assert.deepEqual(model.removed, [
       ["n1", "n5"],
@@ -117,7 +116,7 @@ describe("fewer members", () => {
     assert.equal((state["nodes"] as unknown[]).length, 3);
   });
 
-  test("leave through another where the first is down", async () => {
+  test("uses a different member if the first is down", async () => {
     model.up.delete("n1");
     model.leader = "n2";
     await assert.rejects(update(5, 3), /n1 does not answer/);
@@ -127,7 +126,7 @@ describe("fewer members", () => {
     ]);
   });
 
-  test("stay where the quorum would be lost, all of them", async () => {
+  test("removes no member if the quorum would be lost", async () => {
     model.up = new Set(["n1", "n4", "n5"]);
     await assert.rejects(
       update(5, 3),
@@ -136,12 +135,12 @@ describe("fewer members", () => {
     assert.deepEqual(model.removed, []);
   });
 
-  test("stay where nobody else is ready", async () => {
+  test("removes no member if no remaining member is ready", async () => {
     model.up = new Set(["n4", "n5"]);
     await assert.rejects(update(5, 3), /none of the members that stay \(n1, n2, n3\) is ready/);
   });
 
-  test("leave when another is ready that wasn't for a moment", async () => {
+  test("removes members once a briefly unready member is ready", async () => {
     model.up = new Set(["n4", "n5"]);
     let looks = 0;
     const late: NodeApi = {
@@ -160,12 +159,12 @@ describe("fewer members", () => {
     );
   });
 
-  test("stay where the node says so", async () => {
+  test("fails if the node rejects the removal", async () => {
     model.objection = "n1 refused to remove n5: it is the last copy";
     await assert.rejects(update(5, 3), /it is the last copy/);
   });
 
-  test("that are gone already are no error", async () => {
+  test("ignores members that are already removed", async () => {
     model.voters = ids(4);
     model.up.delete("n5");
     await update(5, 3);
@@ -173,22 +172,22 @@ describe("fewer members", () => {
   });
 });
 
-describe("a preview", () => {
+describe("preview", () => {
   const state = (count: number) => ({ ...inputsFor(count), clusterId: "c1" });
   const notes = async (from: number, to: number) =>
     (await handler.diff(context, "orders", state(from), inputsFor(to))).notes;
 
-  test("names who comes and who goes", async () => {
+  test("lists added and removed members", async () => {
     assert.deepEqual(await notes(3, 5), ["waits for n4", "waits for n5"]);
     assert.deepEqual(await notes(5, 3), ["removes member n4", "removes member n5"]);
     assert.deepEqual(model.removed, []);
   });
 
-  test("of nothing is no change", async () => {
+  test("reports no diff if nothing changed", async () => {
     assert.deepEqual(await handler.diff(context, "orders", state(5), inputsFor(5)), { changes: [], notes: [] });
   });
 
-  test("names members that are down", async () => {
+  test("lists members that are down", async () => {
     model.up.delete("n3");
     assert.deepEqual(await handler.diff(context, "orders", state(5), inputsFor(5)), {
       changes: [{ path: "clusterId", kind: "update", input: false }],
@@ -205,12 +204,12 @@ describe("a preview", () => {
     assert.equal((await handler.update(context, "orders", old, inputsFor(5)))["clusterId"], "c1");
   });
 
-  test("keeps the id of the cluster known", () => {
+  test("keeps the cluster ID known", () => {
     assert.deepEqual(handler.foresee?.(state(3), inputsFor(5)), { clusterId: "c1" });
   });
 });
 
-test("delete leaves the cluster alone", async () => {
+test("delete does not change the cluster", async () => {
   await handler.delete(context, "orders", inputsFor(5));
   assert.deepEqual(model.removed, []);
 });
@@ -219,7 +218,7 @@ test("the join token is secret", () => {
   assert.deepEqual(handler.secrets, ["joinToken"]);
 });
 
-test("the members of a cluster are read; another answer is none", () => {
+test("parses a member list and rejects other responses", () => {
   const members = [
     { node_id: "n1", voter: true },
     { node_id: "n2", voter: true },

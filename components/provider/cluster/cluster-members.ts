@@ -1,7 +1,7 @@
 /**
- * `quorumkit:cluster:ClusterMembers`: the members of a cluster. It waits until they are one cluster, and lets members go
- * before their processes are stopped: Pulumi deletes at the end of an update. Deleting it changes nothing: nodes that are
- * stopped keep their data, and are members still, of a cluster at rest.
+ * `quorumkit:cluster:ClusterMembers`: waits until the members form one cluster, and removes members before their processes
+ * are stopped (Pulumi runs deletes at the end of an update). Deleting this resource is a no-op: stopped nodes keep their
+ * data and remain members of the stopped cluster.
  */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
@@ -12,10 +12,9 @@ import { type ClusterNode, type ConnectNodes, type NodeApi, recordedToken } from
 import { prepareRemovals, removeMembers } from "./remove-members.ts";
 
 const shape = z.object({
-  /** Name of the cluster. */
   cluster: z.string().min(1),
   nodes: z.array(z.object({ id: z.string().min(1), address: z.url(), checksum: z.string() })).min(1),
-  /** Signs what is asked of the nodes; it is never sent. */
+  /** Signs requests to the nodes; it is never sent. */
   joinToken: z.string().min(1),
   readyTimeout: durationInput.default("60s"),
 });
@@ -26,7 +25,7 @@ const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["cluster"]);
 
 const recordedNodes = shape.pick({ nodes: true });
 
-/** The handler, with the way to reach nodes. `patience`: how long a removal waits for members to be ready, milliseconds. */
+/** Creates the handler. `timeoutMs` is how long a removal waits for members to be ready. */
 export function clusterMembers(connect: ConnectNodes<NodeApi>, patience = 10_000): Handler {
   const settle = async (inputs: Inputs, signal: AbortSignal): Promise<Properties> => {
     const api = connect(inputs.cluster, inputs.joinToken);
@@ -48,7 +47,7 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, patience = 10_000
       const removed = before.filter(({ id }) => !has(inputs.nodes, id)).map(({ id }) => `removes member ${id}`);
       const added = inputs.nodes.filter(({ id }) => !has(before, id)).map(({ id }) => `waits for ${id}`);
       if (changes.length > 0) return { changes, notes: [...removed, ...added] };
-      // Members that were killed are started by their own resources, and don't wait there for one another.
+      // Killed members are restarted by their own resources, which do not wait for each other.
       const sightings = await lookAround(connect(inputs.cluster, inputs.joinToken), inputs.nodes, signal);
       const down = sightings.filter(({ answer }) => answer?.ready !== true).map(({ node }) => node.id);
       const notes = [...down.map((id) => `waits for ${id}, which is not ready`), ...handingOver(sightings)];

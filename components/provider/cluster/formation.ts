@@ -1,4 +1,4 @@
-/** Waits until nodes are one cluster. */
+/** Waits until the nodes form one cluster. */
 import { setTimeout as delay } from "node:timers/promises";
 import { restoreFailure } from "@quorumkit/schema";
 import { type ReadyAnswer, refusalOf } from "../node/ready.ts";
@@ -6,15 +6,15 @@ import type { ClusterNode, ClusterView, NodeApi } from "./node-api.ts";
 
 const restoreGraceMilliseconds = 2_000;
 
-/** What was found of a node. */
+/** The result of probing a node. */
 export interface Sighting {
   node: ClusterNode;
   answer: ReadyAnswer | undefined;
-  /** Why it has none, as a text; undefined where it wasn't asked. */
+  /** A string is the reason why the node has no view; undefined if the view was not requested. */
   view: ClusterView | string | undefined;
 }
 
-/** Looks at every node once. A lone node forms no cluster, so its view isn't asked for, unless it is one of `several`. */
+/** Probes every node once. Requests the cluster view only if `isMultiMember`, since a single node forms no cluster. */
 export function lookAround(
   api: NodeApi,
   nodes: readonly ClusterNode[],
@@ -30,20 +30,20 @@ export function lookAround(
   );
 }
 
-/** What is still missing, a line for each; empty where the nodes are one cluster that accepts the keys of now alone. Pure. */
+/** Returns one line per unmet condition; empty if the nodes form one cluster that accepts only the current keys. Pure. */
 export function missing(sightings: readonly Sighting[]): string[] {
   const lines = missingOfCluster(sightings);
   return lines.length > 0 ? lines : handingOver(sightings);
 }
 
-/** Nodes that still accept the keys before: it is theirs to hand over to the new ones. Pure. */
+/** Lists the nodes that still accept the previous keys; the nodes complete the rotation themselves. Pure. */
 export function handingOver(sightings: readonly Sighting[]): string[] {
   return sightings.flatMap(({ node, answer }) =>
     (answer?.handingOver ?? []).map((line) => `${node.id} still accepts keys that were replaced; ${line}`),
   );
 }
 
-/** The members whose restore has failed with the planned config, with the causes. Pure. */
+/** Lists the members whose restore has failed with the planned config, with the causes. Pure. */
 export function failedRestores(sightings: readonly Sighting[]): string[] {
   return sightings.flatMap(({ node, answer }) =>
     (answer?.checksum === node.checksum ? answer.reasons : [])
@@ -88,12 +88,12 @@ function missingOf({ node, answer, view }: Sighting, several: boolean): string[]
     : [];
 }
 
-/** Whether the node that was meant is ready. */
+/** Returns true if the expected node responded and is ready. */
 export function isReady({ node, answer }: Sighting): boolean {
   return answer?.ready === true && answer.nodeId === node.id;
 }
 
-/** Who leads, where all that say so say the same. */
+/** Returns the leader if all members that report a leader agree on it. */
 export function leaderOf(sightings: readonly Sighting[]): string | undefined {
   const named = new Set(
     sightings.flatMap(({ view }) => (isView(view) && view.leader !== undefined ? [view.leader] : [])),
@@ -101,12 +101,11 @@ export function leaderOf(sightings: readonly Sighting[]): string | undefined {
   return named.size === 1 ? [...named][0] : undefined;
 }
 
-/** Whether there is a view. */
 export function isView(view: Sighting["view"]): view is ClusterView {
   return typeof view === "object";
 }
 
-/** Looks again and again until the nodes are one cluster; returns its id, empty for a lone node. Throws what is missing. */
+/** Polls until the nodes form one cluster and returns its ID (empty for a single node). Throws with the unmet conditions. */
 export async function waitForCluster(
   api: NodeApi,
   nodes: readonly ClusterNode[],
@@ -129,7 +128,7 @@ export async function waitForCluster(
       throw new Error(`the cluster was not restored and serves nothing:\n${failures.join("\n")}`);
     }
     const state = handingOver(sightings).join();
-    // Members take new keys one after the other: the time is for each step of that.
+    // Members rotate keys one at a time, so the timeout applies to each step of the rotation.
     if (state !== keys) deadline = Date.now() + milliseconds;
     keys = state;
     if (Date.now() + pause >= deadline) {

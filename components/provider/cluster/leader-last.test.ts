@@ -8,21 +8,20 @@ import type { Context, Properties } from "../core/handler.ts";
 import type { ReadyAnswer } from "../node/ready.ts";
 import { leaderApi, type LeaderApi, leaderLast, type LeaderLastDeps } from "./leader-last.ts";
 
-/** A cluster that exists in this test only. */
 interface Model {
   ready: Set<string>;
   voters: string[];
   leader: string;
-  /** What its containers were made from; none for a node without one. */
+  /** The restart checksum of each container; no entry for a node without a container. */
   made: Map<string, string>;
-  /** Who was asked to hand the leadership to whom. */
+  /** The leadership transfers, as [requested via, target]. */
   transfers: [string, string][];
   objection: string | undefined;
 }
 
 let model: Model;
 let lines: string[];
-/** Where members were asked whether they are ready. */
+/** The address at which each member's readiness was probed. */
 let asked: Map<string, string>;
 
 const context: Context = {
@@ -96,7 +95,7 @@ beforeEach(() => {
   };
 });
 
-test("a member that rolls is asked where it is now, another one where it is planned", async () => {
+test("probes a member that awaits a restart at its current address, and others at their planned address", async () => {
   model.made.set("stack-n1", "b");
   const nodes = (inputs(3, "a")["nodes"] as { address: string }[]).map((node) => ({
     ...node,
@@ -110,34 +109,34 @@ test("a member that rolls is asked where it is now, another one where it is plan
   });
 });
 
-describe("an update", () => {
-  test("moves the leadership to the member that rolls last", async () => {
+describe("update", () => {
+  test("transfers leadership to the member that restarts last", async () => {
     await update();
     assert.deepEqual(model.transfers, [["n1", "n3"]]);
     assert.deepEqual(lines, ["info: n3 leads while n1, n2 restart"]);
   });
 
-  test("leaves it where it is well", async () => {
+  test("does not transfer leadership if the leader already restarts last", async () => {
     model.leader = "n3";
     await update();
     assert.deepEqual(model.transfers, []);
   });
 
-  test("that stopped half-way goes on with those that are left", async () => {
+  test("resumes an interrupted rollout with the remaining members", async () => {
     model.made.set("stack-n1", "b");
     model.leader = "n2";
     await handler.update(context, "orders", inputs(3), inputs(3));
     assert.deepEqual(model.transfers, [["n2", "n1"]]);
   });
 
-  test("of nothing asks nobody", async () => {
+  test("sends no requests if nothing changed", async () => {
     model.made = new Map(ids(3).map((id) => [`stack-${id}`, "b"]));
     model.ready.clear();
     await update();
     assert.deepEqual([model.transfers, lines], [[], []]);
   });
 
-  test("is refused where the cluster can't do without a member", async () => {
+  test("is rejected if the cluster cannot tolerate a restart", async () => {
     model.ready.delete("n2");
     await assert.rejects(
       update(),
@@ -161,21 +160,21 @@ describe("an update", () => {
     assert.deepEqual(model.transfers, [["n1", "n3"]]);
   });
 
-  test("goes on where none is ready, and says so", async () => {
+  test("proceeds with a warning if no member is ready", async () => {
     model.ready.clear();
     await update();
     assert.deepEqual(model.transfers, []);
     assert.match(lines.join(), /^warning: no member is ready/);
   });
 
-  test("fails with what the node said", async () => {
+  test("fails with the node's error", async () => {
     model.objection = "n1 refused to hand the leadership to n3: n3 can't lead now";
     await assert.rejects(update(), /n3 can't lead now/);
   });
 
-  test("counts members that leave, and those that nobody knows", async () => {
+  test("counts leaving and unknown members towards the quorum", async () => {
     model.voters = ids(5);
-    // Two that leave are down: of five voters three are ready, and none of them can be spared.
+    // The two leaving members are down: three of five voters are ready, and all three are needed.
     await assert.rejects(update(3, inputs(5, "a")), /2 of 5 would be ready, and a quorum is 3; not ready: n4, n5/);
     await assert.rejects(update(3), /not ready: n4, n5/);
     model.ready = new Set(ids(5));
@@ -183,14 +182,14 @@ describe("an update", () => {
     assert.deepEqual(model.transfers, [["n1", "n3"]]);
   });
 
-  test("with members that come leaves those out of the quorum", async () => {
+  test("does not count joining members towards the quorum", async () => {
     await handler.update(context, "orders", inputs(3, "a"), inputs(5));
     assert.deepEqual(model.transfers, [["n1", "n3"]]);
   });
 });
 
 describe("create", () => {
-  test("of a new cluster asks nobody", async () => {
+  test("sends no requests for a new cluster", async () => {
     model.made.clear();
     model.ready.clear();
     const { id } = await handler.create(context, inputs(3));
@@ -198,7 +197,7 @@ describe("create", () => {
     assert.deepEqual(lines, []);
   });
 
-  test("of a lone node neither", async () => {
+  test("does not transfer leadership for a single node", async () => {
     model.ready = new Set(["n1"]);
     model.voters = ["n1"];
     await update(1);
@@ -206,35 +205,35 @@ describe("create", () => {
   });
 });
 
-describe("a preview", () => {
+describe("preview", () => {
   const diff = (old: Properties, news: Properties) => handler.diff(context, "orders", old, news);
 
-  test("says who rolls", async () => {
+  test("lists the members to restart", async () => {
     const { notes, changes } = await diff(inputs(3, "a"), inputs(3));
     assert.deepEqual(notes, ["rolls n1, n2, n3 one at a time; n3 (then the leader) last"]);
     assert.equal(changes.length, 1);
     assert.deepEqual(model.transfers, []);
   });
 
-  test("says what will be refused", async () => {
+  test("announces that the rollout will be rejected", async () => {
     model.ready.delete("n2");
     const { notes } = await diff(inputs(3, "a"), inputs(3));
     assert.match(notes.join("\n"), /as it is now this will be refused: the cluster can't do without/);
   });
 
-  test("sees what an update left", async () => {
+  test("detects the pending restarts of an interrupted update", async () => {
     const { changes, notes } = await diff(inputs(3), inputs(3));
     assert.deepEqual(changes, [{ path: "nodes", kind: "update", input: false }]);
     assert.equal(notes.length, 1);
   });
 
-  test("of nothing is no change", async () => {
+  test("reports no diff if nothing changed", async () => {
     model.made = new Map(ids(3).map((id) => [`stack-${id}`, "b"]));
     assert.deepEqual(await diff(inputs(3), inputs(3)), { changes: [], notes: [] });
   });
 });
 
-test("the members of a cluster never become those of another", async () => {
+test("rejects a change of the cluster name", async () => {
   const check = (olds: Properties | undefined, news: Properties) => handler.check?.(context, olds, news);
   const [failure] = (await check(inputs(3), { ...inputs(3), cluster: "shop" })) ?? [];
   assert.match(failure?.reason ?? "", /^cluster\.name can't change from "orders" to "shop" in place \(migrate\)/);
@@ -242,13 +241,13 @@ test("the members of a cluster never become those of another", async () => {
   assert.deepEqual(await check(undefined, inputs(3)), []);
 });
 
-test("the join token is secret, and deleting changes nothing", async () => {
+test("the join token is secret, and delete is a no-op", async () => {
   assert.deepEqual(handler.secrets, ["joinToken"]);
   await handler.delete(context, "orders", inputs(3));
   assert.deepEqual(model.transfers, []);
 });
 
-test("a transfer is signed for itself alone; a refusal comes with the words of the node", async () => {
+test("signs each transfer request individually, and reports a rejection with the node's message", async () => {
   const token = "t".repeat(48);
   const seen: { url: string; body: string; signature: string }[] = [];
   let status = 200;

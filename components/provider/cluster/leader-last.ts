@@ -1,6 +1,6 @@
 /**
- * `quorumkit:cluster:LeaderLast`: stands before the first member that is stopped and started for a change. It refuses where
- * the cluster can't do without one, and moves the leadership to a member that isn't stopped, or is stopped last.
+ * `quorumkit:cluster:LeaderLast`: runs before the first member restarts in a rollout. It rejects the rollout if the cluster
+ * cannot tolerate a restart, and transfers leadership to a member that restarts last or not at all.
  */
 import { restartChecksum } from "@quorumkit/schema";
 import { z } from "zod";
@@ -23,16 +23,15 @@ import {
 import { refuseOtherName } from "./other-name.ts";
 import { describePlan, describeRoll, look, prepareRoll, type Scene } from "./rolling.ts";
 
-/** Requests of nodes. A test puts others in its place. */
+/** The node API with leadership transfer. Tests replace it. */
 export interface LeaderApi extends NodeApi {
-  /** Hands the leadership to a member. Returns when that leads; throws what the node said against it. */
+  /** Transfers leadership to a member and returns once it leads. Throws with the node's error if it is rejected. */
   transfer: (through: ClusterNode, to: string, signal: AbortSignal) => Promise<void>;
 }
 
-/** How long a node may take to hand the leadership over, in milliseconds. */
 const limit = 30_000;
 
-/** The API of nodes that share a join token. */
+/** Creates the API client for nodes that share a join token. */
 export const leaderApi: ConnectNodes<LeaderApi> = (cluster, joinToken, former) => {
   const ask = signedRequests(cluster, joinToken, former);
   return {
@@ -51,23 +50,23 @@ export const leaderApi: ConnectNodes<LeaderApi> = (cluster, joinToken, former) =
 };
 
 const shape = z.object({
-  /** Name of the cluster. It identifies the resource. */
+  /** The cluster name, which identifies the resource. */
   cluster: z.string().min(1),
-  /** The members in the order in which they roll. */
+  /** The members in restart order. */
   nodes: z
     .array(
       z.object({
         id: z.string().min(1),
         address: z.url(),
-        /** Checksum of what the node is made from; a container has it as a label. */
+        /** Checksum of the settings that require a restart; a container carries it as a label. */
         rolls: z.string(),
-        /** Name of the container; for a process of this machine, without a `dockerHost`, its config file. */
+        /** The container name; for a local process (no `dockerHost`), its config file. */
         container: z.string(),
       }),
     )
     .min(1),
   dockerHost: z.string().min(1).optional(),
-  /** Signs what is asked of the nodes; it is never sent. */
+  /** Signs requests to the nodes; it is never sent. */
   joinToken: z.string().min(1),
 });
 
@@ -75,27 +74,26 @@ type Inputs = z.output<typeof shape>;
 
 const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["cluster"]);
 
-/** What a node runs with. */
 interface Running {
-  /** The checksum of what it was made from. */
+  /** The restart checksum that the node was created with. */
   rolls: string;
-  /** Where its API is; undefined where only the last update knows. */
+  /** The API address; undefined if it is only available from the last update's state. */
   address?: string;
 }
 
-/** What the handler reaches. A test puts others in its place. */
+/** The handler's dependencies, which tests replace. */
 export interface LeaderLastDeps {
   connect: ConnectNodes<LeaderApi>;
-  /** What a node runs with; undefined where it isn't there. */
+  /** Returns undefined if the node does not exist. */
   lookAt: (dockerHost: string | undefined, container: string) => Promise<Running | undefined>;
-  /** How long members may take to be ready, and a new leader to lead, in milliseconds. */
+  /** How long to wait for members to be ready and for a new leader, in milliseconds. */
   patience: number;
 }
 
-/** The label of a container that holds what it was made from. */
+/** The container label that stores the restart checksum. */
 const checksumLabel = "quorumkit.checksum";
 
-/** Reads the label, or the config of a process of this machine. */
+/** Reads the container's label, or the config of a local process. */
 export async function lookAtNode(dockerHost: string | undefined, container: string): Promise<Running | undefined> {
   if (dockerHost === undefined) {
     const config = (await findNodes(container)).length === 0 ? undefined : parseConfig(await readIfThere(container));
@@ -106,9 +104,8 @@ export async function lookAtNode(dockerHost: string | undefined, container: stri
   return rolls === undefined ? undefined : { rolls };
 }
 
-/** The handler. */
 export function leaderLast({ connect, lookAt, patience }: LeaderLastDeps): Handler {
-  /** What really runs counts, not what is recorded: an update may have stopped half-way. */
+  /** Uses the live state, not the recorded state: an update may have been interrupted. */
   const findRolling = async ({ dockerHost, nodes }: Inputs): Promise<Rolling> => {
     const running = await Promise.all(nodes.map(({ container }) => lookAt(dockerHost, container)));
     return new Map(
@@ -150,7 +147,7 @@ export function leaderLast({ connect, lookAt, patience }: LeaderLastDeps): Handl
 
     async create(context, news) {
       const inputs = inputsOf(news);
-      // Members may be there already, where the resource was lost or is new to them.
+      // Members may already exist if this resource was lost or added later.
       await prepare(inputs, {}, context);
       return { id: inputs.cluster, state: { ...inputs } };
     },
@@ -165,12 +162,12 @@ export function leaderLast({ connect, lookAt, patience }: LeaderLastDeps): Handl
 
 const recordedNodes = shape.pick({ nodes: true });
 
-/** Members that the update stops and starts, by their ids, with the address of now where it is known. */
+/** The members that the update restarts, by ID, each with its current address if known. */
 type Rolling = ReadonlyMap<string, string | undefined>;
 
 /**
- * The members of now: those that are planned, and those of the last update that are going to leave. One that rolls is still
- * where it was before: its port, or TLS, may be what changes.
+ * Covers the current members: the planned ones, and those from the last update that will be removed. A member that awaits
+ * its restart is still at its old address, since the change may be to its port or TLS.
  */
 function sceneOf({ nodes }: Inputs, old: Properties, rolling: Rolling): Scene {
   const recorded = recordedNodes.safeParse(old);

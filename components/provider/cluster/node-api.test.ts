@@ -10,7 +10,7 @@ import { nodeApi, type ClusterNode } from "./node-api.ts";
 const token = "t".repeat(48);
 const { signal } = new AbortController();
 
-/** Runs `work` against a server that answers the same to every request, and gives the requests. */
+/** Runs `work` against a server that always sends the same response, and returns the requests. */
 async function against(
   status: number,
   answer: unknown,
@@ -35,7 +35,7 @@ async function against(
   return requests;
 }
 
-test("a removal is signed for itself alone, and the join token is not sent", async () => {
+test("signs each removal request individually and does not send the join token", async () => {
   const [request] = await against(200, {}, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
   assert.ok(request);
   assert.deepEqual([request.method, request.url], ["POST", "/api/v1/cluster/remove-node"]);
@@ -56,7 +56,7 @@ test("a removal is signed for itself alone, and the join token is not sent", asy
   assert.notEqual(again?.signature, request.signature);
 });
 
-test("a refusal comes with the words of the node", async () => {
+test("reports a rejection with the node's message", async () => {
   const refusal = { code: "quorum-would-be-lost", detail: "of the 2 voters that it leaves 1 would be healthy" };
   await against(409, refusal, (node) =>
     assert.rejects(
@@ -66,11 +66,11 @@ test("a refusal comes with the words of the node", async () => {
   );
 });
 
-test("a member that is gone already counts as removed", async () => {
+test("treats an already removed member as success", async () => {
   await against(409, { code: "not-a-member" }, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
 });
 
-test("no answer, or another one, is no view", async () => {
+test("returns no view if the response is missing or unexpected", async () => {
   const api = nodeApi("orders", token);
   await against(503, { code: "not-ready", detail: "the store is not open" }, async (node) => {
     assert.equal(await api.view(node, signal), "the store is not open");
@@ -85,7 +85,7 @@ test("no answer, or another one, is no view", async () => {
   assert.equal(await api.ready(nowhere, signal), undefined);
 });
 
-test("a node that has no newer join token is asked with the one before", async () => {
+test("retries with the previous join token if the node does not have the new one", async () => {
   const former = "f".repeat(48);
   const requests = await against(401, { code: "join-token-wrong", detail: "another" }, async (node) => {
     assert.equal(await nodeApi("orders", token, former).view(node, signal), "another");

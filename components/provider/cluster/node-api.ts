@@ -1,4 +1,4 @@
-/** What the provider asks nodes of a cluster, and tells them to do. */
+/** The provider's client for the API of a cluster's nodes. */
 import { createHash, randomUUID } from "node:crypto";
 import { SignJWT } from "jose";
 import { isMap } from "@quorumkit/schema";
@@ -8,7 +8,6 @@ import type { Properties } from "../core/handler.ts";
 import { send, toNode } from "../core/requests.ts";
 import { askReady, type ReadyAnswer } from "../node/ready.ts";
 
-/** What is asked of a node. */
 interface Question {
   method: "GET" | "POST";
   path: string;
@@ -16,25 +15,26 @@ interface Question {
   body?: string;
 }
 
-/** What a node says. */
 interface Answer {
   status: number;
-  /** Undefined where it is no JSON. */
+  /** Undefined if the body is not JSON. */
   body: unknown;
 }
 
-/** Who is asked, in whose name, and how long it may take in milliseconds. */
+/** The target node, which is also the request's issuer, and the timeout in milliseconds. */
 interface Asked {
   id: string;
-  /** Address of its API. */
   address: string;
   limit: number;
 }
 
-/** Asks a node. Throws where none answers in time. */
+/** Sends a request to a node. Throws if there is no response in time. */
 type Ask = (asked: Asked, question: Question, signal: AbortSignal) => Promise<Answer>;
 
-/** The way to ask nodes of a cluster. @param former the join token before, for nodes that have no newer one yet */
+/**
+ * Returns a function that sends signed requests to a cluster's nodes.
+ * @param former the previous join token, for nodes that do not have the new one yet
+ */
 export function signedRequests(cluster: string, joinToken: string, former?: string): Ask {
   const ask = signedWith(cluster, joinToken);
   if (former === undefined || former === joinToken) return ask;
@@ -58,15 +58,14 @@ function signedWith(cluster: string, joinToken: string): Ask {
   };
 }
 
-/** What a node says against a request; undefined where it says nothing. */
+/** Returns the detail of a node's error response, if it has one. */
 export function detailOf(body: unknown): string | undefined {
   return isMap(body) && typeof body["detail"] === "string" ? body["detail"] : undefined;
 }
 
-/** What is signed. */
 interface Signed {
   cluster: string;
-  /** Id of the node in whose name the request is made. */
+  /** ID of the node on whose behalf the request is sent. */
   issuer: string;
   method: string;
   path: string;
@@ -75,8 +74,8 @@ interface Signed {
 }
 
 /**
- * The join token never travels: it signs one request, for 30 seconds, the way nodes sign theirs (node-runtime,
- * cluster/peer-auth/signer.ts).
+ * The join token is never sent. It signs a single request, valid for 30 seconds, as nodes do
+ * (node-runtime/cluster/peer-auth).
  */
 function signRequest({ cluster, issuer, method, path, body, joinToken }: Signed): Promise<string> {
   const now = Date.now();
@@ -94,9 +93,9 @@ function signRequest({ cluster, issuer, method, path, body, joinToken }: Signed)
 /** A node, as an input of the resource. */
 export interface ClusterNode {
   id: string;
-  /** Address of its API. */
+  /** The node's API address. */
   address: string;
-  /** Checksum of the config that it has to run. */
+  /** Checksum of the config that the node must run. */
   checksum: string;
 }
 
@@ -107,28 +106,28 @@ export interface ClusterView {
   members: {
     id: string;
     voter: boolean;
-    /** It doesn't answer the node that was asked. */
+    /** The member does not respond to the queried node. */
     unreachable?: true;
   }[];
 }
 
-/** Requests of nodes. A test puts others in its place. */
+/** The requests that the provider sends to nodes. Tests replace it. */
 export interface NodeApi {
-  /** Undefined where nothing answers. */
+  /** Returns undefined if there is no response. */
   ready: (node: ClusterNode, signal: AbortSignal) => Promise<ReadyAnswer | undefined>;
-  /** Why it has none, as a text, where the node has no view of a cluster (yet). */
+  /** Returns the reason as a string if the node has no view of a cluster (yet). */
   view: (node: ClusterNode, signal: AbortSignal) => Promise<ClusterView | string>;
-  /** Removes a member through another. Returns when it is done; throws what the node said against it. */
+  /** Removes a member via another member and returns when done. Throws with the node's error if it is rejected. */
   remove: (through: ClusterNode, id: string, signal: AbortSignal) => Promise<void>;
 }
 
-/** How long a node may take for an answer, in milliseconds; a removal moves the leadership first. */
+/** A removal takes longer because it transfers leadership first. */
 const limits = { question: 3_000, removal: 30_000 };
 
-/** Reaches the nodes that share a join token. `former`: the one before, which nodes may still have. */
+/** Connects to the nodes that share a join token. Nodes may still have `previousToken`. */
 export type ConnectNodes<Api> = (cluster: string, joinToken: string, former?: string) => Api;
 
-/** The API of nodes that share a join token. */
+/** Creates the API client for nodes that share a join token. */
 export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, former) => {
   const ask = signedRequests(cluster, joinToken, former);
   return {
@@ -150,14 +149,14 @@ export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, former) => {
         body: JSON.stringify({ node_id: id }),
       } as const;
       const { status, body } = await ask({ ...through, limit: limits.removal }, request, signal);
-      // Somebody else has removed it: what was wanted is there.
+      // A member that is already removed counts as success.
       if (status < 300 || (isMap(body) && body["code"] === "not-a-member")) return;
       throw new Error(`${through.id} refused to remove ${id}: ${detailOf(body) ?? `status ${status}`}`);
     },
   };
 };
 
-/** Reads the answer of `/api/v1/cluster/members`. */
+/** Parses the response of `/api/v1/cluster/members`. */
 export function readView(body: unknown): ClusterView | undefined {
   if (!isMap(body) || typeof body["cluster_id"] !== "string" || !Array.isArray(body["members"])) return undefined;
   return {
@@ -174,7 +173,7 @@ export function readView(body: unknown): ClusterView | undefined {
   };
 }
 
-/** The join token of the last update: the one that nodes have until this update reaches them. */
+/** Returns the last update's join token, which nodes use until this update reaches them. */
 export function recordedToken({ joinToken }: Properties): string | undefined {
   return typeof joinToken === "string" ? joinToken : undefined;
 }

@@ -1,10 +1,10 @@
-/** Refuses that the members of a cluster become those of another one. Pure. */
+/** Rejects a change of the cluster name, which would move the members to a different cluster. Pure. */
 import type { CheckFailure, Properties } from "../core/handler.ts";
 
-/** The way out where data stays with what an option named before. */
+/** The fix to suggest if data is tied to an option's previous value. */
 export const makeAnother = "Set it back. To move, make the new cluster beside this one, and restore a backup there";
 
-/** `cluster` is its name among the inputs. */
+/** The input `cluster` is the cluster name. */
 export function refuseOtherName(olds: Properties | undefined, news: Properties): CheckFailure[] {
   const [before, after] = [olds?.["cluster"], news["cluster"]];
   if (before === undefined || after === undefined || before === after) return [];

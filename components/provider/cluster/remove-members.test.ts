@@ -7,7 +7,7 @@ import { planRemovals, type Voter } from "./remove-members.ts";
 const voters = (text: string): Voter[] =>
   text.split(" ").map((mark, index) => ({ id: `n${index + 1}`, ready: mark === "+" }));
 
-describe("members leave", () => {
+describe("allowed removals", () => {
   const cases: [string, string, string[], string[]][] = [
     ["five to three", "+ + + + +", ["n5", "n4"], ["n5", "n4"]],
     ["three to one", "+ + +", ["n3", "n2"], ["n3", "n2"]],
@@ -23,7 +23,7 @@ describe("members leave", () => {
   }
 });
 
-describe("nobody leaves", () => {
+describe("rejected removals", () => {
   const cases: [string, string, string[], RegExp][] = [
     [
       "where one of those that stay is down",
@@ -48,7 +48,7 @@ describe("nobody leaves", () => {
   }
 });
 
-test("whatever is removed, a quorum is ready after each step, and everybody who was to leave does", () => {
+test("any accepted plan keeps a ready quorum after each step and removes every requested member", () => {
   const clusters = fc
     .array(fc.boolean(), { minLength: 1, maxLength: 7 })
     .chain((marks) => fc.tuple(fc.constant(marks), fc.subarray(marks.map((_, index) => `n${index + 1}`))));

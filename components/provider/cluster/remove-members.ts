@@ -1,23 +1,23 @@
-/** Lets members leave their cluster before they are stopped. */
+/** Removes members from their cluster before they are stopped. */
 import { quorumOf } from "../../plan/clustered.ts";
 import type { Context } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
 import { isReady, isView, type Sighting } from "./formation.ts";
 import type { ClusterNode, NodeApi } from "./node-api.ts";
 
-/** A member that votes, as it was found. */
+/** A voting member and its observed readiness. */
 export interface Voter {
   id: string;
   ready: boolean;
 }
 
-/** Which members leave, one after the other; or why none does. */
+/** The removal order, or the reason why no member can be removed. */
 type Removals = { order: string[] } | { refusal: string };
 
 /**
- * Members that aren't ready leave first, since each of them makes the quorum smaller without costing a vote; the others
- * in the order of `dropped`. What isn't a voter (any more) is left out. Refused as a whole where a quorum of those that
- * are left wouldn't be ready after any of the steps.
+ * Orders the removals. Unready members go first, because removing one shrinks the quorum without losing a vote; the rest
+ * follow the order of `dropped`. Non-voters are skipped. Rejects the whole plan if the remaining members would lack a ready
+ * quorum after any step.
  */
 export function planRemovals(voters: readonly Voter[], dropped: readonly string[]): Removals {
   const leaving = dropped.flatMap((id) => voters.filter((voter) => voter.id === id));
@@ -40,22 +40,22 @@ function describe(what: string, left: readonly Voter[]): string {
   return `${what}: ${ready} of ${left.length} members are ready, and ${quorumOf(left.length)} have to be; not ready: ${missing.join(", ")}`;
 }
 
-/** Who leaves, one after the other. */
+/** The members to remove, in order. */
 interface PreparedRemovals {
-  /** The member that is asked to remove them. */
+  /** The member that receives the removal requests. */
   through: ClusterNode;
   ids: string[];
 }
 
-/** What was seen of all nodes when it was clear who leaves. */
+/** The removals, and the member statuses that they were planned from. */
 interface SightedRemovals {
   sightings: readonly Sighting[];
   removals: PreparedRemovals;
 }
 
 /**
- * Finds the order in which `dropped` can leave, the youngest first, from what is seen of all nodes of now: looks again for
- * `patience` milliseconds. Throws where none that stays is ready then, or the quorum would be lost.
+ * Plans the removal of `dropped`, newest first, from the status of all current nodes. Retries for `patience` milliseconds,
+ * then throws if no remaining member is ready or the quorum would be lost.
  */
 export async function prepareRemovals(
   see: () => Promise<readonly Sighting[]>,
@@ -75,7 +75,7 @@ export async function prepareRemovals(
   );
 }
 
-/** The same without throwing, for previews. */
+/** Like `prepareRemovals`, but does not throw. Used for previews. */
 export function planMemberRemovals(
   sightings: readonly Sighting[],
   dropped: readonly ClusterNode[],
@@ -87,15 +87,15 @@ export function planMemberRemovals(
   const { members } = through.view;
   const ready = (id: string) => sightings.some((sighting) => sighting.node.id === id && isReady(sighting));
   const voters = members.filter(({ voter }) => voter).map(({ id }) => ({ id, ready: ready(id) }));
-  // The youngest first: the others have proven themselves for longer.
+  // Newest first: the older members have a longer track record.
   const removals = planRemovals(voters, dropped.map(({ id }) => id).toReversed());
   if ("refusal" in removals) return removals;
-  // A learner never voted: it is let go without a question.
+  // A learner has no vote, so it is removed without a quorum check.
   const learners = members.filter(({ id, voter }) => !voter && leaves(id)).map(({ id }) => id);
   return { through: through.node, ids: [...learners, ...removals.order] };
 }
 
-/** Why none of those that stay can be asked. */
+/** Explains why none of the remaining members can handle the request. */
 function whyNone(staying: readonly Sighting[]): string {
   const names = staying.map(({ node }) => node.id).join(", ");
   const ready = staying.find(isReady);
@@ -104,7 +104,7 @@ function whyNone(staying: readonly Sighting[]): string {
   return `none of the members that stay (${names}) says who is in the cluster; ${ready.node.id}: ${said}`;
 }
 
-/** Removes them, with a line for each. */
+/** Removes the members and logs each removal. */
 export async function removeMembers(
   api: NodeApi,
   { through, ids }: PreparedRemovals,

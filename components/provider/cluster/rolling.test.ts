@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { quorumOf } from "../../plan/clustered.ts";
 import { describeRoll, planRoll, type RollingMember } from "./rolling.ts";
 
-/** A member for each letter: `r` rolls, `-` doesn't; in capitals (`R`, `_`) it isn't ready; `x` is leaving. */
+/** One member per letter: `r` restarts, `-` does not; `R` and `_` are the unready forms; `x` is leaving. */
 function members(text: string): RollingMember[] {
   return Array.from(text, (letter, index) => ({
     id: `n${index + 1}`,
@@ -27,24 +27,24 @@ const cases: [string, string | undefined, ReturnType<typeof planRoll>][] = [
   ["rrr", undefined, { kind: "nothing" }],
   ["RRR", undefined, { kind: "repair" }],
   ["rrrrR", "n1", { kind: "transfer", to: "n4" }],
-  // Those that leave count for the quorum, and lead no more.
+  // Leaving members count towards the quorum but cannot become leader.
   ["rrrxx", "n1", { kind: "transfer", to: "n3" }],
   ["rrrxx", "n4", { kind: "nothing" }],
-  // One that is down can be replaced, the others being a quorum without it.
+  // A member that is down can be replaced if the others form a quorum.
   ["--R", "n1", { kind: "nothing" }],
-  // What isn't ready costs nothing, and is ready before the next one is stopped.
+  // Restarting an unready member costs nothing, and it is ready before the next one is stopped.
   ["Rrr", "n2", { kind: "transfer", to: "n3" }],
   ["-RR", undefined, { kind: "nothing" }],
   ["RRr", "n3", { kind: "nothing" }],
 ];
 
 for (const [text, leader, expected] of cases) {
-  test(`${text}, ${leader ?? "nobody"} leads: ${expected.kind}`, () => {
+  test(`${text}, leader ${leader ?? "nobody"}: ${expected.kind}`, () => {
     assert.deepEqual(planRoll(members(text), leader), expected);
   });
 }
 
-test("is refused where one less is no quorum, with who is missing", () => {
+test("rejects a rollout if one restart would lose the quorum, and lists the unready members", () => {
   assert.deepEqual(planRoll(members("rrR"), "n1"), {
     kind: "refuse",
     reason:
@@ -53,7 +53,7 @@ test("is refused where one less is no quorum, with who is missing", () => {
   assert.equal(planRoll(members("rr"), "n1").kind, "refuse");
 });
 
-test("never lets the quorum go, and never moves the leadership to what is stopped before others", () => {
+test("never loses the quorum, and never transfers leadership to a member that restarts before others", () => {
   const member = fc.record({ ready: fc.boolean(), rolls: fc.boolean(), leaving: fc.boolean() });
   fc.assert(
     fc.property(fc.array(member, { minLength: 2, maxLength: 7 }), fc.nat(6), (given, number) => {
@@ -85,7 +85,7 @@ test("never lets the quorum go, and never moves the leadership to what is stoppe
   );
 });
 
-test("a preview says who is replaced, and who leads meanwhile", () => {
+test("the preview lists the members to restart and the leader during the rollout", () => {
   assert.equal(
     describeRoll(["orders-1", "orders-2", "orders-3"], 3),
     "rolls orders-1, orders-2, orders-3 one at a time; orders-3 (then the leader) last",

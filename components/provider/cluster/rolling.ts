@@ -1,4 +1,4 @@
-/** What is seen to before members of a cluster are stopped and started one at a time. */
+/** The checks and the leadership transfer that precede a rolling restart. */
 import { quorumOf } from "../../plan/clustered.ts";
 import { type Context, refusalNote } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
@@ -6,50 +6,50 @@ import { isReady, isView, leaderOf, lookAround, type Sighting } from "./formatio
 import type { LeaderApi } from "./leader-last.ts";
 import type { ClusterNode, NodeApi } from "./node-api.ts";
 
-/** A member, as it was found. */
+/** A member's observed state and its part in the rollout. */
 export interface RollingMember {
   id: string;
   ready: boolean;
-  /** Whether it votes, as far as one that is ready says; undefined where none does. */
+  /** Whether a ready member reports it as a voter; undefined if no member reports a view. */
   voter: boolean | undefined;
   rolls: boolean;
-  /** It counts for the quorum still, and is removed from the cluster by the same update. */
+  /** It still counts towards the quorum, but the same update removes it from the cluster. */
   leaving: boolean;
 }
 
-/** What to do before the first of them is stopped. */
+/** The action to take before the first member is stopped. */
 type RollPlan =
   | { kind: "nothing" }
-  /** None is ready: nothing can be lost, and an update has to be able to repair. */
+  /** No member is ready: there is nothing to lose, and an update must be able to repair the cluster. */
   | { kind: "repair" }
   | { kind: "transfer"; to: string }
   | { kind: "refuse"; reason: string };
 
-/** `members` in the order in which they roll; `leader` is the one that leads now, undefined where nobody knows one. */
+/** `members` is in restart order. `leader` is the current leader, or undefined if unknown. */
 export function planRoll(members: readonly RollingMember[], leader: string | undefined): RollPlan {
   const rolling = members.filter(({ rolls }) => rolls);
-  // A lone node has nobody to lead.
+  // A single node has no leadership to transfer.
   if (rolling.length === 0 || members.length < 2) return { kind: "nothing" };
   const ready = members.filter((member) => member.ready).length;
   if (ready === 0) return { kind: "repair" };
   const needed = quorumOf(members.length);
   const left = fewestReady(members);
   if (left < needed) return { kind: "refuse", reason: describeLoss(members, left, needed) };
-  // Without a quorum nobody leads.
+  // Without a quorum there is no leader.
   if (ready < needed) return { kind: "nothing" };
   const last = rolling.at(-1);
   if (leader === undefined || leader === last?.id || !rolling.some(({ id }) => id === leader)) {
     return { kind: "nothing" };
   }
   const able = (member: RollingMember) => member.ready && member.voter !== false && !member.leaving;
-  // One that doesn't roll spares the cluster a further election; else the one that rolls when all others are done.
+  // Prefer a member that does not restart, which saves an election; otherwise the one that restarts last.
   const target = members.find((member) => !member.rolls && able(member)) ?? rolling.findLast(able);
   return target === undefined || target.id === leader ? { kind: "nothing" } : { kind: "transfer", to: target.id };
 }
 
 /**
- * How many are ready when the fewest are, while one that is ready is stopped. Each is waited for before the next is
- * stopped, so that those which aren't ready now count as soon as they have rolled: that is how a cluster is repaired.
+ * Returns the lowest number of ready members while a ready member is stopped. Each restart is awaited before the next, so an
+ * unready member counts as ready once it has restarted. This allows a rollout to repair a cluster.
  */
 function fewestReady(members: readonly RollingMember[]): number {
   const ready = new Set(members.filter((member) => member.ready).map(({ id }) => id));
@@ -69,7 +69,7 @@ function describeLoss(members: readonly RollingMember[], left: number, needed: n
   );
 }
 
-/** One line for a preview: who is stopped and started, in which order. */
+/** Returns a preview line that lists the members to restart, in order. */
 export function describeRoll(ids: readonly string[], all: number): string {
   const last = ids.at(-1) ?? "";
   if (all === 1) return `rolls ${last}, the only member: it does not answer meanwhile`;
@@ -79,39 +79,39 @@ export function describeRoll(ids: readonly string[], all: number): string {
     : `rolls ${ids.join(", ")} one at a time; a member that does not roll leads meanwhile`;
 }
 
-/** Who is looked at. */
+/** The members involved in a rollout. */
 export interface Scene {
-  /** The nodes of now, in the order in which they roll. */
+  /** The current nodes, in restart order. */
   nodes: readonly ClusterNode[];
-  /** Ids of those that roll. */
+  /** IDs of the members to restart. */
   rolling: readonly string[];
-  /** Ids of those that are removed later by the same update, and count for the quorum until then. */
+  /** IDs of members that the same update removes later. They count towards the quorum until then. */
   leaving?: readonly string[];
-  /** Ids of those that are removed before any rolls, and count no more then. */
+  /** IDs of members that are removed before the first restart and no longer count. */
   gone?: readonly string[];
-  /** Whoever stops them takes those first that aren't ready, whatever their place in `nodes`. */
+  /** Unready members are restarted first, regardless of their position in `nodes`. */
   unreadyFirst?: boolean;
 }
 
-/** What was seen, and what follows. */
+/** The observed member statuses and the resulting action. */
 interface Outlook {
   plan: RollPlan;
   sightings: Sighting[];
 }
 
-/** How it is waited and told. */
+/** Timeout, logger and abort signal. */
 export interface Manner extends Pick<Context, "log" | "signal"> {
-  /** How long members may take to be ready, and a new leader to lead, in milliseconds. */
+  /** How long to wait for members to be ready and for a new leader, in milliseconds. */
   patience: number;
 }
 
-/** Looks once. */
+/** Probes the members once and plans the rollout. */
 export async function look(api: NodeApi, scene: Scene, signal: AbortSignal): Promise<Outlook> {
   const sightings = await lookAround(api, scene.nodes, signal);
   return { plan: planScene(sightings, scene), sightings };
 }
 
-/** What has to be seen to before the first is stopped. Pure. */
+/** Returns the action to take before the first member is stopped. Pure. */
 export function planScene(
   sightings: readonly Sighting[],
   { nodes, rolling, leaving = [], gone = [], unreadyFirst = false }: Scene,
@@ -130,18 +130,15 @@ export function planScene(
   if (unreadyFirst) members.sort((a, b) => Number(a.ready) - Number(b.ready));
   const strangers = [...voters].filter((id) => !nodes.some((node) => node.id === id));
   const all = [
-    // A node that is planned and no member yet has no vote to lose.
+    // A planned node that is not a member yet has no vote to lose.
     ...members.filter(({ voter }) => voter !== false),
-    // Somebody let it in by hand; nobody here knows where it is.
+    // These members were added manually, so their addresses are unknown.
     ...strangers.map((id) => ({ id, ready: false, voter: true, rolls: false, leaving: true })),
   ];
   return planRoll(all, leaderOf(sightings));
 }
 
-/**
- * Looks until members that have just been started are ready. Throws where the cluster can't do without one of those that
- * roll.
- */
+/** Polls until recently started members are ready. Throws if the cluster cannot tolerate one of the restarts. */
 export async function requireRoll(api: NodeApi, scene: Scene, { patience, signal }: Manner): Promise<Outlook> {
   const { seen: outlook } = await poll(
     () => look(api, scene, signal),
@@ -156,7 +153,7 @@ export async function requireRoll(api: NodeApi, scene: Scene, { patience, signal
   );
 }
 
-/** Does what an outlook asks for, the leadership being moved to whoever rolls last, or doesn't roll. */
+/** Carries out a plan by transferring leadership to a member that restarts last or not at all. */
 async function followPlan(api: LeaderApi, { plan, sightings }: Outlook, scene: Scene, manner: Manner): Promise<void> {
   await warnOfRepair(plan, manner);
   if (plan.kind !== "transfer") return;
@@ -165,18 +162,18 @@ async function followPlan(api: LeaderApi, { plan, sightings }: Outlook, scene: S
   await manner.log("info", `${plan.to} leads while ${others} restart`);
 }
 
-/** Says why an update goes on that holds nobody. */
+/** Logs why the update proceeds although no member is ready. */
 export async function warnOfRepair({ kind }: RollPlan, { log }: Pick<Manner, "log">): Promise<void> {
   if (kind !== "repair") return;
   await log("warning", "no member is ready, so there is no leader to wait for: the update goes on, to bring them back");
 }
 
-/** Both. */
+/** Checks that the rollout is safe, then applies its plan. */
 export async function prepareRoll(api: LeaderApi, scene: Scene, manner: Manner): Promise<void> {
   await followPlan(api, await requireRoll(api, scene, manner), scene, manner);
 }
 
-/** Lines for a preview about a plan that isn't followed yet. */
+/** Returns preview lines for an action that has not been applied yet. */
 export function describePlan(plan: RollPlan): string[] {
   if (plan.kind === "refuse") return [`${refusalNote}${plan.reason}`];
   return plan.kind === "repair" ? ["no member is ready: they are restarted all the same"] : [];

@@ -39,7 +39,7 @@ async function make(): Promise<Properties> {
   return (await nodeConfigFile.create(context, inputs())).state;
 }
 
-test("a node gets its config, its files, and the time from which it is let in", async () => {
+test("writes a node's config, files and admission time", async () => {
   const from = Date.now();
   const state = await make();
   assert.deepEqual((await readdir(directory())).sort(), ["admission", "join-token", "node.key", "node.yaml"]);
@@ -54,7 +54,7 @@ test("a node gets its config, its files, and the time from which it is let in", 
   assert.equal((await stat(join(home, "orders-1"))).mode & 0o777, 0o700);
 });
 
-test("an update leaves the time alone", async () => {
+test("keeps the admission time on update", async () => {
   const state = await make();
   const before = await readFile(join(directory(), "admission"), "utf8");
   await nodeConfigFile.update(context, path, state, inputs({ files: { "join-token": "T" } }));
@@ -63,20 +63,20 @@ test("an update leaves the time alone", async () => {
   assert.equal(await readFile(join(directory(), "join-token"), "utf8"), "T");
 });
 
-describe("a preview", () => {
+describe("preview", () => {
   const diff = (old: Properties, more: Properties = {}) => nodeConfigFile.diff(context, path, old, inputs(more));
 
-  test("of nothing is no change", async () => {
+  test("reports no diff if nothing changed", async () => {
     assert.deepEqual(await diff(await make()), { changes: [], notes: [] });
   });
 
-  test("says what other files do", async () => {
+  test("describes the effect of changed files", async () => {
     const { changes, notes } = await diff(await make(), { files: { "join-token": "T", "node.key": "k" } });
     assert.deepEqual(changes, [{ path: 'files["join-token"]', kind: "update", input: true }]);
     assert.deepEqual(notes, ["join-token: written beside the config, reloaded without a restart"]);
   });
 
-  test("says what options do, files with them", async () => {
+  test("describes the effect of changed options, including on files", async () => {
     const config = { system: "coordinator", node: { id: "orders-1" }, api: { port: 8090 } };
     const { notes } = await diff(await make(), { config, files: { "join-token": "t" } });
     assert.deepEqual(notes, [
@@ -85,7 +85,7 @@ describe("a preview", () => {
     ]);
   });
 
-  test("sees what somebody changed", async () => {
+  test("detects manual changes", async () => {
     const state = await make();
     await writeFile(join(directory(), "node.key"), "by hand");
     assert.deepEqual((await diff(state)).changes, [{ path: "files", kind: "update", input: false }]);
@@ -94,7 +94,7 @@ describe("a preview", () => {
   });
 });
 
-test("a file that the config names is copied, and again when it was renewed", async () => {
+test("copies a file that the config references, and copies it again after renewal", async () => {
   const certificate = join(home, "cert.pem");
   const named = inputs({ copies: { "1-cert.pem": certificate } });
   const copied = () => readFile(join(`${directory()}.copies`, "1-cert.pem"), "utf8");
@@ -112,20 +112,20 @@ test("a file that the config names is copied, and again when it was renewed", as
   assert.deepEqual(await readdir(join(home, "orders-1")), ["config"]);
 });
 
-test("the node's own files can't be given", async () => {
+test("rejects file names that are reserved or not plain", async () => {
   for (const name of ["node.yaml", "admission", "../a", "a/b"]) {
     const failures = (await nodeConfigFile.check?.(context, undefined, inputs({ files: { [name]: "" } }))) ?? [];
     assert.equal(failures.length, 1, name);
   }
 });
 
-test("delete leaves nothing behind, and nothing is shown of the files", async () => {
+test("delete removes everything, and file contents are secret", async () => {
   await nodeConfigFile.delete(context, path, await make());
   assert.deepEqual(await readdir(directory()), []);
   assert.deepEqual(nodeConfigFile.secrets, ["secretConfig", "files"]);
 });
 
-test("files of an earlier release whose update failed are removed with it", async () => {
+test("deletes the files of an earlier release even if their update failed", async () => {
   const old = { ...(await make()), ownerToken: undefined };
   await rm(`${directory()}.owner`, { recursive: true });
   const cancelled = { ...context, signal: AbortSignal.abort(new Error("cancelled")) };
@@ -134,8 +134,8 @@ test("files of an earlier release whose update failed are removed with it", asyn
   assert.deepEqual(await readdir(directory()), []);
 });
 
-describe("a resource that comes for a config that is there", () => {
-  test("keeps it when the one before is deleted after it", async () => {
+describe("a new resource for an existing config", () => {
+  test("keeps the config if the previous resource is deleted afterwards", async () => {
     const [old, next] = [await make(), await make()];
     const files = await readdir(directory());
     await nodeConfigFile.delete(context, path, old);
@@ -145,7 +145,7 @@ describe("a resource that comes for a config that is there", () => {
     assert.deepEqual(await readdir(directory()), []);
   });
 
-  test("gives it back when it was never finished", async () => {
+  test("lets the previous resource reclaim the config if the replacement never completed", async () => {
     const old = await make();
     await make();
     const { changes } = await nodeConfigFile.diff(context, path, old, inputs());
@@ -155,12 +155,12 @@ describe("a resource that comes for a config that is there", () => {
   });
 });
 
-test("a refresh keeps what says whose the files are", async () => {
+test("keeps the owner token on refresh", async () => {
   const state = await make();
   assert.equal((await nodeConfigFile.read(context, path, state))?.state["ownerToken"], state["ownerToken"]);
 });
 
-describe("a new resource whose container is there", () => {
+describe("a new resource whose container exists", () => {
   const urn = "urn:pulumi:prod::shop::quorumkit:single-node:SingleNode$quorumkit:host:NodeConfigFile::orders-config";
   const check = async (more: Partial<Context> = {}, news: Properties = {}) => {
     const there: ExistingContainer = { name: "stack-orders-1", running: true, labels: {}, ports: [] };
@@ -170,27 +170,27 @@ describe("a new resource whose container is there", () => {
     return failures.map(({ reason }) => reason).join();
   };
 
-  test("is refused where the container is that of another component, with the alias", async () => {
+  test("is rejected, suggesting an alias, if the container belongs to another component", async () => {
     await nodeConfigFile.create({ ...context, urn: urn.replace("orders-config", "old-config") }, inputs());
     assert.match(await check(), /aliases: \["urn:pulumi:prod::shop::quorumkit:single-node:SingleNode::old"\]/);
     assert.equal(await check({ recorded: true }), "");
   });
 
-  test("is refused where the node is a process: its data would stay behind", async () => {
+  test("is rejected if the node runs as a process, whose data would be left behind", async () => {
     await mkdir(join(home, "orders-1"));
     await writeFile(join(home, "orders-1", "node.yaml"), "");
     assert.match(await check(), /target\.kind and target\.single_node\.run_on can't change in place/);
     assert.equal(await check({ recorded: true }), "");
   });
 
-  test("is refused where the state is lost: the secrets are others then, or not known yet", async () => {
+  test("is rejected if the state was lost, so that the secrets differ or are unknown", async () => {
     await nodeConfigFile.create({ ...context, urn }, inputs());
     assert.equal(await check(), "");
     assert.match(await check({}, { files: { "join-token": "other" } }), /If the state of this stack was lost/);
     assert.match(await check({ unknowns: new Set(["files"]) }), /If the state of this stack was lost/);
   });
 
-  test("is made where somebody removed the files", async () => {
+  test("is created if the files were removed", async () => {
     assert.equal(await check(), "");
   });
 });

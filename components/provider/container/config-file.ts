@@ -1,7 +1,4 @@
-/**
- * `quorumkit:host:NodeConfigFile`: the config file of a node in a container, and the files beside it, in a directory that
- * is mounted there.
- */
+/** `quorumkit:host:NodeConfigFile`: a containerized node's config file and its sibling files, in a mounted directory. */
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
@@ -33,23 +30,23 @@ import { copiesInput, dropCopies, findRenewed, wereCopied, writeCopies } from ".
 import { containerState, reloadContainer } from "./docker.ts";
 import { dropFiles, ownerPlace, putFile, releaseMounted, type MountedDirectory } from "./mounted-files.ts";
 
-/** Says when the node was made; a node that was removed from its cluster before that may join it again. */
+/** Records when the node was created. A node that was removed from its cluster before that time may rejoin. */
 const admissionFile = "admission";
 
 const shape = z.object({
-  /** Where the file is written on this machine. It identifies the resource. */
+  /** The file's path on this host, which identifies the resource. */
   path: absolutePathInput,
   ...configInputs,
-  /** Contents of files beside the config (join token, certificates), by name. */
+  /** Contents of the files next to the config (join token, certificates), by name. */
   files: filesInput(["node.yaml", admissionFile]),
-  /** Files of this machine that the node sees as copies, which lie beside the directory. */
+  /** Host files that the node reads as copies, which are stored next to the directory. */
   copies: copiesInput,
-  /** The account in the container that reads them, where root writes them. */
+  /** The container account that reads the files, if root writes them. */
   owner: accountInput.optional(),
-  /** The container that is told to reload them. */
+  /** The container to signal for a reload. */
   container: z.string(),
   dockerHost: z.string(),
-  /** Where the node's API is reached from this machine. */
+  /** The node's API address as seen from this host. */
   address: z.url(),
 });
 
@@ -57,10 +54,10 @@ type Inputs = z.output<typeof shape>;
 
 const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["path"]);
 
-/** Files whose contents are drawn once for a cluster, and are in its state. */
+/** Files whose contents are generated once per cluster and stored in its state. */
 const drawnFiles = ["join-token", backupPasswordFile];
 
-/** The handler, with the way to find out whether a new config would be that of a container which exists. */
+/** Creates the handler, with a check that a new config does not belong to an existing container. */
 export function nodeConfigFileOn(engine: Pick<Engine, "containers">): Handler {
   return {
     ...nodeConfigFile,
@@ -73,7 +70,7 @@ export function nodeConfigFileOn(engine: Pick<Engine, "containers">): Handler {
       if (container === undefined || dockerHost === undefined) return [];
       const found = (await engine.containers(dockerHost)).find(({ name }) => name === container);
       const directory = found?.hostPaths?.[configDirectory];
-      // Somebody removed the files: there is nothing that could be spoiled.
+      // The files were removed, so there is nothing to overwrite.
       if (found === undefined || directory === undefined || !existsSync(join(directory, "node.yaml"))) return [];
       const component = componentOf(context.urn, found.labels["quorumkit.service"]);
       const maker = await makerOf(found);
@@ -83,12 +80,12 @@ export function nodeConfigFileOn(engine: Pick<Engine, "containers">): Handler {
   };
 }
 
-/** Where a node that is a process has its config, beside the directories that are mounted into containers. */
+/** Returns the config path of a node that runs as a process, next to the directories mounted into containers. */
 function processFile(path: string): string {
   return join(dirname(dirname(path)), basename(path));
 }
 
-/** The port would be taken, and the data would stay with the process. */
+/** The port would be in use, and the data would stay with the process. */
 function refuseProcess(path: string): CheckFailure {
   const reason =
     `the node is a process of this machine, with ${processFile(path)}: target.kind and target.single_node.run_on can't change in place (migrate), ` +
@@ -97,7 +94,7 @@ function refuseProcess(path: string): CheckFailure {
   return { property: "path", reason };
 }
 
-/** Whether a directory has the secrets of a cluster that is to be written there; a state that is lost has others. */
+/** Returns whether the directory's secrets match those to be written. They differ if the state was lost. */
 async function hasSecrets(directory: string, files: Readonly<Record<string, string>>): Promise<boolean> {
   for (const name of drawnFiles) {
     const text = await readIfThere(join(directory, name));
@@ -177,7 +174,7 @@ export const nodeConfigFile: Handler = {
   },
 
   async delete(_context, id, old) {
-    // A resource that came after this one may have taken the files over.
+    // A newer resource may have adopted the files.
     if (!(await ownsDirectory(ownerOf(id), old["ownerToken"]))) return;
     await rm(id, { force: true });
     await dropFiles(dirname(id), [admissionFile, ...recordedFiles(old)]);
@@ -197,7 +194,7 @@ async function update(inputs: Inputs, old: Properties, signal: Context["signal"]
   await putConfig(inputs, configText(wanted));
   const filed = parseConfig(before);
   if (filed === undefined || running?.checksum !== configChecksum(filed)) return describe(inputs);
-  // Anything but a hot change is taken over by the container that comes next.
+  // Anything but a hot change is applied by the replacement container.
   if (!isHot(listChanges(nodeConfigSchema, filed, wanted))) return describe(inputs);
   const isSame = configChecksum(filed) === configChecksum(wanted) && Object.keys(found).length === 0;
   if (isSame && !wereCopied(renewed)) return describe(inputs);
@@ -216,7 +213,7 @@ async function update(inputs: Inputs, old: Properties, signal: Context["signal"]
   throw new Error(`${refusal}\nThe old files were put back.`);
 }
 
-/** Whether a running node takes over these changes; none at all is one that it does. */
+/** Returns whether a running node can reload these changes. True for an empty list. */
 function isHot(changes: readonly Change[]): boolean {
   return changes.length === 0 || strongestApply(changes) === "hot";
 }
@@ -226,7 +223,7 @@ function effectOf({ apply }: Change, hot: boolean): string {
   return apply === "hot" ? "taken over by the new container" : "replaces the container";
 }
 
-/** Where it is written down who a config file belongs to. */
+/** Returns the path that records the owner of a config file. */
 function ownerOf(path: string): string {
   return ownerPlace(dirname(path));
 }
@@ -239,7 +236,7 @@ function putConfig(inputs: Inputs, text: string): Promise<void> {
   return putFile(placeOf(inputs), basename(inputs.path), text);
 }
 
-/** Gives the named files beside the config their contents; one without content is removed. */
+/** Writes the named files next to the config, and removes those without content. */
 function putFiles(inputs: Inputs, names: readonly string[], contents: Readonly<Record<string, string | undefined>>) {
   return writeFiles(inputs.path, names, contents, (name, text) => putFile(placeOf(inputs), name, text));
 }

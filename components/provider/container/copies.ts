@@ -1,7 +1,8 @@
 /**
- * Copies of files of this machine that a spec names (certificates, keys, passwords), for the container that reads them. Docker
- * mounts a file and not its name: where a renewed certificate takes the name, the container would have the old one until it is
- * started again. So a copy is written in place. It belongs to the account in the container, which may not read the file itself.
+ * Copies of the host files that a spec references (certificates, keys, passwords), for the container that reads them. Docker
+ * mounts the file, not its name: if a renewed certificate replaced the file, the container would see the old one until it
+ * restarts. A copy is therefore written in place. It is owned by the container's account, which may not have access to the
+ * original.
  */
 import { open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,22 +13,22 @@ import { type MountedDirectory, putFile } from "./mounted-files.ts";
 
 const copyName = z.string().regex(/^\w[\w.-]*$/, "must be a plain file name");
 
-/** Paths of the files, by the names of their copies. */
+/** Source paths, keyed by the name of the copy. */
 export const copiesInput = z.record(copyName, absolutePathInput).optional();
 
-/** A directory that is mounted, beside which the copies lie. */
+/** A mounted directory; the copies are stored next to it. */
 interface Copies extends MountedDirectory {
   copies?: Readonly<Record<string, string>> | undefined;
 }
 
-/** A file that isn't as its copy. */
+/** A file that differs from its copy. */
 interface Renewed {
   file: Buffer;
-  /** Undefined where there is none yet. */
+  /** Undefined if there is no copy yet. */
   copy: Buffer | undefined;
 }
 
-/** Files that have changed since they were copied, by the names of their copies. */
+/** Returns the files that have changed since they were copied, keyed by the name of the copy. */
 export async function findRenewed({ directory, copies = {} }: Copies): Promise<Record<string, Renewed>> {
   const found: Record<string, Renewed> = {};
   for (const [name, path] of Object.entries(copies)) {
@@ -41,12 +42,12 @@ export async function findRenewed({ directory, copies = {} }: Copies): Promise<R
   return found;
 }
 
-/** Whether a container may have seen the old ones: then it is told. */
+/** Returns whether a container may have read the old copies, and therefore needs a reload. */
 export function wereCopied(renewed: Readonly<Record<string, Renewed>>): boolean {
   return Object.values(renewed).some(({ copy }) => copy !== undefined);
 }
 
-/** Gives copies what their files hold, or with `copy` what they held before. */
+/** Writes the files' contents to their copies, or restores the previous contents if `which` is `copy`. */
 export async function writeCopies(
   { directory, owner }: Copies,
   renewed: Readonly<Record<string, Renewed>>,
@@ -68,7 +69,6 @@ export async function writeCopies(
   }
 }
 
-/** Removes the copies. */
 export function dropCopies(directory: string): Promise<void> {
   return rm(copiesBeside(directory), { recursive: true, force: true });
 }

@@ -1,4 +1,4 @@
-/** The docker command line, for what @pulumi/docker doesn't do: reloads, logs, starting a container that was stopped. */
+/** Uses the Docker CLI for operations that @pulumi/docker lacks: reloads, logs and starting a stopped container. */
 import { execFile } from "node:child_process";
 
 /** A container on a Docker host. */
@@ -7,7 +7,7 @@ export interface ContainerPlace {
   container: string;
 }
 
-/** What `docker inspect` says of a container in a format; undefined where there is none. */
+/** Returns the formatted output of `docker inspect`, or undefined if the container does not exist. */
 export async function inspectContainer(
   { dockerHost, container }: ContainerPlace,
   format: string,
@@ -19,30 +19,29 @@ export async function inspectContainer(
   throw new Error(`docker inspect ${container} on ${dockerHost}: ${stderr.trim()}`);
 }
 
-/** The state of a container; undefined where there is none. */
+/** Returns undefined if the container does not exist. */
 export async function containerState(place: ContainerPlace): Promise<"running" | "stopped" | undefined> {
   const state = await inspectContainer(place, "{{.State.Running}} {{.State.Restarting}}");
   return state === undefined ? undefined : state === "true false" ? "running" : "stopped";
 }
 
-/** How well a container is. */
 export interface ContainerHealth {
   /** As Docker names it: `running`, `restarting`, `exited`, … */
   status: string;
   exitCode: number;
-  /** What its health check says: `healthy`, `starting`, `unhealthy`, and `none` where it has no check. */
+  /** The health check status: `healthy`, `starting`, `unhealthy`, or `none` if there is no check. */
   health: string;
-  /** What the check printed the last time. */
+  /** The output of the last health check. */
   said: string;
 }
 
-/** The health of a container; undefined where there is none. */
+/** Returns undefined if the container does not exist. */
 export async function containerHealth(place: ContainerPlace): Promise<ContainerHealth | undefined> {
   const state = await inspectContainer(place, "{{json .State}}");
   return state === undefined ? undefined : readHealth(state);
 }
 
-/** Reads the state of a container as Docker answers it. */
+/** Parses a container's `.State` as returned by Docker. */
 export function readHealth(text: string): ContainerHealth {
   const {
     Status: status,
@@ -56,7 +55,7 @@ export function readHealth(text: string): ContainerHealth {
   return { status, exitCode, health: health?.Status ?? "none", said: health?.Log?.at(-1)?.Output.trim() ?? "" };
 }
 
-/** What to say of a container that a resource had. */
+/** Creates the error for a managed container that no longer exists. */
 export function removed({ dockerHost, container }: ContainerPlace): Error {
   return new Error(
     `container ${container} does not exist on ${dockerHost}: somebody removed it\nFix: pulumi up --refresh`,
@@ -64,19 +63,19 @@ export function removed({ dockerHost, container }: ContainerPlace): Error {
 }
 
 /**
- * Sends SIGHUP to the first process of a container, from inside: for Docker one that got any signal by `docker kill` was stopped
- * by hand, and `unless-stopped` never starts it again.
+ * Sends SIGHUP to PID 1 from inside the container. Docker treats a container that received any signal from `docker kill` as
+ * manually stopped, and `unless-stopped` would never restart it.
  */
 export async function reloadContainer(place: ContainerPlace): Promise<void> {
   await must(place, ["exec", place.container, "sh", "-c", "kill -HUP 1"]);
 }
 
-/** Starts a container that exists and is stopped. */
+/** Starts an existing, stopped container. */
 export async function startContainer(place: ContainerPlace): Promise<void> {
   await must(place, ["start", place.container]);
 }
 
-/** The last lines that a container wrote. */
+/** Returns the last lines of a container's log. */
 export async function containerLogs(place: ContainerPlace, lines: number): Promise<string> {
   const { stdout, stderr } = await runDocker(place.dockerHost, ["logs", "--tail", String(lines), place.container]);
   return [stdout, stderr]
@@ -90,7 +89,6 @@ async function must(place: ContainerPlace, args: string[]): Promise<void> {
   if (code !== 0) throw new Error(`docker ${args.join(" ")} on ${place.dockerHost}: ${stderr.trim()}`);
 }
 
-/** How a docker command ended. */
 interface DockerAnswer {
   code: number;
   stdout: string;
@@ -98,8 +96,8 @@ interface DockerAnswer {
 }
 
 /**
- * Where the docker command of this account leads, in this environment or with a context: as in DOCKER_HOST. Nothing is asked
- * there. Undefined where there is no such context, or no docker command.
+ * Returns the endpoint (in DOCKER_HOST format) that this user's docker command uses, by default or with `context`, without
+ * contacting it. Returns undefined if the context or the docker command does not exist.
  */
 export async function dockerEndpoint(context?: string): Promise<string | undefined> {
   const format = ["--format", "{{.Endpoints.docker.Host}}"];
@@ -109,8 +107,8 @@ export async function dockerEndpoint(context?: string): Promise<string | undefin
 }
 
 /**
- * Runs a docker command to its end, whatever its exit code is; without a host it goes where the account's own do. Throws
- * where there is no such command.
+ * Runs a docker command to completion, regardless of its exit code. Without a host it uses the user's default. Throws if the
+ * docker command is not installed.
  */
 export function runDocker(
   dockerHost: string | undefined,

@@ -1,31 +1,30 @@
-/** Files that a container reads, in a directory of this machine that is mounted there. */
+/** Files that a container reads from a mounted host directory. */
 import { chmod, chown, mkdir, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { releaseDirectory } from "../core/ownership.ts";
 import { writePrivately, type Owner } from "../core/files.ts";
 
 /**
- * A directory whose files an account in a container may read. Where root writes them they are given to that account.
- * Anybody else can't give files away: then everybody may read them, in a directory whose parent is closed to the others
- * on this machine.
+ * A directory whose files a container account can read. Root changes their owner to that account. Other users cannot, so
+ * their files are world-readable, inside a parent directory that other users of the host cannot enter.
  */
 export interface MountedDirectory {
   directory: string;
   owner?: Owner | undefined;
 }
 
-/** Where it is written down who a mounted directory belongs to: not in it, since containers read all that they see there. */
+/** Returns the path that records a mounted directory's owner. It is outside the mount, since containers read every file there. */
 export function ownerPlace(directory: string): string {
   return `${directory}.owner`;
 }
 
-/** Removes what is written down of the owner of a mounted directory. */
+/** Removes the ownership record of a mounted directory. */
 export async function releaseMounted(directory: string): Promise<void> {
   await releaseDirectory(ownerPlace(directory));
   await dropFolder(ownerPlace(directory));
 }
 
-/** Makes the directory and writes a file in it, whole or not at all. The name may have folders; `mode` is for an owner. */
+/** Creates the directory and writes a file atomically. The name may include folders; `mode` applies only with an owner. */
 export async function putFile(
   { directory, owner }: MountedDirectory,
   name: string,
@@ -46,15 +45,14 @@ export async function putFile(
   await writePrivately(join(directory, name), text, owner, owner === undefined ? 0o644 : mode);
 }
 
-/** Removes files, and the folders that are empty then; the directory itself stays, since it may be mounted. */
+/** Removes files and the folders left empty. Keeps the directory itself, since it may be mounted. */
 export async function dropFiles(directory: string, names: readonly string[]): Promise<void> {
   for (const name of names) await rm(join(directory, name), { force: true });
   const folders = new Set(names.flatMap((name) => foldersOf(name)));
-  // The inner ones first.
+  // Innermost first.
   for (const folder of [...folders].sort((a, b) => b.length - a.length)) await dropFolder(join(directory, folder));
 }
 
-/** Removes a folder that is empty. */
 async function dropFolder(path: string): Promise<void> {
   await rmdir(path).catch((error: unknown) => {
     const { code } = error as NodeJS.ErrnoException;

@@ -12,7 +12,7 @@ const ready = answer(true);
 const waiting = answer(false, true);
 const lost = answer(false);
 
-/** What is said of answers that are given so many milliseconds after the first. */
+/** Returns the detector's result for responses at the given offsets in milliseconds. */
 function watch(
   members: number,
   seen: readonly [number, readonly (ReadyAnswer | undefined)[] | undefined][],
@@ -25,7 +25,7 @@ function watch(
   });
 }
 
-test("the first of a new cluster is left waiting when nobody else is there", () => {
+test("lets the first node of a new cluster count as started if no other member exists", () => {
   const nobody = [undefined, undefined];
   assert.deepEqual(
     watch(2, [
@@ -37,7 +37,7 @@ test("the first of a new cluster is left waiting when nobody else is there", () 
   );
 });
 
-test("so is the second, while the first waits", () => {
+test("lets the second node count as started while the first waits", () => {
   assert.deepEqual(
     watch(2, [
       [0, [waiting, undefined]],
@@ -47,7 +47,7 @@ test("so is the second, while the first waits", () => {
   );
 });
 
-test("one that is replaced has to be ready, as long as another serves", () => {
+test("requires a replaced node to become ready while another member serves", () => {
   const others = [ready, lost];
   assert.deepEqual(
     watch(2, [
@@ -59,7 +59,7 @@ test("one that is replaced has to be ready, as long as another serves", () => {
   );
 });
 
-test("an election of the others is no standstill", () => {
+test("does not treat an election among the others as a stall", () => {
   const election = [lost, lost];
   assert.deepEqual(
     watch(2, [
@@ -72,7 +72,7 @@ test("an election of the others is no standstill", () => {
   );
 });
 
-test("members that lost their quorum need it: it is left waiting in the end", () => {
+test("eventually lets the node count as started if the others lost their quorum", () => {
   assert.deepEqual(
     watch(4, [
       [0, [lost]],
@@ -84,7 +84,7 @@ test("members that lost their quorum need it: it is left waiting in the end", ()
   );
 });
 
-test("a node that goes on, and a lone one, are never left waiting", () => {
+test("never reports a stall for a node that is not waiting, or for a single node", () => {
   assert.deepEqual(
     watch(2, [
       [0, [undefined]],

@@ -1,4 +1,4 @@
-/** `quorumkit:host:NodeReady`: waits until the node in a container is ready, and notices when it no longer is. */
+/** `quorumkit:host:NodeReady`: waits until a containerized node is ready, and detects when it no longer is. */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Difference, Handler, Properties } from "../core/handler.ts";
@@ -8,15 +8,15 @@ import { askReady, type ReadyAnswer } from "../node/ready.ts";
 import { containerLogs, containerState, removed, startContainer } from "./docker.ts";
 
 /**
- * Members that stand still for so long are taken for a cluster that doesn't serve, in milliseconds: those that are down
- * or wait themselves at once, those that have served before when an election can't be the reason any more.
+ * How long the other members must be stalled before the cluster counts as not serving: briefly if they are down or waiting
+ * themselves, and longer than an election if they have served before.
  */
 const patience = { waiting: 1_000, serving: 6_000 };
 
 /**
- * Watches the other members of a node that waits. While one of them is ready there is a cluster that serves: then the
- * node has to become ready too, since the next one is replaced after it. Only where none is ready does it count as started:
- * it founds the cluster with members that come after it, or the cluster is down and they bring it back.
+ * Watches the other members while a node waits for them. If any of them is ready, the cluster is serving, and the node must
+ * become ready too because the next node is replaced after it. The node counts as started only if none is ready: either it
+ * bootstraps the cluster with members created later, or the cluster is down and they will restore it.
  */
 export class Standstill {
   readonly #members: number;
@@ -24,13 +24,13 @@ export class Standstill {
   #since: number | undefined;
   #servedBefore = false;
 
-  /** `members` is the number of the others. */
+  /** `members` is the number of other members. */
   constructor(members: number, now: () => number) {
     this.#members = members;
     this.#now = now;
   }
 
-  /** Takes what the others answer, undefined for each that doesn't; undefined as a whole while the node itself goes on. */
+  /** Takes the other members' responses (undefined for each that does not respond), or undefined if the node is not waiting. */
   isReached(others: readonly (ReadyAnswer | undefined)[] | undefined): boolean {
     if (others === undefined || this.#members === 0 || others.some((answer) => answer?.ready === true)) {
       this.#since = undefined;
@@ -47,23 +47,23 @@ export class Standstill {
 }
 
 const shape = z.object({
-  /** Name of the container. It identifies the resource. */
+  /** The container name, which identifies the resource. */
   container: z.string(),
-  /** Id of the container: another one has to become ready again. */
+  /** The container ID. A new container must become ready again. */
   containerId: z.string(),
   dockerHost: z.string(),
   address: z.url(),
   nodeId: z.string(),
-  /** Checksum of the config that the node has to run. */
+  /** Checksum of the config that the node must run. */
   configChecksum: z.string(),
-  /** Where the APIs of the other members are reached; none for a lone node. */
+  /** The API addresses of the other members; empty for a single node. */
   members: z.array(z.url()).default([]),
   startTimeout: durationInput.default("60s"),
 });
 
 type Inputs = z.output<typeof shape>;
 
-/** Where the other members are changes nothing about a node that is ready. */
+/** The addresses of the other members do not affect a node that is ready. */
 const compared = Object.keys(shape.shape).filter((name) => name !== "members");
 
 const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["container"], compared);
@@ -134,7 +134,7 @@ async function waitFor(inputs: Inputs, signal: AbortSignal): Promise<Properties>
   );
 }
 
-/** Whether it is the node, with the config that is planned. */
+/** Returns whether the response is from the expected node with the planned config. */
 function isPlanned(inputs: Inputs, answer: ReadyAnswer | undefined): answer is ReadyAnswer {
   return answer?.nodeId === inputs.nodeId && answer.checksum === inputs.configChecksum;
 }

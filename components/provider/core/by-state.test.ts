@@ -16,7 +16,7 @@ const context: Context = {
 const handler = byStateAlone(new Map([["node", nodeProcess()]])).get("node");
 assert.ok(handler);
 
-/** Of a node that runs nowhere: whoever looked at it would see that. */
+/** Inputs of a node that is not running, which any live check would detect. */
 const inputs = (level: string): Properties =>
   nodeProcessInputs.parse({
     configFile: "/nowhere/node-1/node.yaml",
@@ -24,7 +24,7 @@ const inputs = (level: string): Properties =>
   });
 const recorded = { ...inputs("info"), status: "running", runtimeVersion: locateRuntime(undefined).version };
 
-/** What a preview says of recorded properties and new inputs. */
+/** Returns a preview's changes for recorded properties and new inputs. */
 async function preview(old: Properties, news: Properties): Promise<[string, unknown][]> {
   assert.deepEqual(await handler?.check?.(context, old, news), []);
   const completed = { ...news, ...(await handler?.complete?.(context, old, news)) };
@@ -35,24 +35,24 @@ async function preview(old: Properties, news: Properties): Promise<[string, unkn
   ]);
 }
 
-test("a node that nobody can see is neither started nor replaced", async () => {
+test("neither starts nor replaces a node that it cannot inspect", async () => {
   assert.deepEqual(await preview(recorded, inputs("info")), []);
 });
 
-test("a changed option is there with what it does", async () => {
+test("reports a changed option with its effect", async () => {
   assert.deepEqual(await preview(recorded, inputs("debug")), [
     ["config.monitoring.log_level", undefined],
     ['onChange["monitoring.log_level"]', "hot, reloaded without a restart"],
   ]);
 });
 
-test("so is another runtime", async () => {
+test("reports a changed runtime", async () => {
   assert.deepEqual(await preview({ ...recorded, runtimeVersion: "0.0.1" }, inputs("info")), [
     ["runtimeVersion", undefined],
   ]);
 });
 
-test("nothing can be changed", async () => {
+test("rejects every change", async () => {
   const refused = /QUORUMKIT_PREVIEW_BY_STATE is set, which is for previews: nothing was changed\. Unset it/;
   await assert.rejects(Promise.resolve(handler.create(context, inputs("info"))), refused);
   await assert.rejects(Promise.resolve(handler.update(context, "id", recorded, inputs("info"))), refused);

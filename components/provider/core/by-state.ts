@@ -1,10 +1,10 @@
-/** Previews that look at nothing but the state: where nodes can't be reached, or mustn't be by the code that is previewed. */
+/** State-only previews, for when nodes are unreachable or the previewed code must not reach them. */
 import type { Handler } from "./handler.ts";
 
-/** The variable that turns them on. */
+/** The environment variable that enables state-only previews. */
 export const byStateVariable = "QUORUMKIT_PREVIEW_BY_STATE";
 
-/** The handlers for such previews. An update by them is refused: it would change what nobody has looked at. */
+/** Returns the handlers for state-only previews. They reject updates, which would change resources that were not inspected. */
 export function byStateAlone(handlers: ReadonlyMap<string, Handler>): ReadonlyMap<string, Handler> {
   return new Map([...handlers].map(([type, handler]) => [type, { ...handler, ...handler.byState, ...refusing }]));
 }

@@ -1,15 +1,14 @@
-/** Files of this machine: written whole or not at all. */
+/** Local file helpers. Writes are atomic. */
 import { randomUUID } from "node:crypto";
 import { chown, mkdir, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 
-/** An account that a file belongs to. */
 export interface Owner {
   uid: number;
   gid: number;
 }
 
-/** The text of a file; undefined where there is none. */
+/** Returns a file's contents, or undefined if it does not exist. */
 export async function readIfThere(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, "utf8");
@@ -19,7 +18,7 @@ export async function readIfThere(path: string): Promise<string | undefined> {
   }
 }
 
-/** Writes a file beside the place and moves it there, so that a reader sees the old text or the new one. */
+/** Writes a temporary file and renames it, so that a reader sees either the old or the new contents. */
 export async function writePrivately(path: string, text: string, owner?: Owner, mode = 0o600): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o755 });
   const draft = `${path}.${randomUUID()}.tmp`;

@@ -1,86 +1,85 @@
-/** What a resource of the provider has to be able to do. The gRPC side is in server.ts. */
+/** The interface that each resource type of the provider implements. The gRPC side is in server.ts. */
 
-/** So begins the line of a preview that says what an update would refuse. */
+/** The prefix of a preview line that announces that the update would be rejected. */
 export const refusalNote = "as it is now this will be refused: ";
 
-/** Property values as the engine has them, secrets already unwrapped. */
+/** Property values from the engine, with secrets unwrapped. */
 export type Properties = Record<string, unknown>;
 
-/** A property that can't have the value it was given. */
+/** A property with an invalid value. */
 export interface CheckFailure {
-  /** Pulumi shows it only if it is a top-level input, so the reason for a nested one has to name its subject. */
+  /** Pulumi shows it only if it is a top-level input, so the reason for a nested input must name its subject. */
   property: string;
   reason: string;
 }
 
-/** How a property will change. Paths are those of the engine, for example `config.monitoring.log_level`. */
+/** A change to a property. Paths use the engine's format, for example `config.monitoring.log_level`. */
 export interface PropertyChange {
   path: string;
   kind: "add" | "delete" | "update" | "replace";
-  /** True where the inputs differ, false where the world no longer is as recorded. */
+  /** True if the inputs differ, false if the live resource has drifted from the state. */
   input: boolean;
 }
 
-/** What an update would do. */
+/** The changes that an update would make. */
 export interface Difference {
   changes: PropertyChange[];
-  /** One line for each thing that will happen, shown under the resource in the preview. */
+  /** One line per planned action, shown under the resource in the preview. */
   notes: string[];
 }
 
-/** What a handler is told beside the properties. */
+/** The context of a handler call. */
 export interface Context {
   urn: string;
-  /** Writes a line under the resource, in previews and updates alike. */
+  /** Logs a line under the resource, in both previews and updates. */
   log: (severity: "info" | "warning", message: string) => Promise<void>;
   /** Aborted when the user cancels. */
   signal: AbortSignal;
-  /** Whether the state has the resource, as the engine has shown in this run: one that is replaced is checked like a new one. */
+  /** Whether the engine has shown in this run that the resource is in the state. A replacement is checked like a new resource. */
   recorded?: boolean;
-  /** Names of inputs that aren't known yet. There are some only where `check` and `complete` are asked. */
+  /** Names of inputs that are still unknown. Only `check` and `completeInputs` can receive any. */
   unknowns?: ReadonlySet<string>;
 }
 
-/** A resource as it was found. */
 export interface Found {
   state: Properties;
   inputs: Properties;
 }
 
-/** What a preview asks of a handler. */
+/** The handler methods that a preview calls. */
 export interface Previews extends Pick<Handler, "complete" | "diff"> {
   check: NonNullable<Handler["check"]>;
 }
 
-/** One kind of resource. Unknown inputs never reach it, but for `check`, where they are left out. */
+/** Implements one resource type. Unknown inputs never reach it, except for `check`, where they are omitted. */
 export interface Handler {
-  /** Properties that are secret whatever their inputs were. */
+  /** Properties that are always secret, regardless of the inputs. */
   secrets: readonly string[];
-  /** Properties that are known after an update only. */
+  /** Properties that are only known after an update. */
   outputs: readonly string[];
-  /** Inputs that can't change in place: another value is another resource. */
+  /** Inputs that cannot change in place: a new value replaces the resource. */
   replacing: readonly string[];
-  /** Refuses inputs before anything happens, in previews too. `olds` are the last inputs, undefined for a new resource. */
+  /** Validates inputs before any change, including in previews. `olds` are the previous inputs, undefined for a new resource. */
   check?: (context: Context, olds: Properties | undefined, news: Properties) => Promise<CheckFailure[]>;
   /**
-   * Inputs that the provider decides, added to those of the program and recorded with them; asked when `check` has nothing
-   * against the others. Like `check` it sees known inputs only, and gets the last ones.
+   * Returns provider-computed inputs, which are added to the program's and recorded with them. Called only if `check`
+   * passes. Like `check`, it receives the known inputs and the previous inputs.
    */
   complete?: (context: Context, olds: Properties | undefined, news: Properties) => Promise<Properties>;
-  /** Compares what is recorded, and what is really there, with new inputs. */
+  /** Compares the recorded state and the live resource with the new inputs. */
   diff: (context: Context, id: string, old: Properties, news: Properties) => Promise<Difference>;
   /**
-   * Outputs of an update that a preview can know already, so that what depends on them is previewed in full; parts that
-   * it can't know are `unknownValue`. Without it all outputs are unknown.
+   * Returns the outputs that a preview can already know, so that dependent resources are previewed in full. Unknown parts
+   * are `unknownValue`. Without this method all outputs are unknown.
    */
   foresee?: (old: Properties, news: Properties) => Properties;
-  /** What is in the way of a new resource as things are now. Previews ask: by the time of the update it may be gone. */
+  /** Lists what currently blocks creating the resource. Called in previews; a blocker may be gone by the update. */
   hindrances?: (inputs: Properties) => Promise<string[]>;
   create: (context: Context, inputs: Properties) => Promise<{ id: string; state: Properties }>;
-  /** Looks at what is there; `old` is empty on an import. Undefined where there is nothing. */
+  /** Reads the live resource, or returns undefined if it does not exist. `old` is empty on an import. */
   read: (context: Context, id: string, old: Properties) => Promise<Found | undefined>;
   update: (context: Context, id: string, old: Properties, news: Properties) => Promise<Properties>;
   delete: (context: Context, id: string, old: Properties) => Promise<void>;
-  /** The same for a preview that looks at nothing but the state. Without it the handler never looks at more. */
+  /** Replacements for a state-only preview. Omitted if the handler never reads more than the state. */
   byState?: Previews;
 }

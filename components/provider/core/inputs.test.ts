@@ -19,6 +19,6 @@ test("finds what was added, removed and changed, down to single keys", () => {
   ]);
 });
 
-test("equal inputs have no changes, whatever was recorded beside them", () => {
+test("reports no changes for equal inputs, ignoring other recorded properties", () => {
   assert.deepEqual(changesOf({ config: { a: [{ b: 1 }] }, pid: 1 }, { config: { a: [{ b: 1 }] } }), []);
 });

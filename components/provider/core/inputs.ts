@@ -1,23 +1,23 @@
-/** Inputs of resources: read into types, refused where they are bad, and compared with those recorded. */
+/** Parses and validates resource inputs, and compares them with the recorded ones. */
 import { canonicalJson, isMap } from "@quorumkit/schema";
 import { durationPattern } from "@quorumkit/schema/internal/kit/duration.ts";
 import { z } from "zod";
 
 import type { CheckFailure, Handler, Previews, Properties, PropertyChange } from "./handler.ts";
 
-/** What resources with inputs of one shape do alike. */
+/** The behaviour that handlers share, derived from their input schema. */
 interface Kind<Inputs> {
-  /** A handler that only lacks what is its own. Deleting changes nothing, and what is only in the state can't be imported. */
+  /** Handler defaults: delete is a no-op, and a resource that exists only in the state cannot be imported. */
   standard: Required<Pick<Handler, "secrets" | "outputs" | "replacing" | "check" | "read" | "delete">>;
-  /** Compares inputs alone, for {@link Handler.byState}. */
+  /** Compares only the inputs, for {@link Handler.byState}. */
   byState: Previews;
-  /** The inputs among properties. Throws with every problem. */
+  /** Extracts the inputs from properties. Throws with every problem. */
   inputsOf: (properties: Properties) => Inputs;
-  /** Where inputs differ from those recorded, down to single options. */
+  /** Lists the differences from the recorded inputs, down to individual options. */
   changesOf: (old: Properties, inputs: Properties) => PropertyChange[];
 }
 
-/** `replacing` are inputs that can't change in place; `compared` those whose change is one, by default all. */
+/** `replacing` lists the inputs that cannot change in place; `compared` lists those to diff (default: all). */
 export function kindOf<Shape extends z.ZodObject>(
   shape: Shape,
   replacing: readonly string[],
@@ -50,19 +50,19 @@ export function kindOf<Shape extends z.ZodObject>(
   };
 }
 
-/** What the provider found out for the last update, as {@link Handler.complete} gives it, for a preview by the state. */
+/** Returns the inputs that {@link Handler.completeInputs} computed for the last update, for a state-only preview. */
 export function decidedBefore(olds: Properties | undefined, ...names: readonly string[]): Properties {
   return Object.fromEntries(names.filter((name) => olds?.[name] !== undefined).map((name) => [name, olds?.[name]]));
 }
 
-/** Reads properties; what the shape doesn't know (recorded outputs) is left out. Throws with every problem. */
+/** Parses properties and drops those outside the schema (recorded outputs). Throws with every problem. */
 export function readInputs<Shape extends z.ZodObject>(shape: Shape, properties: Properties): z.output<Shape> {
   const parsed = shape.safeParse(properties);
   if (parsed.success) return parsed.data;
   throw new Error(parsed.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`).join("\n"));
 }
 
-/** What is wrong with inputs of which some may not be known yet. */
+/** Validates inputs, some of which may still be unknown. */
 export function checkInputs(shape: z.ZodObject, known: Properties): CheckFailure[] {
   const { error } = shape.partial().safeParse(known);
   return (error?.issues ?? []).map(({ path, message }) => {
@@ -71,7 +71,7 @@ export function checkInputs(shape: z.ZodObject, known: Properties): CheckFailure
   });
 }
 
-/** The changes between two values, down to the entries of maps. */
+/** Lists the changes between two values, down to map entries. */
 export function compare(path: string, before: unknown, after: unknown): PropertyChange[] {
   if (before === undefined && after === undefined) return [];
   if (before === undefined) return [{ path, kind: "add", input: true }];
@@ -84,11 +84,10 @@ export function compare(path: string, before: unknown, after: unknown): Property
   return canonicalJson(before) === canonicalJson(after) ? [] : [{ path, kind: "update", input: true }];
 }
 
-/** A duration as text. */
+/** A duration string. */
 export const durationInput = z.string().regex(durationPattern, "must be a duration, for example 30s");
 
-/** An absolute path. */
 export const absolutePathInput = z.string().startsWith("/", "must be an absolute path");
 
-/** An account in a container that files are given to. */
+/** The container account that owns the files. */
 export const accountInput = z.object({ uid: z.int(), gid: z.int() });

@@ -1,4 +1,4 @@
-/** What the provider waits for before it ends. */
+/** Tests what the provider waits for before it exits. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type ServerHttp2Session } from "node:http2";
@@ -7,7 +7,7 @@ import { test } from "node:test";
 import type { handleUnaryCall, sendUnaryData, ServerUnaryCall } from "@grpc/grpc-js";
 import { OpenCalls, waitForEngineEnd } from "./lifetime.ts";
 
-test("calls are waited for until each has its answer", async () => {
+test("waits until every in-flight call has responded", async () => {
   const pending: sendUnaryData<string>[] = [];
   const calls = new OpenCalls();
   const method: handleUnaryCall<unknown, string> = (_call, callback) => {
@@ -29,7 +29,7 @@ test("calls are waited for until each has its answer", async () => {
   assert.deepEqual(events, ["second", "first", "finished"]);
 });
 
-test("an engine is gone when nothing listens there, not when a connection breaks", async () => {
+test("treats the engine as exited when nothing listens, not when a connection breaks", async () => {
   const engine = createServer().listen(0, "127.0.0.1");
   await once(engine, "listening");
   let gone = false;

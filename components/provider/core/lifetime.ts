@@ -1,6 +1,6 @@
 /**
- * What the provider waits for before it ends: for its engine to be gone, and then for the calls that are still at work. One
- * of them may have stopped a node which it is going to start again.
+ * Before it exits, the provider waits for the engine to exit and then for in-flight calls. Such a call may have stopped a
+ * node that it still has to restart.
  */
 import { EventEmitter, once } from "node:events";
 import { connect } from "node:http2";
@@ -11,18 +11,18 @@ import engineMessages from "@pulumi/pulumi/proto/engine_pb.js";
 
 type Method = handleUnaryCall<unknown, unknown>;
 
-/** Calls that aren't answered yet. They go on when the engine that made them is gone. */
+/** Tracks the calls in flight. They continue even if the engine has exited. */
 export class OpenCalls {
   #open = 0;
   readonly #events = new EventEmitter();
 
-  /** The same service, whose methods are all unary, with its calls counted. */
+  /** Wraps a service so that its calls are counted. All its methods must be unary. */
   count(service: UntypedServiceImplementation): UntypedServiceImplementation {
     const methods = Object.entries(service as Record<string, Method>);
     return Object.fromEntries(methods.map(([name, method]) => [name, this.#counted(method)]));
   }
 
-  /** Resolves when there are none. */
+  /** Resolves when no call is in flight. */
   async finished(): Promise<void> {
     while (this.#open > 0) await once(this.#events, "answered");
   }
@@ -40,14 +40,14 @@ export class OpenCalls {
 }
 
 /**
- * Resolves when nothing listens at the engine's address any more. A connection is held, so that this is noticed at once.
- * Nothing else counts as the end: a halted engine doesn't answer, and goes on later.
+ * Resolves when nothing listens at the engine's address any more. Holds a connection open to detect this immediately.
+ * Nothing else counts as an exit: a suspended engine does not respond, but resumes later.
  */
 export async function waitForEngineEnd(address: string): Promise<void> {
   while (!(await endsRefused(address))) await delay(100);
 }
 
-/** Connects, and waits for the end of the connection. True where there was none, since nothing listens. */
+/** Connects and waits until the connection closes. Returns true if it was refused. */
 function endsRefused(address: string): Promise<boolean> {
   return new Promise((resolve) => {
     let refused = false;
@@ -63,10 +63,10 @@ function endsRefused(address: string): Promise<boolean> {
 
 type Severity = "info" | "warning";
 
-/** Writes a line under the resource `urn`. */
+/** Logs a line under the resource `urn`. */
 export type Log = (urn: string, severity: Severity, message: string) => Promise<void>;
 
-/** Connects to the engine at the address that it gave to the plugin. Without an address lines go to stderr. */
+/** Connects to the engine at the address that it passed to the plugin. Without an address, logs go to stderr. */
 export function connectEngine(address: string | undefined): Log {
   if (address === undefined) {
     return (_urn, severity, message) => {
@@ -80,7 +80,7 @@ export function connectEngine(address: string | undefined): Log {
     request.setUrn(urn);
     request.setMessage(message);
     request.setSeverity(severity === "info" ? engineMessages.LogSeverity.INFO : engineMessages.LogSeverity.WARNING);
-    // A line that can't be shown must not fail the update that it is about.
+    // A failure to log must not fail the update.
     return new Promise((resolve) => {
       client.log(request, () => {
         resolve();

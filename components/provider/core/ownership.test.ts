@@ -24,7 +24,7 @@ beforeEach(async () => {
 
 afterEach(() => rm(home, { recursive: true, force: true }));
 
-test("a directory belongs to the last that claimed it", async () => {
+test("the last resource to claim a directory owns it", async () => {
   const first = await claimDirectory(directory, "urn:old");
   assert.equal(await ownsDirectory(directory, first), true);
   const second = await claimDirectory(directory, "urn:new");
@@ -33,18 +33,18 @@ test("a directory belongs to the last that claimed it", async () => {
   assert.deepEqual([owner?.urn, owner?.token], ["urn:new", second]);
 });
 
-test("two resources of one URN are told apart", async () => {
+test("distinguishes two resources with the same URN", async () => {
   const [old, next] = [await claimDirectory(directory, "urn"), await claimDirectory(directory, "urn")];
   assert.deepEqual([await ownsDirectory(directory, old), await ownsDirectory(directory, next)], [false, true]);
 });
 
-test("a state without a token owns a directory that nobody claimed", async () => {
+test("a state without a token owns an unclaimed directory", async () => {
   assert.equal(await ownsDirectory(directory, undefined), true);
   await claimDirectory(directory, "urn");
   assert.equal(await ownsDirectory(directory, undefined), false);
 });
 
-test("a record that can't be read is somebody else's", async () => {
+test("treats an unreadable record as another resource's", async () => {
   const token = await claimDirectory(directory, "urn");
   for (const text of ["", "{}", "null", '{"token":']) {
     await writeFile(join(directory, ownerFile), text);
@@ -54,7 +54,7 @@ test("a record that can't be read is somebody else's", async () => {
   }
 });
 
-test("the record is private, and gone when the directory is released", async () => {
+test("the record is private, and is removed when the directory is released", async () => {
   const token = await claimDirectory(directory, "urn");
   assert.equal((await stat(join(directory, ownerFile))).mode & 0o777, 0o600);
   await releaseDirectory(directory);
@@ -63,7 +63,7 @@ test("the record is private, and gone when the directory is released", async () 
   await releaseDirectory(directory);
 });
 
-test("an update keeps the claim that stands, and makes one where there is none or another's", async () => {
+test("an update keeps its own claim, and claims the directory if it has no owner or a different one", async () => {
   assert.equal(await isClaimed(directory, "urn", undefined), false);
   const first = await keepClaim(directory, "urn", undefined);
   assert.equal(await isClaimed(directory, "urn", first), true);
@@ -76,7 +76,7 @@ test("an update keeps the claim that stands, and makes one where there is none o
   assert.equal(await isClaimed(directory, "urn:renamed", second), false);
 });
 
-test("a thing is the first resource's that wants it, however often that asks", () => {
+test("the first resource to claim a key keeps it, and may claim it repeatedly", () => {
   const claims = new Claims();
   assert.equal(claims.claim("a", "urn:one"), undefined);
   assert.equal(claims.claim("a", "urn:one"), undefined);

@@ -1,6 +1,6 @@
 /**
- * Who a directory belongs to, written down in it. The engine may make a new resource for a thing that exists (another
- * parent, `--replace`) and delete the old one after it: that one must not take away what the new one has taken over.
+ * Records in a directory which resource owns it. The engine may create a new resource for an existing object (a new parent,
+ * `--replace`) and delete the old resource afterwards. That delete must not remove what the new resource has adopted.
  */
 import { randomUUID } from "node:crypto";
 import { rm } from "node:fs/promises";
@@ -9,24 +9,21 @@ import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { readIfThere, writePrivately } from "./files.ts";
 
-/** Name of the record. */
 export const ownerFile = "owner.json";
 
 const shape = z.object({
-  /** The resource. */
   urn: z.string(),
-  /** What the resource has in its state: two resources may have one URN, the one that goes and the one that comes. */
+  /** Also stored in the resource's state, because the old and the new resource may share a URN. */
   token: z.string().min(1),
-  /** When it took the directory over. */
+  /** When the resource claimed the directory. */
   since: z.string(),
 });
 
-/** What is written down. */
 type Owner = z.output<typeof shape>;
 
 /**
- * Writes down that a directory belongs to a resource from now on, whoever had it. Gives the token for its state. A new
- * resource does it before it touches anything there: whoever had it then notices.
+ * Records a resource as the directory's owner, replacing any previous owner, and returns the token for its state. A new
+ * resource must call this before it changes anything there, so that the previous owner can detect it.
  */
 export async function claimDirectory(directory: string, urn: string): Promise<string> {
   const { text, token } = newOwner(urn);
@@ -34,28 +31,28 @@ export async function claimDirectory(directory: string, urn: string): Promise<st
   return token;
 }
 
-/** A record that a resource takes something over now, and the token for its state. */
+/** Returns a new ownership record and the token for the resource's state. */
 export function newOwner(urn: string): { text: string; token: string } {
   const owner: Owner = { urn, token: randomUUID(), since: new Date().toISOString() };
   return { text: `${JSON.stringify(owner)}\n`, token: owner.token };
 }
 
 /**
- * Whether a directory still belongs to the resource whose state has this token; `undefined` is that of a state from before
- * there were any. Where nothing is written down nobody else has taken it.
+ * Returns whether the resource with this token still owns the directory. The token is undefined in states that predate
+ * tokens. If there is no record, no other resource has claimed the directory.
  */
 export async function ownsDirectory(directory: string, token: unknown): Promise<boolean> {
   return isOwnedBy(await readIfThere(join(directory, ownerFile)), token);
 }
 
-/** The same for what is written down. */
+/** Like `ownsDirectory`, for the text of a record. */
 export function isOwnedBy(text: string | undefined, token: unknown): boolean {
   return text === undefined || (token !== undefined && parseOwner(text)?.token === token);
 }
 
 /**
- * Whether a directory is written down as that of a resource. Where it isn't, an update claims it again: the state is from
- * before there were tokens, the resource has another URN now, or one that was never finished had taken it over.
+ * Returns whether the record names this resource. If not, an update claims the directory again: the state predates tokens,
+ * the URN has changed, or a resource whose creation never completed had claimed it.
  */
 export async function isClaimed(directory: string, urn: string, token: unknown): Promise<boolean> {
   const owner = await readOwner(directory);
@@ -63,40 +60,37 @@ export async function isClaimed(directory: string, urn: string, token: unknown):
 }
 
 /**
- * Sees in an update that the directory is written down as that of its resource. Gives the token for its state. To be done
- * last: where the update fails, the state stays as it was and has to own the directory still.
+ * Ensures during an update that the resource owns the directory, and returns the token for its state. Call it last: if the
+ * update fails, the old state remains and must still own the directory.
  */
 export async function keepClaim(directory: string, urn: string, token: unknown): Promise<string> {
   return typeof token === "string" && (await isClaimed(directory, urn, token)) ? token : claimDirectory(directory, urn);
 }
 
-/** Removes what is written down. Only for a resource that owns the directory, and when it has done all else there. */
+/** Removes the record. Only the owner may call this, after it has finished everything else in the directory. */
 export async function releaseDirectory(directory: string): Promise<void> {
   await rm(join(directory, ownerFile), { force: true });
 }
 
-/** Who a directory belongs to; undefined where nothing is written down that can be read. */
+/** Returns undefined if there is no readable record. */
 export async function readOwner(directory: string): Promise<Owner | undefined> {
   const text = await readIfThere(join(directory, ownerFile));
   return text === undefined ? undefined : parseOwner(text);
 }
 
-/** Reads what is written down; undefined where it can't be. */
+/** Returns undefined if the record is invalid. */
 export function parseOwner(text: string): Owner | undefined {
   return shape.safeParse(parseJson(text)).data;
 }
 
 /**
- * Remembers which resource of a program wanted a thing first. The engine starts the provider anew for each preview and
+ * Tracks which resource of a program claimed a key first. The engine starts a new provider process for each preview and
  * update.
  */
 export class Claims {
   readonly #holders = new Map<string, string>();
 
-  /**
-   * Claims a thing for the resource `urn`. Returns the resource that has it already, undefined where that is itself or
-   * nobody.
-   */
+  /** Claims a key for the resource `urn`. If a different resource already holds it, returns that resource. */
   claim(thing: string, urn: string): string | undefined {
     const holder = this.holder(thing);
     if (holder !== undefined && holder !== urn) return holder;
@@ -104,14 +98,13 @@ export class Claims {
     return undefined;
   }
 
-  /** The same, and says in a sentence why the resource can't have it. `name` is what people call the thing. */
+  /** Like `claim`, but returns an error message on conflict. `name` is the key's display name. */
   refuse(thing: string, urn: string, name = thing): string | undefined {
     const holder = this.claim(thing, urn);
     if (holder === undefined) return undefined;
     return `${name} is that of ${holder} too. If they are one cluster, remove one of the two components; else give one another name`;
   }
 
-  /** The resource that has a thing. */
   holder(thing: string): string | undefined {
     return this.#holders.get(thing);
   }

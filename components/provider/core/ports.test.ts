@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from "node:net";
 import { test } from "node:test";
 import { tryToBind } from "./ports.ts";
 
-test("a port that something listens on, and an address that the machine hasn't, are told by their codes", async () => {
+test("returns the error code for a port in use and for an address that the host does not have", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;

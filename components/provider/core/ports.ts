@@ -1,8 +1,8 @@
-/** Whether a port of this machine is free. */
+/** Checks whether ports on this host are free. */
 import { createServer } from "node:net";
 import type { Endpoint } from "../../plan/endpoints.ts";
 
-/** Why a port can't be bound, as an error code; undefined where it can. */
+/** Returns the error code if the port cannot be bound, otherwise undefined. */
 export function tryToBind(host: string, port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
@@ -17,13 +17,13 @@ export function tryToBind(host: string, port: number): Promise<string | undefine
   });
 }
 
-/** Throws what {@link findPortProblems} finds. */
+/** Throws if {@link findPortProblems} finds any problem. */
 export async function requireFreePorts(endpoints: readonly Endpoint[]): Promise<void> {
   const problems = await findPortProblems(endpoints);
   if (problems.length > 0) throw new Error(problems.join("\n"));
 }
 
-/** Names every port that can't be bound, the option that sets it, and what to do. */
+/** Lists every port that cannot be bound, with the option that sets it and the fix. */
 export async function findPortProblems(endpoints: readonly Endpoint[]): Promise<string[]> {
   const problems: string[] = [];
   for (const endpoint of endpoints) {

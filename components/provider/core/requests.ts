@@ -1,9 +1,9 @@
-/** Asks programs over HTTP, once or until they say what is wanted. */
+/** HTTP request and polling helpers. */
 import { request as requestHttp, type RequestOptions } from "node:http";
 import { request as requestHttps } from "node:https";
 import { setTimeout as delay } from "node:timers/promises";
 
-/** Sends a request and gives the answer, whatever its status. */
+/** Sends a request and returns the response, regardless of its status. */
 export function send(url: string, options: RequestOptions, body?: string): Promise<{ status: number; text: string }> {
   return new Promise((resolve, reject) => {
     const request = (url.startsWith("https:") ? requestHttps : requestHttp)(url, options, (response) => {
@@ -20,12 +20,12 @@ export function send(url: string, options: RequestOptions, body?: string): Promi
 }
 
 /**
- * Options of requests to nodes. As with the probes of Kubernetes no certificate is checked: what is sent is good for that
- * one request, and no secret is in it.
+ * As with Kubernetes probes, the certificate is not verified: a request carries no secret, and what it sends is valid only
+ * for that request.
  */
 export const toNode = { agent: false, rejectUnauthorized: false } as const;
 
-/** Looks again and again until it is satisfied or the time is over; gives what was seen last. */
+/** Polls until `isDone` or the timeout, and returns the last result. */
 export async function poll<Seen>(
   look: () => Promise<Seen>,
   enough: (seen: Seen) => boolean,

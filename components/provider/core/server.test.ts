@@ -1,4 +1,4 @@
-/** What the engine is told, through the calls that it makes. */
+/** Tests the service's responses to the engine's calls. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ServerUnaryCall } from "@grpc/grpc-js";
@@ -67,14 +67,14 @@ async function diff(olds: Record<string, unknown>, news: Record<string, unknown>
   return { replaces: response.getReplacesList(), diffs: response.getDiffsList() };
 }
 
-test("what the provider decides is added to the inputs, and kept by later checks", async () => {
+test("adds provider-computed inputs, and keeps them in later checks", async () => {
   const secret = wrap({ token: "t0ken" }, ["token"]);
   const given = { size: 1, ...wrap({ password: "x" }, ["password"]), later: unknownValue };
   assert.deepEqual((await check({}, given)).inputs, { ...given, place: "here", ...secret });
   assert.equal((await check({ place: "there" }, given)).inputs?.["place"], "there");
 });
 
-test("an input that is always secret is marked, whether the program did so or not", async () => {
+test("marks an always-secret input as secret, whether or not the program did", async () => {
   const marked = wrap({ token: { deep: "t0ken" } }, ["token"]);
   assert.deepEqual((await check({}, { size: "bad", token: { deep: "t0ken" } })).inputs, { size: "bad", ...marked });
   assert.deepEqual((await check({}, { size: "bad", ...marked })).inputs, { size: "bad", ...marked });
@@ -82,7 +82,7 @@ test("an input that is always secret is marked, whether the program did so or no
   assert.deepEqual((await check({}, unknown)).inputs, unknown);
 });
 
-test("bad inputs are refused, and nothing is decided for them", async () => {
+test("rejects invalid inputs without computing further inputs", async () => {
   const { inputs, failures } = await check({}, { size: "bad" });
   assert.deepEqual(failures, ["is bad"]);
   assert.deepEqual(inputs, { size: "bad" });
@@ -94,7 +94,7 @@ test("a failure names only a top-level property, whose value the engine can prin
   assert.deepEqual(properties, ["size", ""]);
 });
 
-test("an unknown input that can't change in place is a replacement, any other an update", async () => {
+test("treats an unknown input as a replacement if it cannot change in place, otherwise as an update", async () => {
   const before = { host: "a", size: 1 };
   assert.deepEqual(await diff(before, { host: unknownValue, size: 1 }), { replaces: ["host"], diffs: ["host"] });
   assert.deepEqual(await diff(before, { host: "a", size: unknownValue }), { replaces: [], diffs: ["size"] });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hidingChanges, unknownValue, unwrap, wrap } from "./values.ts";
 
-test("what is wrapped comes out unwrapped, with the names of what is secret", () => {
+test("unwraps wrapped values and lists the secret properties", () => {
   const values = wrap({ open: { a: 1 }, hidden: { token: "x" }, absent: undefined }, ["hidden"]);
   assert.deepEqual(values["open"], { a: 1 });
   assert.ok(!("absent" in values));
@@ -13,7 +13,7 @@ test("what is wrapped comes out unwrapped, with the names of what is secret", ()
   assert.equal(unknowns.size, 0);
 });
 
-test("a secret or an unknown deep inside marks its property", () => {
+test("a nested secret or unknown marks its top-level property", () => {
   const inner = wrap({ token: "x" }, ["token"]);
   const { properties, secrets, unknowns } = unwrap({ config: { list: [inner] }, later: { id: unknownValue } });
   assert.deepEqual(properties["config"], { list: [{ token: "x" }] });
@@ -21,11 +21,11 @@ test("a secret or an unknown deep inside marks its property", () => {
   assert.deepEqual([...unknowns], ["later"]);
 });
 
-test("null is absent", () => {
+test("treats null as absent", () => {
   assert.deepEqual(unwrap({ secretConfig: null }).properties, {});
 });
 
-test("what changes in a secret property is in no message: not the old value, nor one that is escaped or cut", () => {
+test("redacts changed secrets from messages, including old, escaped and truncated values", () => {
   const secret = (bucket: string) =>
     unwrap(wrap({ config: { id: "node-1", bucket }, host: bucket.length }, ["config"]));
   const hide = hidingChanges(secret("old-bucket"), secret('the "new" bucket'));

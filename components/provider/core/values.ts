@@ -1,23 +1,22 @@
-/** Property values between the engine and a handler: secrets are unwrapped on the way in and wrapped again on the way out. */
+/** Converts property values between the engine and a handler: unwraps incoming secrets and wraps outgoing ones. */
 import type { Properties } from "./handler.ts";
 
 /** Marks wrapped values in Pulumi's wire format. */
 export const signatureKey = "4dabf18193072939515e22adb298388d";
 export const secretSignature = "1b47061264138c4ac30d75fd1eb44270";
 
-/** Stands for a value that isn't known before the update. */
+/** The sentinel for a value that is unknown until the update. */
 export const unknownValue = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
 
-/** Properties without wrapping, and what was found while unwrapping. */
 export interface Unwrapped {
   properties: Properties;
-  /** Names of properties that are, or hold, a secret. */
+  /** Names of properties that are or contain a secret. */
   secrets: Set<string>;
-  /** Names of properties that are, or hold, a value which isn't known yet. */
+  /** Names of properties that are or contain an unknown value. */
   unknowns: Set<string>;
 }
 
-/** Takes the wrapping off. */
+/** Unwraps properties and records which are secret or unknown. */
 export function unwrap(values: Readonly<Record<string, unknown>>): Unwrapped {
   const secrets = new Set<string>();
   const unknowns = new Set<string>();
@@ -35,13 +34,13 @@ export function unwrap(values: Readonly<Record<string, unknown>>): Unwrapped {
   const properties = Object.fromEntries(
     Object.entries(values)
       .map(([name, value]) => [name, plain(name, value)] as const)
-      // An Output that turned out to be undefined arrives as null.
+      // An Output that resolved to undefined arrives as null.
       .filter(([, value]) => value !== null),
   );
   return { properties, secrets, unknowns };
 }
 
-/** Wraps the named properties as secrets. Undefined values are left out: the wire format has none. */
+/** Wraps the named properties as secrets. Omits undefined values, which the wire format cannot represent. */
 export function wrap(properties: Properties, secrets: Iterable<string>): Record<string, unknown> {
   const names = new Set(secrets);
   return Object.fromEntries(
@@ -54,15 +53,15 @@ export function wrap(properties: Properties, secrets: Iterable<string>): Record<
   );
 }
 
-/** Every text in a value. */
+/** Returns every string nested in a value. */
 export function textsIn(value: unknown): string[] {
   if (typeof value === "string") return [value];
   return typeof value === "object" && value !== null ? Object.values(value).flatMap(textsIn) : [];
 }
 
 /**
- * Takes what changes in secret properties out of messages. Pulumi hides the secrets that its config has today, as they are
- * written there: not the one of before, nor one that is escaped or cut.
+ * Returns a function that redacts changed secret values from messages. Pulumi only redacts exact matches of the secrets in
+ * the current config, not previous, escaped or truncated values.
  */
 export function hidingChanges(old: Unwrapped, news: Unwrapped): (message: string) => string {
   const of = ({ properties }: Unwrapped, names: Iterable<string>) =>

@@ -13,16 +13,15 @@ import { dockerHost } from "./docker-host.ts";
 import { readContainers, type Engine, type ExistingContainer } from "./engine.ts";
 import { listeningSockets } from "./port-problem.ts";
 
-/** An engine that exists in this test only. */
 interface Model {
   trouble: string | undefined;
-  /** Where the docker command of the user leads. */
+  /** The endpoint of the user's docker command. */
   endpoint: string;
   containers: ExistingContainer[];
-  /** Subnets of networks, by their names. */
+  /** Subnets by network name. */
   networks: Record<string, string[]>;
   images: Set<string>;
-  /** Images that a registry has. */
+  /** The images available in a registry. */
   registry: Set<string>;
 }
 
@@ -80,7 +79,7 @@ async function reasons(news: Properties, more: Partial<Context> = {}, olds?: Pro
   );
 }
 
-/** A port that something listens on until the test ends. */
+/** Returns a port that stays in use until the test ends. */
 async function takenPort(t: TestContext): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");
   t.after(() => server.close());
@@ -106,14 +105,14 @@ beforeEach(() => {
   };
 });
 
-test("a host on which everything can be made has no problem", async () => {
+test("reports no problems on a usable host", async () => {
   const [port = 0] = await freePorts(1);
   assert.deepEqual(await reasons(inputs({ ports: [wanted(port)] })), []);
   assert.deepEqual(lines, []);
 });
 
-describe("an engine that can't be used", () => {
-  test("is named with the option and what to do", async () => {
+describe("an unusable engine", () => {
+  test("is reported with the option and the fix", async () => {
     model.trouble = "Cannot connect to the Docker daemon at unix:///run/docker.sock. Is the docker daemon running?";
     const [reason = "", ...others] = await reasons(inputs());
     assert.deepEqual(others, []);
@@ -124,16 +123,16 @@ describe("an engine that can't be used", () => {
     assert.deepEqual(asked, []);
   });
 
-  test("may be one that this account may not use", async () => {
+  test("suggests the docker group if permission is denied", async () => {
     model.trouble = "permission denied while trying to connect to the Docker daemon socket";
     assert.match((await reasons(inputs())).join(), /add the account to the group docker/);
   });
 });
 
-describe("an engine that isn't the one of the user's docker command", () => {
+describe("an engine that differs from the docker command's", () => {
   const usual = inputs({ dockerHost: "unix:///var/run/docker.sock" });
 
-  test("is said once, where nobody chose it", async () => {
+  test("causes one warning if it was not chosen explicitly", async () => {
     model.endpoint = "unix:///run/user/1000/docker.sock";
     assert.deepEqual(await reasons(usual, { recorded: false }), []);
     assert.match(
@@ -146,14 +145,14 @@ describe("an engine that isn't the one of the user's docker command", () => {
     assert.deepEqual(lines, []);
   });
 
-  test("and doesn't answer is named with the other", async () => {
+  test("suggests the other endpoint if it does not respond", async () => {
     Object.assign(model, { endpoint: "unix:///run/user/1000/docker.sock", trouble: "Cannot connect" });
     assert.match((await reasons(usual)).join(), /or set target\.compose\.docker_host to unix:\/\/\/run\/user\/1000/);
   });
 });
 
 describe("a port", () => {
-  test("that something listens on is named, with the option and the process", async (t) => {
+  test("in use is reported with the option and the process", async (t) => {
     const port = await takenPort(t);
     const [reason = ""] = await reasons(inputs({ ports: [wanted(port)] }));
     assert.match(
@@ -165,7 +164,7 @@ describe("a port", () => {
     assert.equal((await reasons(inputs({ ports: [wanted(port, "stack-prometheus", "0.0.0.0")] }))).length, 1);
   });
 
-  test("that its own container has is free for it", async (t) => {
+  test("is available to the container that already has it", async (t) => {
     const port = await takenPort(t);
     const ports = [{ address: "127.0.0.1", port }];
     model.containers = [{ name: "stack-prometheus", running: true, labels: mine, ports }];
@@ -173,7 +172,7 @@ describe("a port", () => {
     assert.deepEqual(await reasons(inputs({ ports: [wanted(port, "stack-prometheus", "0.0.0.0")] })), []);
   });
 
-  test("that another container has is named with it", async (t) => {
+  test("held by another container is reported with that container", async (t) => {
     const port = await takenPort(t);
     const ports = [{ address: "0.0.0.0", port }];
     model.containers = [{ name: "web", running: true, labels: {}, ports }];
@@ -185,12 +184,12 @@ describe("a port", () => {
     );
   });
 
-  test("on an address that the machine doesn't have is named", async () => {
+  test("on an address that the host does not have is reported", async () => {
     const ports = [wanted(8080, "stack-prometheus", "203.0.113.7")];
     assert.match((await reasons(inputs({ ports }))).join(), /this machine has no address 203\.0\.113\.7/);
   });
 
-  test("that two containers want is named once", async () => {
+  test("requested by two containers is reported once", async () => {
     const [port = 0] = await freePorts(1);
     const ports = [wanted(port), { ...wanted(port, "stack-grafana", "0.0.0.0"), option: "observability.grafana.port" }];
     const [reason = "", ...others] = await reasons(inputs({ ports }));
@@ -199,8 +198,8 @@ describe("a port", () => {
   });
 });
 
-describe("a name", () => {
-  test("that a container of another stack, or of nobody, has is refused", async () => {
+describe("a container name", () => {
+  test("is rejected if another stack's or an unmanaged container has it", async () => {
     const other = { name: "stack-orders-1", running: false, ports: [] };
     model.containers = [{ ...other, labels: { "quorumkit.stack": "shop/stack" } }];
     assert.match(
@@ -216,25 +215,25 @@ describe("a name", () => {
     assert.deepEqual(await reasons(inputs()), []);
   });
 
-  test("that its own container has is refused where the state doesn't know the component", async () => {
+  test("is rejected if this stack's container has it but the component is not in the state", async () => {
     model.containers = [{ name: "stack-orders-1", running: true, ports: [], labels: mine }];
     const [reason = "", ...others] = await reasons(inputs(), { recorded: false });
     assert.deepEqual(others, []);
     assert.match(reason, /stack-orders-1 already exists.*aliases: \["urn:pulumi:stack::project::quorumkit:compose:/);
     assert.match(reason, /docker rm --force stack-orders-1.*volumes keep the data/);
-    // A lone node of before may be there without a record of whose it is.
+    // A single node from an earlier release may exist without an ownership record.
     model.containers = [{ name: "stack-lone", running: true, ports: [], labels: { "quorumkit.node": "lone" } }];
     assert.deepEqual(await reasons(inputs({ containers: [], loneNode: "stack-lone" }), { recorded: false }), []);
   });
 });
 
-test("a file of the host that isn't there is named", async () => {
+test("reports a missing host file", async () => {
   const hostPaths = [{ path: "/nowhere/ca.crt", container: "stack-orders-1" }];
   assert.match((await reasons(inputs({ hostPaths }))).join(), /^hostPaths\[0\]: \/nowhere\/ca\.crt does not exist/);
 });
 
-test("a key that is to be copied, and can't be read, is named with the account", async () => {
-  // Root may read everything, and can't be another account for a while: a process of its own can.
+test("reports an unreadable key that must be copied, with the account", async () => {
+  // Root can read everything and cannot switch accounts temporarily, so this uses a separate process.
   using folder = temporaryFolder();
   const path = join(folder.path, "privkey.pem");
   await writeFile(path, "", { mode: 0o000 });
@@ -251,7 +250,7 @@ test("a key that is to be copied, and can't be read, is named with the account",
   );
 });
 
-describe("what can't change while the containers are there", () => {
+describe("while the containers exist", () => {
   const labels = { ...mine, "quorumkit.cluster": "orders" };
   const container = { name: "stack-orders-1", running: true, labels, ports: [] };
   const placed = (more: Properties = {}) => inputs({ cluster: "orders", ...more });
@@ -261,7 +260,7 @@ describe("what can't change while the containers are there", () => {
     model.networks = { "stack-orders": ["10.77.0.0/24"] };
   });
 
-  test("is the name of the cluster, also by a state that doesn't have it", async () => {
+  test("rejects a new cluster name, even if the state lacks the old one", async () => {
     for (const olds of [placed(), inputs()]) {
       const [reason = "", ...others] = await reasons(placed({ cluster: "shop", containers: [] }), {}, olds);
       assert.match(reason, /^cluster: name can't change from orders to shop in place \(migrate\): .* Set it back\./);
@@ -270,7 +269,7 @@ describe("what can't change while the containers are there", () => {
     }
   });
 
-  test("is the subnet, but for another way to write it", async () => {
+  test("rejects a new subnet, but not a different notation of the same one", async () => {
     const subnet = "10.77.0.0/24";
     const change = (to: string | undefined, from?: string) =>
       reasons(placed({ subnet: to }), {}, placed({ subnet: from }));
@@ -287,7 +286,7 @@ describe("what can't change while the containers are there", () => {
     assert.deepEqual(await change("10.78.0.0/24", subnet), []);
   });
 
-  test("is the engine, but for another way to it", async () => {
+  test("rejects a new engine, but not a different endpoint of the same one", async () => {
     const moved = placed({ dockerHost: "unix:///run/other.sock" });
     assert.deepEqual(await reasons(moved, {}, placed()), []);
     model.containers = [];
@@ -298,25 +297,25 @@ describe("what can't change while the containers are there", () => {
   });
 });
 
-test("all problems are told at once", async (t) => {
+test("reports all problems at once", async (t) => {
   const port = await takenPort(t);
   model.containers = [{ name: "stack-orders-1", running: true, labels: {}, ports: [] }];
   const hostPaths = [{ path: "/nowhere", container: "stack-orders-1" }];
   assert.equal((await reasons(inputs({ ports: [wanted(port)], hostPaths }))).length, 3);
 });
 
-test("nothing is asked while an input is not known yet", async () => {
+test("does not query the engine while an input is unknown", async () => {
   const known = Object.entries(inputs()).filter(([name]) => name !== "images");
   assert.deepEqual(await reasons(Object.fromEntries(known)), []);
   assert.deepEqual(asked, []);
 });
 
-describe("an image that isn't on the host", () => {
+describe("a missing image", () => {
   beforeEach(() => {
     model.images.clear();
   });
 
-  test("will be pulled, says a preview", async () => {
+  test("is announced in the preview", async () => {
     assert.deepEqual(await reasons(inputs()), []);
     assert.deepEqual(await handler.complete?.(context, undefined, inputs()), { imageIds: {} });
     assert.deepEqual(lines, [
@@ -325,7 +324,7 @@ describe("an image that isn't on the host", () => {
     assert.deepEqual(asked, ["containers"]);
   });
 
-  test("is pulled before anything else is made", async () => {
+  test("is pulled before anything else is created", async () => {
     model.registry.add("quorumkit/node:0.1.0");
     await handler.create(context, inputs());
     assert.deepEqual(asked, ["pull quorumkit/node:0.1.0"]);
@@ -333,7 +332,7 @@ describe("an image that isn't on the host", () => {
     assert.deepEqual(asked, ["pull quorumkit/node:0.1.0"]);
   });
 
-  test("and can't be pulled is named with its option, all of them", async () => {
+  test("is reported with its option if it cannot be pulled, for every such image", async () => {
     const images = [
       { name: "quorumkit/none:1", option: "target.compose.image" },
       { name: "prom/none:1", option: "observability.prometheus.image" },
@@ -354,12 +353,12 @@ describe("an image that isn't on the host", () => {
   });
 });
 
-test("a host with everything is no change", async () => {
+test("reports no diff for a host that has everything", async () => {
   const { changes, notes } = await handler.diff(context, "id", inputs({ hostPaths: [] }), inputs());
   assert.deepEqual([changes, notes], [[], []]);
 });
 
-test("an image that was built anew is a change of its id", async () => {
+test("reports a rebuilt image as a changed ID", async () => {
   const { state } = await handler.create(context, inputs());
   const next = { ...inputs(), ...(await handler.complete?.(context, undefined, inputs())) };
   assert.deepEqual(await handler.diff(context, "id", state, next), { changes: [], notes: [] });
@@ -370,7 +369,7 @@ test("an image that was built anew is a change of its id", async () => {
   });
 });
 
-test("the containers of an engine are read", () => {
+test("parses an engine's containers", () => {
   const answer = [
     {
       Name: "/web",
@@ -396,7 +395,7 @@ test("the containers of an engine are read", () => {
   ]);
 });
 
-test("sockets that listen are found in a table of the kernel", () => {
+test("finds listening sockets in a kernel table", () => {
   const table = [
     "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode",
     "   0: 0100007F:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 41 1 0 100 0 0 10 0",
@@ -407,7 +406,7 @@ test("sockets that listen are found in a table of the kernel", () => {
   assert.deepEqual(listeningSockets("", 8080), []);
 });
 
-test("a container that another resource of the program wants too is refused, by the names of both", async () => {
+test("rejects a container that another resource of the program also claims, and names both", async () => {
   const handler = dockerHost(engine, {});
   assert.deepEqual(await handler.check?.({ ...context, urn: "urn:one" }, undefined, inputs()), []);
   const [failure] = (await handler.check?.({ ...context, urn: "urn:two" }, undefined, inputs())) ?? [];

@@ -1,6 +1,6 @@
 /**
- * `quorumkit:docker:DockerHost`: the Docker host that a cluster is made on. It finds everything that is known to go wrong
- * before anything is made, in previews too, and pulls the images.
+ * `quorumkit:docker:DockerHost`: the Docker host that a cluster runs on. Checks for known problems before anything is
+ * created, including in previews, and pulls the images.
  */
 import { accessSync, constants } from "node:fs";
 import { z } from "zod";
@@ -14,32 +14,32 @@ import { refuseMigrations } from "./migrations.ts";
 import { clash, findPortProblem, type WantedPort } from "./port-problem.ts";
 import { findOldPlugin, findOtherEngine, isSame, usualEndpoint } from "./provider-endpoint.ts";
 
-/** So ends the line of a preview about an image that only the update can get. */
+/** The suffix of a preview line about an image that will only be pulled during the update. */
 export const pullNote = "is not on the Docker host, it will be pulled";
 
 const shape = z.object({
-  /** As in DOCKER_HOST. It identifies the resource. */
+  /** In DOCKER_HOST format. It identifies the resource. */
   dockerHost: z.string().min(1),
-  /** The option that sets it, as in files. */
+  /** The option that sets it, by its config-file name. */
   option: z.string(),
-  /** The project and stack whose containers may have the names and ports already. */
+  /** The project and stack whose containers may already use the names and ports. */
   stack: z.string(),
   images: z.array(z.object({ name: z.string().min(1), option: z.string() })),
   ports: z.array(
     z.object({ address: z.string(), port: z.int().min(1).max(65_535), option: z.string(), container: z.string() }),
   ),
   containers: z.array(z.object({ name: z.string() })),
-  /** Files and directories of this machine that containers see. */
+  /** Host files and directories that containers read. */
   hostPaths: z.array(z.object({ path: z.string(), container: z.string(), copied: z.boolean().optional() })).default([]),
-  /** The Docker provider that a program gives; undefined where the kit makes one for `dockerHost`. */
+  /** The Docker provider that the program supplies; undefined if the kit creates one for `dockerHost`. */
   provider: z.object({ host: z.string().optional() }).optional(),
   providerContext: z.string().optional(),
-  /** Name of the container of a lone node, which may be there already: this resource came later than those. */
+  /** The container name of a single node. It may already exist, because such containers predate this resource type. */
   loneNode: z.string().optional(),
-  /** Name of the cluster, and the network that its containers are to have; undefined where the engine chooses one. */
+  /** The cluster name and the subnet for its containers; undefined if the engine chooses the subnet. */
   cluster: z.string().optional(),
   subnet: z.string().optional(),
-  /** Ids of the images that are there, by their names. Decided here: a program can't know them. */
+  /** IDs of the images on the host, by name. Computed by the provider, since a program cannot know them. */
   imageIds: z.record(z.string(), z.string()).optional(),
 });
 
@@ -47,10 +47,7 @@ type Inputs = z.output<typeof shape>;
 
 const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["dockerHost"]);
 
-/**
- * The handler for one run of the provider, with the way to ask engines, and the environment that Pulumi's Docker provider
- * has too.
- */
+/** Creates the handler for one provider run. `env` is the environment that Pulumi's Docker provider also has. */
 export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
   const claims = new Claims();
   const find = async (context: Context, olds: Properties | undefined, inputs: Inputs): Promise<CheckFailure[]> => {
@@ -125,7 +122,7 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
     async check(context, olds, news) {
       const failures = checkInputs(shape, news);
       const parsed = shape.safeParse(news);
-      // Nothing can be asked while some inputs aren't known; the update asks again.
+      // Nothing can be checked while some inputs are unknown; the update checks again.
       if (failures.length > 0 || !parsed.success) return failures;
       return find(context, olds, parsed.data);
     },
@@ -162,7 +159,10 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
   };
 }
 
-/** Why a component that is new to the state can't be made: its containers are those of another, or of a lost state. */
+/**
+ * Explains why a component that is new to the state cannot be created: its containers belong to another component or to a
+ * lost state.
+ */
 async function findMoved(
   component: string,
   existing: readonly ExistingContainer[],
@@ -188,7 +188,7 @@ function namesOf({ containers, loneNode }: Inputs): string[] {
   return [...names, ...(loneNode === undefined ? [] : [loneNode])];
 }
 
-/** `elsewhere` is where the docker command of this account leads, if not there. */
+/** `otherEndpoint` is the endpoint of this user's docker command, if it differs. */
 function describeTrouble({ dockerHost: host, option }: Inputs, trouble: string, elsewhere: string | undefined): string {
   const remedy = /permission denied/i.test(trouble)
     ? "This account may not use it: run as root, or add the account to the group docker and log in again"
@@ -196,7 +196,7 @@ function describeTrouble({ dockerHost: host, option }: Inputs, trouble: string, 
   return `${option}: no Docker engine answers at ${host}: ${trouble.replace(/[^.?!]$/, "$&.")} ${remedy}`;
 }
 
-/** Why a container can't see a file or directory of this machine. */
+/** Explains why a host file or directory is not available to a container. */
 export function findPathProblem({ path, container, copied }: Inputs["hostPaths"][number]): string | undefined {
   try {
     accessSync(path, copied === true ? constants.R_OK : constants.F_OK);
@@ -225,7 +225,7 @@ function describeMissing(host: string, name: string, option: string, reason: str
   );
 }
 
-/** Two containers that want the same port of the host. */
+/** Finds containers that publish the same host port. */
 function twins(ports: readonly WantedPort[]): CheckFailure[] {
   return ports.flatMap((later, index): CheckFailure[] => {
     const earlier = ports.slice(0, index).find((other) => clash(other, later));

@@ -1,38 +1,37 @@
-/** What is asked of a Docker engine before anything is made on it. */
+/** Queries a Docker engine before anything is created on it. */
 import { dockerEndpoint, runDocker } from "../container/docker.ts";
 
-/** A container that exists. */
 export interface ExistingContainer {
   name: string;
   running: boolean;
   labels: Readonly<Record<string, string>>;
-  /** Ports of the host that it has been given. */
+  /** Its published host ports. */
   ports: readonly { address: string; port: number }[];
-  /** Directories and files of the host that it sees, by the path where it does. */
+  /** Its bind-mounted host paths, keyed by the path in the container. */
   hostPaths?: Readonly<Record<string, string>>;
 }
 
-/** Questions to an engine. A test puts others in its place. */
+/** The Docker engine operations. Tests replace them. */
 export interface Engine {
-  /** Why it can't be used, in its own words; undefined where it can. */
+  /** Returns the engine's error message if it cannot be used, otherwise undefined. */
   trouble: (dockerHost: string) => Promise<string | undefined>;
-  /** The oldest version of the API that it takes, as `1.44`. */
+  /** Returns the oldest API version that the engine accepts, for example `1.44`. */
   oldestApi: (dockerHost: string) => Promise<string>;
   containers: (dockerHost: string) => Promise<ExistingContainer[]>;
-  /** The subnets of a network; undefined where there is none of this name. */
+  /** Returns a network's subnets, or undefined if it does not exist. */
   subnets: (dockerHost: string, network: string) => Promise<string[] | undefined>;
-  /** The id of an image; undefined where it isn't there. Built or pulled anew it has another one. */
+  /** Returns an image's ID, or undefined if it is absent. The ID changes if the image is rebuilt or pulled again. */
   imageId: (dockerHost: string, image: string) => Promise<string | undefined>;
-  /** Why it could not be pulled; undefined where it is there now. */
+  /** Returns the error message if the pull fails, otherwise undefined. */
   pull: (dockerHost: string, image: string) => Promise<string | undefined>;
-  /** Where a context leads, or without one the docker command of this account; undefined where there is no such context. */
+  /** Returns the endpoint of a context (default: that of this user's docker command), or undefined if it does not exist. */
   endpoint: (context?: string) => Promise<string | undefined>;
 }
 
-/** A pull may be long: an image of 1 GB over a slow line. In milliseconds. */
+/** In milliseconds. Allows for a 1 GB image over a slow connection. */
 const pullTimeout = 20 * 60_000;
 
-/** The engine that the docker command reaches. */
+/** The implementation that uses the docker command. */
 export const engine: Engine = {
   async trouble(dockerHost) {
     try {
@@ -50,7 +49,7 @@ export const engine: Engine = {
     const listed = await must(dockerHost, ["ps", "--all", "--quiet", "--no-trunc"]);
     const ids = listed.split("\n").filter((id) => id !== "");
     if (ids.length === 0) return [];
-    // One that is removed meanwhile is left out of the answer, and makes the exit code 1.
+    // A container removed in the meantime is omitted from the output and causes exit code 1.
     const { stdout } = await runDocker(dockerHost, ["inspect", "--type", "container", ...ids]);
     return readContainers(stdout);
   },
@@ -82,7 +81,7 @@ export const engine: Engine = {
   endpoint: dockerEndpoint,
 };
 
-/** Reads the answer of `docker inspect`. */
+/** Parses the output of `docker inspect`. */
 export function readContainers(text: string): ExistingContainer[] {
   return (JSON.parse(text) as Inspected[]).map(
     ({ Name: name, State: state, Config: config, HostConfig: host, Mounts: mounts }) => ({
@@ -104,7 +103,7 @@ export function readContainers(text: string): ExistingContainer[] {
   );
 }
 
-/** The part of the answer that is read. */
+/** The fields of the output that are used. */
 interface Inspected {
   Name: string;
   State: { Running: boolean };
@@ -123,5 +122,5 @@ function lastLine(text: string): string {
   return text.trim().split("\n").at(-1) ?? "";
 }
 
-/** The label that says of which stack a container is, `<project>/<stack>`. */
+/** The label that names a container's stack, as `<project>/<stack>`. */
 export const stackLabel = "quorumkit.stack";

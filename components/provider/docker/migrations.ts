@@ -1,6 +1,6 @@
 /**
- * Options that can't change while the containers of a cluster are there. An update would begin all the same: with other
- * certificates, empty volumes, and a network that can't be removed, since it is in use.
+ * Options that cannot change while a cluster's containers exist. Without this check the update would start anyway, with
+ * different certificates, empty volumes, and a network that cannot be removed because it is in use.
  */
 import { BlockList, isIPv6 } from "node:net";
 import { dockerName } from "../../plan/docker-host.ts";
@@ -9,10 +9,10 @@ import type { CheckFailure } from "../core/handler.ts";
 import type { Engine, ExistingContainer } from "./engine.ts";
 import { isSame } from "./provider-endpoint.ts";
 
-/** What the inputs of a Docker host say of these options. */
+/** The Docker host inputs that carry these options. */
 interface Placed {
   dockerHost: string;
-  /** The option that says it, as in files. */
+  /** The option that sets it, by its config-file name. */
   option: string;
   stack: string;
   containers: readonly { name: string }[];
@@ -21,7 +21,7 @@ interface Placed {
   subnet?: string | undefined;
 }
 
-/** Compares with the last update, and with what is there: a state of an earlier release doesn't say all. */
+/** Compares with both the last update and the live containers, since a state from an earlier release is incomplete. */
 export async function refuseMigrations(
   { subnets }: Pick<Engine, "subnets">,
   olds: { [Name in keyof Placed]?: Placed[Name] | undefined },
@@ -55,7 +55,7 @@ function refuse(property: string, option: string, [before, after]: [string, stri
   return { property, reason: `${option} can't change from ${before} to ${after} in place (migrate): ${why}` };
 }
 
-/** Whether two texts are one network: addresses of IPv6 can be written in several ways. */
+/** Returns whether two CIDR strings denote the same network. IPv6 addresses have several notations. */
 function isSameNetwork(one: string, other: string): boolean {
   const [[address = "", bits], [otherAddress = "", otherBits]] = [one.split("/"), other.split("/")];
   const family = (text: string) => (isIPv6(text) ? "ipv6" : "ipv4");

@@ -8,7 +8,7 @@ import { componentOf, describeMoved, makerOf } from "./moved-component.ts";
 
 const compose = "urn:pulumi:prod::shop::quorumkit:compose:ComposeCluster";
 
-test("the component of a resource is found by its URN", () => {
+test("derives a resource's component from its URN", () => {
   assert.equal(componentOf(`${compose}$quorumkit:docker:DockerHost::orders-host`), `${compose}::orders`);
   assert.equal(componentOf(`${compose}$quorumkit:host:NodeConfigFile::a-1-a-1-config`, "a-1"), `${compose}::a-1`);
   const files = `${compose}$quorumkit:docker:ServiceFiles::orders-prometheus-files-etc-prometheus`;
@@ -18,7 +18,7 @@ test("the component of a resource is found by its URN", () => {
   assert.equal(componentOf(`${wrapped}$quorumkit:host:NodeConfigFile::orders-config`), `${wrapped}::orders`);
 });
 
-test("the component that made a container is written down beside its files", async (t) => {
+test("finds a container's component in the ownership record next to its files", async (t) => {
   const home = await mkdtemp(join(tmpdir(), "quorumkit-moved-"));
   t.after(() => rm(home, { recursive: true }));
   const container = { name: "prod-a", running: true, ports: [], labels: { "quorumkit.service": "a" } };
@@ -29,7 +29,7 @@ test("the component that made a container is written down beside its files", asy
   assert.equal(await makerOf(container), undefined);
 });
 
-test("the alias is given in full where the old URN is known, and a lost state has none", () => {
+test("suggests the full alias if the old URN is known, and none for a lost state", () => {
   const names = ["prod-b", "prod-a"];
   const moved = describeMoved(names, `${compose}::new`, `${compose}::old`);
   assert.match(moved, /^prod-a, prod-b already exist, made for urn:.*::old\..*add its old URN to its options/);

@@ -1,12 +1,12 @@
 /**
- * Containers that exist while the state doesn't have the resources which made them: their component was renamed, moved or
- * wrapped without an alias, or the state is lost. New ones would meet their names, and take the files from under them.
+ * Detects containers whose resources are missing from the state: their component was renamed, moved or wrapped without an
+ * alias, or the state was lost. New resources would collide with their names and take away their files.
  */
 import { ownerPlace } from "../container/mounted-files.ts";
 import { readOwner } from "../core/ownership.ts";
 import type { ExistingContainer } from "./engine.ts";
 
-/** The component that a container was made for; undefined where nothing is written down beside its files. */
+/** Returns the component that a container was created for, or undefined if its files have no ownership record. */
 export async function makerOf({ hostPaths = {}, labels }: ExistingContainer): Promise<string | undefined> {
   for (const directory of Object.values(hostPaths)) {
     const owner = await readOwner(ownerPlace(directory));
@@ -16,8 +16,8 @@ export async function makerOf({ hostPaths = {}, labels }: ExistingContainer): Pr
 }
 
 /**
- * The component that a resource is a child of. Children are called `<component>-<what>`, and those of a service
- * `<component>-<service>-<what>`.
+ * Returns the URN of a resource's parent component. Children are named `<component>-<suffix>`, or
+ * `<component>-<service>-<suffix>` for a service.
  */
 export function componentOf(urn: string, service?: string): string {
   const end = urn.lastIndexOf("::");
@@ -26,8 +26,8 @@ export function componentOf(urn: string, service?: string): string {
 }
 
 /**
- * Why a component can't have containers of these names, and what to do. `component` is the URN that it has now, `maker` the
- * one that the containers were made for, if that is known.
+ * Explains why a component cannot use these container names, and the fix. `component` is its current URN; `creator` is the
+ * URN that the containers were created for, if known.
  */
 export function describeMoved(names: readonly string[], component: string, maker: string | undefined): string {
   const list = names.toSorted();

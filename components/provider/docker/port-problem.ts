@@ -1,9 +1,9 @@
-/** Whether a port of the host can be given to a container. */
+/** Checks whether a host port can be published for a container. */
 import { readdir, readFile, readlink } from "node:fs/promises";
 import { tryToBind } from "../core/ports.ts";
 import { type ExistingContainer, stackLabel } from "./engine.ts";
 
-/** The process that listens on a port: `nginx (process 812)`. Undefined where the system doesn't say (another user's). */
+/** Returns the process that listens on a port, as `nginx (process 812)`, or undefined if it is not visible (another user's). */
 export async function findListener(port: number): Promise<string | undefined> {
   const tables = await Promise.all(["/proc/net/tcp", "/proc/net/tcp6"].map((path) => readIfAllowed(path)));
   const sockets = new Set(tables.flatMap((table) => listeningSockets(table, port)));
@@ -17,7 +17,7 @@ export async function findListener(port: number): Promise<string | undefined> {
   return undefined;
 }
 
-/** The sockets that listen on a port in a table of the kernel, the way links of descriptors name them. */
+/** Returns the sockets in a kernel table that listen on a port, in the format of file descriptor links. */
 export function listeningSockets(table: string, port: number): string[] {
   const listen = "0A";
   return table
@@ -36,22 +36,21 @@ function readIfAllowed(path: string): Promise<string> {
   return readFile(path, "utf8").catch(() => "");
 }
 
-/** A port of the host that a container is to have. */
+/** A host port to publish for a container. */
 export interface WantedPort {
   address: string;
   port: number;
-  /** The option that sets it, as in files. */
+  /** The option that sets it, by its config-file name. */
   option: string;
   container: string;
 }
 
-/** What a container is known by. */
 interface Around {
   dockerHost: string;
   stack: string;
 }
 
-/** Why a port can't be had, what to do included; undefined where it can, or the container has it already. */
+/** Explains why a port is unavailable, with the fix. Returns undefined if it is free or the container already has it. */
 export async function findPortProblem(
   wanted: WantedPort,
   existing: readonly ExistingContainer[],
@@ -64,13 +63,13 @@ export async function findPortProblem(
   if (holder?.name === wanted.container && holder.labels[stackLabel] === stack) return undefined;
   const another = `set ${option} to another port`;
   if (holder?.labels[stackLabel] === stack) {
-    // One container after the other is made anew, so that a port can't be handed on.
+    // Containers are recreated one at a time, so a port cannot move from one to another.
     return `${option}: port ${port} of ${address} is held by ${holder.name} of this stack until that is changed too. Choose ports that don't overlap with those of now, or ${another} first`;
   }
   if (holder !== undefined) {
     return `${option}: port ${port} of ${address} is already in use by the container ${holder.name}. Stop it (docker stop ${holder.name}), or ${another}`;
   }
-  // Of another machine's ports only its engine knows.
+  // The ports of a remote host are only visible to its engine.
   if (!dockerHost.startsWith("unix://")) return undefined;
   const code = await tryToBind(address, port);
   if (code === "EADDRINUSE") {
@@ -80,11 +79,10 @@ export async function findPortProblem(
   if (code === "EADDRNOTAVAIL" || code === "ENOTFOUND") {
     return `${option}: this machine has no address ${address} to publish port ${port} on. Publish it on one that it has, for example 127.0.0.1`;
   }
-  // Low ports are the engine's to bind, which may do it where this process may not.
+  // The engine binds privileged ports, which it may be allowed to do even if this process is not.
   return undefined;
 }
 
-/** Whether two ports of the host are one. */
 export function clash(a: Pick<WantedPort, "address" | "port">, b: Pick<WantedPort, "address" | "port">): boolean {
   return a.port === b.port && (a.address === b.address || [a.address, b.address].includes("0.0.0.0"));
 }

@@ -13,11 +13,11 @@ function find(more: Partial<Wanted> = {}, env: NodeJS.ProcessEnv = {}): Promise<
   return findOtherEngine(engine, { dockerHost, option: "target.compose.docker_host", ...more }, env);
 }
 
-test("the kit's own provider talks to the engine of the spec, whatever DOCKER_HOST is", async () => {
+test("the kit's own provider uses the spec's engine, regardless of DOCKER_HOST", async () => {
   assert.equal(await find({}, { DOCKER_HOST: "unix:///srv/other.sock", DOCKER_CONTEXT: "" }), undefined);
 });
 
-test("a context of the environment has to lead there too", async () => {
+test("requires DOCKER_CONTEXT to point to the same engine", async () => {
   assert.equal(await find({}, { DOCKER_CONTEXT: "same" }), undefined);
   assert.match(
     (await find({}, { DOCKER_CONTEXT: "other" })) ?? "",
@@ -26,7 +26,7 @@ test("a context of the environment has to lead there too", async () => {
   assert.match((await find({}, { DOCKER_CONTEXT: "none" })) ?? "", /none of DOCKER_CONTEXT does not exist/);
 });
 
-test("a provider that is given has to lead there", async () => {
+test("requires a supplied provider to point to the same engine", async () => {
   assert.equal(await find({ provider: { host: dockerHost } }), undefined);
   assert.match((await find({ provider: { host: "unix:///srv/other.sock" } })) ?? "", /is given leads to unix:.*other/);
   assert.match((await find({ provider: {} })) ?? "", /is given leads to unix:\/\/\/var\/run\/docker\.sock/);
@@ -38,7 +38,7 @@ test("a provider that is given has to lead there", async () => {
   assert.equal(await find({ provider: {}, providerContext: "same" }, { DOCKER_CONTEXT: "other" }), undefined);
 });
 
-test("a provider that was built is warned of where the engine is too new for it", async () => {
+test("warns if the engine is too new for a locally built provider", async () => {
   using folder = temporaryFolder();
   const warn = (oldest: string, path = folder.path) =>
     findOldPlugin({ oldestApi: () => Promise.resolve(oldest) }, dockerHost, { PATH: `/nowhere:${path}` });
@@ -48,7 +48,7 @@ test("a provider that was built is warned of where the engine is too new for it"
   assert.equal(await warn("1.24"), undefined);
 });
 
-test("two names of one socket are the same", () => {
+test("treats two paths to one socket as the same endpoint", () => {
   assert.equal(isSame("unix:///proc/self/../version", "unix:///proc/version"), true);
   assert.equal(isSame("unix:///nowhere/a.sock", "unix:///nowhere/b.sock"), false);
   assert.equal(isSame("tcp://a:1", "tcp://a:1"), true);

@@ -1,26 +1,24 @@
 /**
- * Whether Pulumi's Docker provider, which makes the containers, talks to the engine that the spec names, which the kit asks.
- * A context has precedence over the provider's host, one of the environment too, and no argument turns that off.
+ * Checks that Pulumi's Docker provider, which creates the containers, uses the engine that the spec names and the kit
+ * queries. A context, even one from the environment, overrides the provider's host, and no argument disables that.
  */
 import { existsSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Engine } from "./engine.ts";
 
-/** Where an engine is when nobody says it. */
 export const usualEndpoint = "unix:///var/run/docker.sock";
 
-/** What the spec says of the engine. */
 export interface Wanted {
   dockerHost: string;
-  /** The option that says it, as in files. */
+  /** The option that sets it, by its config-file name. */
   option: string;
-  /** Undefined where the kit makes the provider, for `dockerHost`. */
+  /** Undefined if the kit creates the provider for `dockerHost`. */
   provider?: { host?: string | undefined } | undefined;
-  /** Of a provider that a program gives. */
+  /** The context of a provider that the program supplies. */
   providerContext?: string | undefined;
 }
 
-/** Why the provider would talk to another engine, what to do included; undefined where it is the same. */
+/** Explains why the provider would use a different engine, with the fix. Returns undefined if it uses the same one. */
 export async function findOtherEngine(
   { endpoint }: Pick<Engine, "endpoint">,
   { dockerHost, option, provider, providerContext }: Wanted,
@@ -47,13 +45,16 @@ export async function findOtherEngine(
 /** What the Docker provider speaks at most that is built where none can be downloaded (toolchain/installer/go/provider-docker). */
 const builtApi = 41;
 
-/** Why an engine may refuse Pulumi's Docker provider, which says no more than two numbers then; undefined where it won't. */
+/**
+ * Explains why an engine may reject Pulumi's Docker provider, whose own error shows only two numbers. Returns undefined if
+ * it will not.
+ */
 export async function findOldPlugin(
   { oldestApi }: Pick<Engine, "oldestApi">,
   dockerHost: string,
   { PATH: path = "" }: NodeJS.ProcessEnv,
 ): Promise<string | undefined> {
-  // One that Pulumi has downloaded lies elsewhere.
+  // A plugin that Pulumi downloaded is not on PATH.
   const plugin = path.split(delimiter).map((folder) => join(folder, "pulumi-resource-docker"));
   const built = plugin.find((file) => existsSync(file));
   if (built === undefined) return undefined;
@@ -65,7 +66,7 @@ export async function findOldPlugin(
   );
 }
 
-/** Whether two endpoints are one socket: /var/run is a link to /run. */
+/** Returns whether two endpoints are the same socket. /var/run is a symlink to /run. */
 export function isSame(one: string, other: string): boolean {
   return one === other || socketOf(one) === socketOf(other);
 }

@@ -8,7 +8,7 @@ import { serviceFiles } from "./service-files.ts";
 
 let home: string;
 let directory: string;
-/** What the container was told; `undefined` for one that isn't there. */
+/** The reloads that the container received. */
 let told: string[];
 let state: "running" | "stopped" | undefined;
 
@@ -61,7 +61,7 @@ async function modeOf(path: string): Promise<string> {
   return ((await stat(path)).mode & 0o777).toString(8);
 }
 
-test("files are written, folders included, and readable by the container alone", async () => {
+test("writes files and folders that only the container can read", async () => {
   await make();
   assert.deepEqual(await contents(), { "prometheus.yml": "a", "rules/cluster.yaml": "b", token: "hidden" });
   assert.deepEqual(told, []);
@@ -70,7 +70,7 @@ test("files are written, folders included, and readable by the container alone",
   assert.equal(await modeOf(join(directory, "token")), "644");
 });
 
-test("root gives them to the account in the container", { skip: isRoot ? false : "not root" }, async () => {
+test("as root, changes their owner to the container's account", { skip: isRoot ? false : "not root" }, async () => {
   await make({ owner: { uid: 65534, gid: 65533 } });
   for (const name of ["", "rules", "rules/cluster.yaml", "token"]) {
     const { uid, gid } = await stat(join(directory, name));
@@ -82,8 +82,8 @@ test("root gives them to the account in the container", { skip: isRoot ? false :
   for (const folder of ["", "rules"]) assert.equal(await modeOf(join(directory, folder)), "700");
 });
 
-describe("an update", () => {
-  test("writes what differs, removes what is gone, and tells the container once", async () => {
+describe("update", () => {
+  test("writes changed files, removes obsolete ones, and reloads the container once", async () => {
     const old = await make();
     const before = await stat(join(directory, "token"));
     await handler.update(context, directory, old, inputs({ files: { "prometheus.yml": "A", new: "n" } }));
@@ -93,20 +93,20 @@ describe("an update", () => {
     assert.deepEqual(told, ["stack-prometheus"]);
   });
 
-  test("replaces a file whole, so that its reader never sees a part", async () => {
+  test("replaces a file atomically", async () => {
     const old = await make();
     const before = await stat(join(directory, "prometheus.yml"));
     await handler.update(context, directory, old, inputs({ files: { "prometheus.yml": "A" } }));
     assert.notEqual((await stat(join(directory, "prometheus.yml"))).ino, before.ino);
   });
 
-  test("of nothing tells nobody", async () => {
+  test("does not reload if nothing changed", async () => {
     const old = await make();
     await handler.update(context, directory, old, inputs());
     assert.deepEqual(told, []);
   });
 
-  test("tells no container that looks by itself, is replaced or doesn't run", async () => {
+  test("does not signal a container that watches its files, is replaced or is not running", async () => {
     const files = { "prometheus.yml": "A" };
     for (const reload of [undefined, { kind: "watches" }]) {
       await handler.update(context, directory, await make({ reload }), inputs({ reload, files }));
@@ -116,7 +116,7 @@ describe("an update", () => {
     assert.deepEqual(told, []);
   });
 
-  test("undoes what somebody changed", async () => {
+  test("reverts manual changes", async () => {
     const old = await make();
     await chmod(join(directory, "prometheus.yml"), 0o600);
     await writeFile(join(directory, "prometheus.yml"), "by hand");
@@ -127,7 +127,7 @@ describe("an update", () => {
   });
 });
 
-describe("a file that the spec names, behind a link as certbot has it", () => {
+describe("a file that the spec references through a certbot-style symlink", () => {
   const copy = () => join(`${directory}.copies`, "key.pem");
   const named = (more: Properties = {}) => inputs({ copies: { "key.pem": join(home, "live.pem") }, ...more });
 
@@ -139,7 +139,7 @@ describe("a file that the spec names, behind a link as certbot has it", () => {
 
   beforeEach(() => renew("first"));
 
-  test("is copied for the account in the container, and not into what that sees whole", async () => {
+  test("is copied for the container's account, outside the mounted directory", async () => {
     await make({ copies: named()["copies"], ...(isRoot ? { owner: { uid: 65534, gid: 65533 } } : {}) });
     assert.equal(await readFile(copy(), "utf8"), "first");
     assert.equal(await modeOf(copy()), isRoot ? "400" : "644");
@@ -147,7 +147,7 @@ describe("a file that the spec names, behind a link as certbot has it", () => {
     assert.deepEqual(await readdir(directory), ["prometheus.yml", "rules", "token"]);
   });
 
-  test("is written over its copy when it was renewed, since the container has that very file", async () => {
+  test("is copied in place after renewal, since the container mounts that inode", async () => {
     const old = await make(named());
     const { ino } = await stat(copy());
     assert.deepEqual(await handler.diff(context, directory, old, named()), { changes: [], notes: [] });
@@ -165,20 +165,20 @@ describe("a file that the spec names, behind a link as certbot has it", () => {
     assert.deepEqual(told, ["stack-prometheus", "stack-prometheus"]);
   });
 
-  test("that is new to a service tells nobody: another container comes", async () => {
+  test("triggers no reload when first added, since the container is replaced", async () => {
     await handler.update(context, directory, await make(), named());
     assert.equal(await readFile(copy(), "utf8"), "first");
     assert.deepEqual(told, []);
   });
 
-  test("leaves no copy behind", async () => {
+  test("leaves no copy after delete", async () => {
     await handler.delete(context, directory, await make(named()));
     assert.deepEqual(await readdir(dirname(directory)), ["etc-prometheus"]);
     assert.equal(await readFile(join(home, "live.pem"), "utf8"), "first");
   });
 });
 
-test("files of an earlier release whose update failed are removed with it", async () => {
+test("deletes the files of an earlier release even if their update failed", async () => {
   const old = { ...(await make()), ownerToken: undefined };
   await rm(`${directory}.owner`, { recursive: true });
   const failing = serviceFiles({
@@ -190,10 +190,10 @@ test("files of an earlier release whose update failed are removed with it", asyn
   assert.deepEqual(await contents(), {});
 });
 
-describe("a preview", () => {
+describe("preview", () => {
   const notes = async (old: Properties, news: Properties) => (await handler.diff(context, directory, old, news)).notes;
 
-  test("says which files change, and what happens then", async () => {
+  test("lists the changed files and their effect", async () => {
     const old = await make();
     const files = { "prometheus.yml": "A", new: "n" };
     assert.deepEqual(await notes(old, inputs({ files, secretFiles: { token: "other" } })), [
@@ -213,12 +213,12 @@ describe("a preview", () => {
     assert.deepEqual(await notes(old, cold), ["prometheus.yml: changed, replaces the container"]);
   });
 
-  test("of nothing is no change", async () => {
+  test("reports no diff if nothing changed", async () => {
     const { changes, notes: said } = await handler.diff(context, directory, await make(), inputs());
     assert.deepEqual([changes, said], [[], []]);
   });
 
-  test("sees what somebody changed or removed", async () => {
+  test("detects manually changed or removed files", async () => {
     const old = await make();
     await rm(join(directory, "token"));
     await writeFile(join(directory, "prometheus.yml"), "by hand");
@@ -231,14 +231,14 @@ describe("a preview", () => {
     });
   });
 
-  test("moves files to another directory by making them anew", async () => {
+  test("replaces the resource if the directory changes", async () => {
     const { changes } = await handler.diff(context, directory, await make(), inputs({ directory: join(home, "b") }));
     assert.deepEqual(changes, [{ path: "directory", kind: "replace", input: true }]);
   });
 });
 
 describe("the checksum", () => {
-  test("follows the contents, secret ones too, and is foreseen", async () => {
+  test("covers all contents, including secret ones, and is predicted in previews", async () => {
     const old = await make();
     assert.deepEqual(handler.foresee?.(old, inputs()), { salt: old["salt"], checksum: old["checksum"] });
     const news = inputs({ secretFiles: { token: "other" } });
@@ -247,13 +247,13 @@ describe("the checksum", () => {
     assert.deepEqual(handler.foresee(old, news), { salt: old["salt"], checksum: made["checksum"] });
   });
 
-  test("says nothing about secrets, which could be guessed", async () => {
+  test("is salted, so that secrets cannot be guessed from it", async () => {
     assert.notEqual((await make())["checksum"], (await make())["checksum"]);
     assert.deepEqual(handler.secrets, ["secretFiles", "salt"]);
   });
 });
 
-test("names that lead elsewhere, and files that are there twice, are refused", async () => {
+test("rejects names that escape the directory, and duplicate files", async () => {
   const check = async (more: Properties) =>
     ((await handler.check?.(context, undefined, inputs(more))) ?? []).map(
       ({ property, reason }) => `${property} ${reason}`,
@@ -265,7 +265,7 @@ test("names that lead elsewhere, and files that are there twice, are refused", a
   assert.deepEqual(await check({}), []);
 });
 
-test("a refresh keeps what is there, and drops what is gone as a whole", async () => {
+test("a refresh keeps the resource unless all its files are gone", async () => {
   const old = await make();
   await rm(join(directory, "token"));
   assert.deepEqual((await handler.read(context, directory, old))?.state, old);
@@ -273,7 +273,7 @@ test("a refresh keeps what is there, and drops what is gone as a whole", async (
   assert.equal(await handler.read(context, directory, old), undefined);
 });
 
-test("delete removes the files, and nothing of others", async () => {
+test("delete removes only its own files", async () => {
   const old = await make();
   await writeFile(join(directory, "rules", "mine"), "");
   await handler.delete(context, directory, old);
@@ -282,8 +282,8 @@ test("delete removes the files, and nothing of others", async () => {
   await handler.delete(context, directory, old);
 });
 
-describe("a resource that comes for files that are there", () => {
-  test("keeps them when the one before is deleted after it", async () => {
+describe("a new resource for existing files", () => {
+  test("keeps them if the previous resource is deleted afterwards", async () => {
     const [old, next] = [await make(), await make()];
     const there = await contents();
     await handler.delete(context, directory, old);
@@ -293,7 +293,7 @@ describe("a resource that comes for files that are there", () => {
     assert.deepEqual(await readdir(dirname(directory)), ["etc-prometheus"]);
   });
 
-  test("gives them back when it was never finished", async () => {
+  test("lets the previous resource reclaim them if the replacement never completed", async () => {
     const old = await make();
     await make();
     const { changes } = await handler.diff(context, directory, old, inputs());
@@ -305,7 +305,7 @@ describe("a resource that comes for files that are there", () => {
   });
 });
 
-test("a state from before there were owners is deleted as before, and has one after an update", async () => {
+test("a state that predates owner tokens is deleted as before, and gets a token on update", async () => {
   const { ownerToken: token, ...old } = await make();
   assert.equal(typeof token, "string");
   await rm(`${directory}.owner`, { recursive: true });

@@ -1,4 +1,4 @@
-/** `quorumkit:docker:ServiceFiles`: the files of a container, in a directory that is mounted there. */
+/** `quorumkit:docker:ServiceFiles`: a container's files, in a mounted directory. */
 import { createHmac, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { canonicalJson } from "@quorumkit/schema";
@@ -20,18 +20,18 @@ const fileName = z
 const fileTexts = z.record(fileName, z.string());
 
 const shape = z.object({
-  /** Where the files are on this machine. It identifies the resource. */
+  /** The host directory, which identifies the resource. */
   directory: absolutePathInput,
-  /** What they hold, by name. */
+  /** File contents by name. */
   files: fileTexts,
   secretFiles: fileTexts.optional(),
-  /** Files of this machine that the container sees as copies, which lie beside the directory. */
+  /** Host files that the container reads as copies, which are stored next to the directory. */
   copies: copiesInput,
-  /** The account in the container that reads them, where root writes them. */
+  /** The container account that reads the files, if root writes them. */
   owner: accountInput.optional(),
   container: z.string().min(1),
   dockerHost: z.string().min(1),
-  /** How a running container takes over changed files; without it another container has to. */
+  /** How a running container reloads changed files. If unset, the container must be replaced. */
   reload: z
     .discriminatedUnion("kind", [
       z.object({ kind: z.literal("signal"), signal: z.literal("SIGHUP") }),
@@ -42,21 +42,20 @@ const shape = z.object({
 
 type Inputs = z.output<typeof shape>;
 
-/** What is done to containers. A test puts another in its place. */
+/** The container operations. Tests replace them. */
 interface Signaller {
   state: (place: ContainerPlace) => Promise<"running" | "stopped" | undefined>;
   reload: (place: ContainerPlace) => Promise<void>;
 }
 
-/** The containers that the docker command reaches. */
+/** The implementation that uses the docker command. */
 export const containers: Signaller = { state: containerState, reload: reloadContainer };
 
-/** Nobody but the container's account needs them, and it doesn't write them. */
+/** Only the container's account needs the files, and only for reading. */
 const fileMode = 0o400;
 
 const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["directory"]);
 
-/** The handler, with the way to tell containers. */
 export function serviceFiles(signaller: Signaller): Handler {
   return {
     ...standard,
@@ -119,7 +118,7 @@ export function serviceFiles(signaller: Signaller): Handler {
       const found = await readFiles(id, Object.keys(textsOf(parsed.data)));
       const texts = Object.values(found);
       if (texts.length > 0 && texts.every((text) => text === undefined)) return undefined;
-      // What differs is seen, and undone, by the next update.
+      // The next update detects and reverts any drift.
       return { inputs: parsed.data, state: old };
     },
 
@@ -144,7 +143,7 @@ export function serviceFiles(signaller: Signaller): Handler {
     },
 
     async delete(_context, id, old) {
-      // A resource that came after this one may have taken the files over.
+      // A newer resource may have adopted the files.
       if (!(await ownsDirectory(ownerPlace(id), old["ownerToken"]))) return;
       await dropFiles(id, Object.keys(recordedTexts(old)));
       await dropCopies(id);
@@ -157,7 +156,6 @@ function textsOf({ files, secretFiles }: Pick<Inputs, "files" | "secretFiles">):
   return { ...files, ...secretFiles };
 }
 
-/** The files of the last update. */
 function recordedTexts(old: Properties): Readonly<Record<string, string>> {
   const parsed = shape.pick({ files: true, secretFiles: true }).safeParse(old);
   return parsed.success ? textsOf(parsed.data) : {};
@@ -171,7 +169,7 @@ async function readFiles(
   return Object.fromEntries(await Promise.all(found));
 }
 
-/** Names of files that differ, in order. */
+/** Returns the sorted names of the files that differ. */
 function differing(
   before: Readonly<Record<string, string | undefined>>,
   after: Readonly<Record<string, string | undefined>>,
@@ -198,7 +196,7 @@ function describe(inputs: Inputs, old: Properties): Properties {
   return { ...inputs, salt, checksum: checksumOf(salt, inputs), ownerToken: old["ownerToken"] };
 }
 
-/** Salted, since it is shown, and a short secret among the files could be found by trying. */
+/** Salted because the checksum is displayed, and a short secret in the files could be brute-forced. */
 function checksumOf(salt: string, inputs: Inputs): string {
   return createHmac("sha256", salt)
     .update(canonicalJson(textsOf(inputs)))

@@ -12,7 +12,7 @@ const starting: ContainerHealth = { ...well, health: "starting" };
 const stopped: ContainerHealth = { status: "exited", exitCode: 2, health: "unhealthy", said: "connection refused" };
 
 const handler = serviceReady({
-  // The last one stays.
+  // The last entry repeats.
   health: () => Promise.resolve(healths.length > 1 ? healths.shift() : healths[0]),
   start: () => {
     started += 1;
@@ -46,13 +46,13 @@ test("a container without a health check is healthy when it runs", async () => {
   await handler.create(context, inputs());
 });
 
-test("starts one that was stopped, once", async () => {
+test("starts a stopped container once", async () => {
   healths = [stopped, stopped, starting, well];
   await handler.update(context, "id", {}, inputs({ startTimeout: "60s" }));
   assert.equal(started, 1);
 });
 
-test("says why one isn't, with what its check and it itself said", async () => {
+test("reports why a container is unhealthy, with its health check output and logs", async () => {
   healths = [stopped];
   await assert.rejects(
     handler.create(context, inputs()),
@@ -64,35 +64,35 @@ test("says why one isn't, with what its check and it itself said", async () => {
   await assert.rejects(handler.create(context, inputs()), /does not exist on .*\nFix: pulumi up --refresh/);
 });
 
-describe("a preview", () => {
+describe("preview", () => {
   const state = { ...inputs(), status: "healthy" };
 
-  test("of a healthy container is no change, whatever time it may take", async () => {
+  test("reports no diff for a healthy container, even if the timeout changed", async () => {
     const { changes } = await handler.diff(context, "id", state, inputs({ startTimeout: "60s" }));
     assert.deepEqual(changes, []);
   });
 
-  test("sees one that isn't", async () => {
+  test("detects an unhealthy container", async () => {
     healths = [{ ...stopped, status: "running" }];
     const { changes, notes } = await handler.diff(context, "id", state, inputs());
     assert.deepEqual(changes, [{ path: "status", kind: "update", input: false }]);
     assert.match(notes.join(), /its health check calls it unhealthy/);
   });
 
-  test("waits for another container", async () => {
+  test("waits for a new container", async () => {
     const { changes } = await handler.diff(context, "id", state, inputs({ containerId: "c2" }));
     assert.deepEqual(changes, [{ path: "containerId", kind: "update", input: true }]);
   });
 });
 
-test("a refresh says how it is, and drops one that is gone", async () => {
+test("a refresh records the health, and drops a container that no longer exists", async () => {
   healths = [starting];
   assert.equal((await handler.read(context, "id", inputs()))?.state["status"], "unhealthy");
   healths = [undefined];
   assert.equal(await handler.read(context, "id", inputs()), undefined);
 });
 
-test("the state of a container is read", () => {
+test("parses a container's state", () => {
   const health = { Status: "unhealthy", Log: [{ Output: "first" }, { Output: " last\n" }] };
   assert.deepEqual(readHealth(JSON.stringify({ Status: "running", ExitCode: 0, Health: health })), {
     ...{ status: "running", exitCode: 0, health: "unhealthy", said: "last" },

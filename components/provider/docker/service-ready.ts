@@ -1,4 +1,4 @@
-/** `quorumkit:docker:ServiceReady`: waits until a container is healthy, and notices when it no longer is. */
+/** `quorumkit:docker:ServiceReady`: waits until a container is healthy, and detects when it no longer is. */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import {
@@ -14,9 +14,9 @@ import { durationInput, kindOf } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
 
 const shape = z.object({
-  /** Name of the container. It identifies the resource. */
+  /** The container name, which identifies the resource. */
   container: z.string().min(1),
-  /** Id of the container: another one has to become healthy again. */
+  /** The container ID. A new container must become healthy again. */
   containerId: z.string(),
   dockerHost: z.string().min(1),
   startTimeout: durationInput.default("90s"),
@@ -24,14 +24,14 @@ const shape = z.object({
 
 type Inputs = z.output<typeof shape>;
 
-/** What is asked of containers, and done to them. A test puts another in its place. */
+/** Tests replace these operations. */
 interface Containers {
   health: (place: ContainerPlace) => Promise<ContainerHealth | undefined>;
   start: (place: ContainerPlace) => Promise<void>;
   logs: (place: ContainerPlace, lines: number) => Promise<string>;
 }
 
-/** The containers that the docker command reaches. */
+/** The implementation that uses the docker command. */
 export const containers: Containers = { health: containerHealth, start: startContainer, logs: containerLogs };
 
 const { standard, byState, inputsOf, changesOf } = kindOf(
@@ -40,7 +40,6 @@ const { standard, byState, inputsOf, changesOf } = kindOf(
   ["container", "containerId", "dockerHost"],
 );
 
-/** The handler, with the way to reach containers. */
 export function serviceReady({ health, start, logs }: Containers): Handler {
   const waitFor = async (inputs: Inputs, signal: AbortSignal): Promise<Properties> => {
     const limit = parseDuration(inputs.startTimeout);

@@ -63,7 +63,7 @@ beforeEach(() => {
   pod();
 });
 
-test("a member that waits for other regions ends the update well, with both ends and the ports", async () => {
+test("completes the update if a member waits for other regions, and reports both endpoints and the ports", async () => {
   answer = { ready: false, waitingForMembers: true, reasons: ["waits for orders-eu-1: the connection was refused"] };
   pod({ ready: false });
   assert.equal((await ready.create(context, inputs)).state["clusterId"], "");
@@ -75,13 +75,13 @@ test("a member that waits for other regions ends the update well, with both ends
   );
 });
 
-test("one that isn't ready for a cause of its own fails it", async () => {
+test("fails the update if a member is unready for a local reason", async () => {
   answer = { ready: false, reasons: ["the store takes no writes: the disk is full"] };
   pod({ ready: false });
   await assert.rejects(ready.create(context, { ...inputs, readyTimeout: "100ms" }), /the disk is full/);
 });
 
-test("the id of the cluster is recorded when the others have come, once", async () => {
+test("records the cluster ID once, after the other regions have joined", async () => {
   const { state } = await ready.create(context, inputs);
   assert.equal(state["clusterId"], "c1");
   assert.deepEqual((await ready.diff(context, "id", state, inputs)).changes, []);
@@ -90,14 +90,14 @@ test("the id of the cluster is recorded when the others have come, once", async 
   ]);
 });
 
-test("a member rolls where the other regions are a quorum", async () => {
+test("restarts a member if the other regions form a quorum", async () => {
   pod({ revision: "r0", rolls: "old" });
   await before.create(context, inputs);
   await ready.create(context, inputs);
   assert.equal(kubernetes.removed.length, 1);
 });
 
-test("it is neither begun nor gone on with where they are none without it", async () => {
+test("neither starts nor continues a rollout if the other regions lack a quorum without the member", async () => {
   pod({ revision: "r0", rolls: "old" });
   away = ["orders-eu-1"];
   const reason = /can't do without orders-west-1 now: 1 of 3 would vote, and a quorum is 2; not reached: orders-eu-1/;
@@ -106,7 +106,7 @@ test("it is neither begun nor gone on with where they are none without it", asyn
   assert.deepEqual(kubernetes.removed, []);
 });
 
-test("where the quorum is lost already, it rolls all the same", async () => {
+test("restarts a member anyway if the quorum is already lost", async () => {
   pod({ revision: "r0", rolls: "old" });
   away = elsewhere.map(({ id }) => id);
   answer = { ready: false, reasons: ["the store takes no writes: this node's etcd member knows of no leader"] };
@@ -115,7 +115,7 @@ test("where the quorum is lost already, it rolls all the same", async () => {
   assert.equal(kubernetes.removed.length, 1);
 });
 
-test("another number of voters is refused", async () => {
+test("rejects a change in the number of voters", async () => {
   const nodes = [...inputs.nodes, { id: "orders-west-2", port: 8080, secure: false }];
   const failures = await before.check?.(context, inputs, { ...inputs, nodes });
   assert.match(failures?.[0]?.reason ?? "", /can't change from orders-west-1 to orders-west-1, orders-west-2 in place/);

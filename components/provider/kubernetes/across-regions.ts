@@ -1,9 +1,9 @@
-/** Members whose cluster has others in other regions, which an update of this one neither makes nor waits for. Pure. */
+/** Members of a cluster that spans regions. An update neither creates nor waits for the members in other regions. Pure. */
 import { z } from "zod";
 import { quorumOf } from "../../plan/clustered.ts";
 import { isReady, isView, type Sighting } from "../cluster/formation.ts";
 
-/** Those others, as an input. */
+/** The members in other regions. */
 export const elsewhereInput = z
   .array(z.object({ id: z.string().min(1), host: z.string().min(1), ports: z.array(z.int()) }))
   .min(1)
@@ -11,13 +11,13 @@ export const elsewhereInput = z
 
 export type Elsewhere = NonNullable<z.output<typeof elsewhereInput>>;
 
-/** Whether all that a node lacks is other members: at its start, or since it has lost their majority. */
+/** Returns whether a node is only waiting for other members, at startup or after losing the quorum. */
 export function waitsForOthers({ node, answer }: Sighting): boolean {
   if (answer?.nodeId !== node.id) return false;
   return answer.waitingForMembers || answer.reasons.some((reason) => reason.includes("knows of no leader"));
 }
 
-/** One line with both ends and the ports: of those that the node names, else of all. */
+/** Returns a line with both endpoints and the ports: for the members that the node names, otherwise for all. */
 export function describeWaiting({ node, answer }: Sighting, elsewhere: Elsewhere): string {
   const reasons = answer?.reasons ?? [];
   const named = elsewhere.filter(({ id }) => reasons.some((reason) => reason.startsWith(`waits for ${id}:`)));
@@ -27,9 +27,8 @@ export function describeWaiting({ node, answer }: Sighting, elsewhere: Elsewhere
 }
 
 /**
- * Why the quorum can't do without a member now; undefined where it can, or where the member is of none.
- *
- * @param repaired ids of those that are brought back before it stops
+ * Explains why the quorum needs this member now. Returns undefined if it does not, or if the member is not part of a quorum.
+ * @param repaired IDs of members that are brought back before it stops
  */
 export function neededForQuorum(sighting: Sighting, repaired: readonly string[] = []): string | undefined {
   const { node, view } = sighting;

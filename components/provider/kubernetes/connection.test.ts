@@ -42,7 +42,7 @@ async function file(name: string, text: string): Promise<string> {
   return path;
 }
 
-/** An API that exists in this test only. */
+/** Starts a fake API server. */
 async function api(t: TestContext, answers: Record<string, unknown>, status = 200) {
   const requests: Pick<IncomingMessage, "method" | "url" | "headers">[] = [];
   const server = createServer(({ method, url = "", headers }, response) => {
@@ -56,8 +56,8 @@ async function api(t: TestContext, answers: Record<string, unknown>, status = 20
   return { requests, connection: { kubeconfig: text } };
 }
 
-describe("a kubeconfig", () => {
-  test("that isn't there is named with where it came from", async () => {
+describe("kubeconfig", () => {
+  test("reports a missing file and where its path came from", async () => {
     await assert.rejects(
       connectKubernetes({ kubeconfig: join(directory, "none") }),
       /^Error: target\.kubernetes\.kubeconfig: there is no kubeconfig: \S+\/none \(the option\) does not exist\. Fix: set target\.kubernetes\.kubeconfig/,
@@ -66,7 +66,7 @@ describe("a kubeconfig", () => {
     await assert.rejects(connectKubernetes({}), /elsewhere \(KUBECONFIG\) does not exist/);
   });
 
-  test("that is none is named without its words", async () => {
+  test("reports an invalid file without quoting its contents", async () => {
     const path = await file("bad", "a: [secret-word");
     await assert.rejects(connectKubernetes({ kubeconfig: path }), (error: Error) => {
       assert.match(error.message, /bad \(the option\) can't be read as a kubeconfig\. Fix: /);
@@ -76,7 +76,7 @@ describe("a kubeconfig", () => {
     await assert.rejects(connectKubernetes({ kubeconfig: "{broken\n" }), /can't be read as a kubeconfig/);
   });
 
-  test("may be several files, and text", async () => {
+  test("accepts several files, or inline content", async () => {
     const first = await file("first", kubeconfig(["a", "b"]));
     const second = await file("second", kubeconfig(["b", "c"]));
     process.env["KUBECONFIG"] = `${first}:${join(directory, "none")}:${second}`;
@@ -86,15 +86,15 @@ describe("a kubeconfig", () => {
   });
 });
 
-describe("a context", () => {
-  test("that isn't there is named with those that are", async () => {
+describe("context", () => {
+  test("reports an unknown context and lists the existing ones", async () => {
     await assert.rejects(
       connectKubernetes({ kubeconfig: kubeconfig(["east", "west"]), context: "north" }),
       /^Error: target\.kubernetes\.context: the kubeconfig has no context north\. There are: east, west\. Fix: set target\.kubernetes\.context/,
     );
   });
 
-  test("that isn't chosen is asked for", async () => {
+  test("requires a context if none is current", async () => {
     await assert.rejects(
       connectKubernetes({ kubeconfig: kubeconfig(["east"], undefined, null) }),
       /has no current context\. There are: east\. Fix: /,
@@ -104,8 +104,8 @@ describe("a context", () => {
   });
 });
 
-describe("the API", () => {
-  test("is asked with the user's credentials", async (t) => {
+describe("API", () => {
+  test("sends the user's credentials", async (t) => {
     const { connection, requests } = await api(t, { "/a": { x: 1 }, "/b": {} });
     const kubernetes = await connectKubernetes(connection);
     assert.deepEqual(await kubernetes.get("/a"), { x: 1 });
@@ -115,7 +115,7 @@ describe("the API", () => {
     assert.equal(requests[2]?.headers["content-type"], "application/merge-patch+json");
   });
 
-  test("that says no is quoted", async (t) => {
+  test("quotes the message of a rejection", async (t) => {
     const { connection } = await api(t, { "/a": { message: "you may not" } }, 403);
     const kubernetes = await connectKubernetes(connection);
     await assert.rejects(kubernetes.get("/a"), (error) => {
@@ -125,7 +125,7 @@ describe("the API", () => {
     });
   });
 
-  test("that doesn't know the user, or doesn't answer, is named with its context", async (t) => {
+  test("names the context if authentication fails or there is no response", async (t) => {
     const { connection } = await api(t, { "/version": { message: "Unauthorized" } }, 401);
     await assert.rejects(
       discoverKubernetes(connection),
@@ -137,7 +137,7 @@ describe("the API", () => {
     );
   });
 
-  test("tells what is there", async (t) => {
+  test("discovers the version and the installed CRDs", async (t) => {
     const resources = (...names: string[]) => ({ resources: names.map((name) => ({ name })) });
     const { connection } = await api(t, {
       "/version": { gitVersion: "v1.33.3-gke.1" },

@@ -1,4 +1,4 @@
-/** The way to a Kubernetes cluster: its kubeconfig, requests to its API, and streams to ports of its pods. */
+/** Connects to a Kubernetes cluster: kubeconfig, API requests and streams to pod ports. */
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
@@ -9,19 +9,18 @@ import type { KubeConfig } from "@kubernetes/client-node";
 import { z } from "zod";
 import { type Requests, requestsOf } from "./requests.ts";
 
-// Streams to ports of pods, through the port-forward of the API of Kubernetes: network policies don't stop it.
+// Streams use the Kubernetes API's port-forward, which network policies do not block.
 
-/** What a WebSocket is here. */
+/** The part of a WebSocket that is used here. */
 export interface PodSocket {
   close: () => void;
   once: (event: "close", listener: () => void) => unknown;
 }
 
-/** The way to dial in a cluster. */
 function dialerOf(config: KubeConfig): (target: PodPort, stream: Duplex) => Promise<void> {
   return async ({ namespace, pod, port }, stream) => {
     const { PortForward } = await import("@kubernetes/client-node");
-    // The library listens to what it is given only when it is connected, and writes to what may have ended.
+    // The library only reads its input once it is connected, and may write to a stream that has ended.
     const input = new PassThrough();
     stream.pipe(input);
     const output = new Writable({
@@ -32,7 +31,7 @@ function dialerOf(config: KubeConfig): (target: PodPort, stream: Duplex) => Prom
     });
     const complaint = new Writable({
       write: (chunk: Buffer, _encoding, done) => {
-        // The first message only names the port.
+        // The first message contains only the port.
         if (chunk.length > 0) stream.destroy();
         done();
       },
@@ -53,40 +52,39 @@ function dialerOf(config: KubeConfig): (target: PodPort, stream: Duplex) => Prom
   };
 }
 
-/** An event of a WebSocket carries its error. */
+/** Extracts the message from a WebSocket error event. */
 function describe(error: unknown): string {
   const { message } = error as { message?: unknown };
   return typeof message === "string" && message !== "" ? message : "the API refused it";
 }
 
-/** As `target.kubernetes` has it. */
+/** Mirrors `target.kubernetes`. */
 export const connectionInput = z.object({
-  /** A file, or its content. Without it: KUBECONFIG, then ~/.kube/config. */
+  /** A file path or the file's content. Default: KUBECONFIG, then ~/.kube/config. */
   kubeconfig: z.string().min(1).optional(),
   context: z.string().min(1).optional(),
 });
 
 type Connection = z.output<typeof connectionInput>;
 
-/** A port of a pod. */
 export interface PodPort {
   namespace: string;
   pod: string;
   port: number;
 }
 
-/** A Kubernetes cluster. A test puts another in its place. */
+/** A client for a Kubernetes cluster. Tests replace it. */
 export interface Kubernetes extends Requests {
-  /** The context that leads there. */
+  /** The kubeconfig context in use. */
   context: string;
   /**
-   * Leads a stream to a port of a pod through the API of Kubernetes, until either side ends. Throws where the API refuses;
-   * what the pod says against it (nothing listens there) ends the stream.
+   * Connects a stream to a pod's port through the Kubernetes API until either side closes. Throws if the API rejects the
+   * request; an error from the pod (nothing listens on the port) ends the stream.
    */
   dial: (target: PodPort, stream: Duplex) => Promise<void>;
 }
 
-/** Finds the way to a cluster. Nothing is asked of it yet. Errors name the option, and the fix. */
+/** Creates a client without contacting the cluster. Errors name the option and the fix. */
 export type Connect = (connection: Connection) => Promise<Kubernetes>;
 
 /** Reads the kubeconfig. */
@@ -107,7 +105,7 @@ export const connectKubernetes: Connect = async ({ kubeconfig, context }) => {
   };
 };
 
-/** The kubeconfig with the connection's context selected. */
+/** Returns the kubeconfig with the connection's context selected. */
 export async function loadKubeConfig({ kubeconfig, context }: Connection): Promise<KubeConfig> {
   const config = await loadConfig(kubeconfig);
   chooseContext(config, context);
@@ -115,14 +113,14 @@ export async function loadKubeConfig({ kubeconfig, context }: Connection): Promi
 }
 
 async function loadConfig(kubeconfig: string | undefined): Promise<KubeConfig> {
-  // It takes half a second to load: the provider's other resources don't pay for it.
+  // Loaded lazily because it takes half a second, which the provider's other resources should not pay.
   const { KubeConfig: Config } = await import("@kubernetes/client-node");
   const config = new Config();
   if (kubeconfig !== undefined && isContent(kubeconfig)) {
     try {
       config.loadFromString(kubeconfig);
     } catch {
-      // The parser's words would quote secrets.
+      // The parser's message would quote secrets.
       throw new Error("target.kubernetes.kubeconfig: the text can't be read as a kubeconfig. Fix: name a file instead");
     }
     return config;
@@ -145,7 +143,7 @@ async function loadConfig(kubeconfig: string | undefined): Promise<KubeConfig> {
   return config;
 }
 
-/** As kubectl merges files: the first that names something wins. */
+/** Merges as kubectl does: the first file that defines a name wins. */
 function merge(config: KubeConfig, next: KubeConfig): void {
   const isNew = (known: readonly { name: string }[]) => (item: { name: string }) =>
     !known.some(({ name }) => name === item.name);
@@ -193,7 +191,7 @@ function chooseContext(config: KubeConfig, wanted: string | undefined): string {
   return context;
 }
 
-/** Absent where a file has none, whatever the library's type says. */
+/** Undefined if the file has none, despite the library's type. */
 function currentOf({ currentContext }: { currentContext?: string }): string | undefined {
   return currentContext;
 }
@@ -203,7 +201,7 @@ function describeContexts(config: KubeConfig): string {
   return names.length === 0 ? "There are none." : `There are: ${names.join(", ")}.`;
 }
 
-/** A port that leads to a pod, until it is closed. */
+/** A local port that is forwarded to a pod until it is closed. */
 interface Forward {
   /** `127.0.0.1:<port>`. */
   address: string;
@@ -211,15 +209,15 @@ interface Forward {
 }
 
 /**
- * Listens on 127.0.0.1 and leads each connection to the pod of now, so that one that is replaced is found again. A
- * connection that can't be led is closed, as if nothing listened there.
+ * Listens on 127.0.0.1 and forwards each connection to the current pod, so that a replaced pod is found again. A connection
+ * that cannot be forwarded is closed, as if nothing were listening.
  */
 export async function openForward({ dial }: Pick<Kubernetes, "dial">, target: PodPort): Promise<Forward> {
   const sockets = new Set<Socket>();
   const server = createServer({ allowHalfOpen: false }, (socket) => {
     sockets.add(socket);
     socket.once("close", () => sockets.delete(socket));
-    // Whoever connected sees that it is closed.
+    // The client sees the connection close.
     socket.on("error", () => socket.destroy());
     dial(target, socket).catch(() => socket.destroy());
   });

@@ -1,21 +1,20 @@
-/** What a Kubernetes cluster is and has. */
+/** Discovers a Kubernetes cluster's version, capabilities and objects. */
 import { z } from "zod";
 import { KubernetesError, type Requests } from "./requests.ts";
 
-/** What was found. */
 interface Discovered {
-  /** Version of Kubernetes: `1.33.3`. */
+  /** The Kubernetes version, for example `1.33.3`. */
   version: string;
-  /** Whether the resource definitions of the Prometheus operator are there. */
+  /** Whether the Prometheus operator's CRDs are installed. */
   operator: boolean;
-  /** Whether those of cert-manager are there. */
+  /** Whether cert-manager's CRDs are installed. */
   certManager: boolean;
 }
 
 const versionShape = z.object({ gitVersion: z.string() });
 const resourcesShape = z.object({ resources: z.array(z.object({ name: z.string() })) });
 
-/** The resource definitions that the kit uses where they are there, as `kubectl get crd` names them, and their version. */
+/** The CRDs that the kit uses if they are installed, named as in `kubectl get crd`. */
 const knownDefinitions = {
   operator: [
     { name: "servicemonitors.monitoring.coreos.com", version: "v1" },
@@ -25,7 +24,7 @@ const knownDefinitions = {
   certManager: [{ name: "certificates.cert-manager.io", version: "v1" }],
 } as const;
 
-/** Asks the API what it serves; every user may. */
+/** Queries API discovery, which every user may do. */
 export async function discover(kubernetes: Requests, signal?: AbortSignal): Promise<Discovered> {
   const all = (definitions: readonly { name: string; version: string }[]) =>
     Promise.all(definitions.map((definition) => isServed(kubernetes, definition, signal)));
@@ -37,7 +36,7 @@ export async function discover(kubernetes: Requests, signal?: AbortSignal): Prom
   return { version, operator: operator.every(Boolean), certManager: certManager.every(Boolean) };
 }
 
-/** Whether the API serves a resource, `certificates.cert-manager.io`, in a version. */
+/** Returns whether the API serves a resource, such as `certificates.cert-manager.io`, in a version. */
 export async function isServed(
   { get }: Requests,
   { name, version }: { name: string; version: string },
@@ -48,13 +47,13 @@ export async function isServed(
     const found = resourcesShape.safeParse(await get(`/apis/${group.join(".")}/${version}`, signal));
     return found.success && found.data.resources.some((resource) => resource.name === plural);
   } catch (error) {
-    // What answers for metrics is a service in the cluster, which may be down.
+    // The metrics API is served by an in-cluster service, which may be down.
     if (error instanceof KubernetesError && error.status === 503) return false;
     throw error;
   }
 }
 
-/** `1.33.3`, without what distributions add. */
+/** Returns the version without the distribution's suffix, for example `1.33.3`. */
 async function readVersion({ get }: Requests, signal: AbortSignal | undefined): Promise<string> {
   const found = versionShape.safeParse(await get("/version", signal));
   if (!found.success) {
@@ -66,7 +65,7 @@ async function readVersion({ get }: Requests, signal: AbortSignal | undefined): 
   return /\d+\.\d+(?:\.\d+)?/.exec(gitVersion)?.[0] ?? gitVersion;
 }
 
-/** Where kinds are found. */
+/** The API version and scope of each kind. */
 const kinds = {
   StorageClass: { apiVersion: "storage.k8s.io/v1", namespaced: false },
   RuntimeClass: { apiVersion: "node.k8s.io/v1", namespaced: false },
@@ -81,14 +80,13 @@ const kinds = {
   ConfigMap: { apiVersion: "v1", namespaced: true },
 } as const;
 
-/** Kinds that can be looked for. */
+/** The kinds that can be looked up. */
 export const wantedKinds = Object.keys(kinds) as [keyof typeof kinds, ...(keyof typeof kinds)[]];
 
-/** An object that is looked for. */
 export interface WantedObject {
   kind: keyof typeof kinds;
   name: string;
-  /** Default: that of the cluster. */
+  /** Default: the cluster's namespace. */
   namespace?: string | undefined;
 }
 
@@ -103,17 +101,17 @@ const object = z
   })
   .transform(({ metadata, data, binaryData, volumeBindingMode }) => ({
     ...metadata,
-    /** Those of its data. */
+    /** The keys of its data. */
     keys: Object.keys({ ...data, ...binaryData }),
-    /** Of a storage class. */
+    /** Only for a storage class. */
     volumeBindingMode,
   }));
 const list = z.object({ items: z.array(object) });
 
-/** What is looked at of any object. */
+/** The fields that are read from any object. */
 export type FoundObject = z.output<typeof object>;
 
-/** Undefined where there is no such object. */
+/** Returns undefined if the object does not exist. */
 export async function findObject(
   { get }: Requests,
   wanted: WantedObject,
@@ -122,7 +120,7 @@ export async function findObject(
   return object.safeParse(await get(`${folder(wanted, namespace)}/${encodeURIComponent(wanted.name)}`)).data;
 }
 
-/** Names of objects of that kind which are there. Not those of Secrets: many may not list them. */
+/** Lists the names of existing objects of that kind. Skips Secrets, which many users may not list. */
 export async function listNames(
   { names }: Requests,
   wanted: WantedObject,
@@ -132,7 +130,7 @@ export async function listNames(
   return (await names(`${folder(wanted, namespace)}?limit=50`)).toSorted();
 }
 
-/** The default storage class, undefined where there is none; and the names of all. */
+/** Returns the default storage class, if any, and the names of all storage classes. */
 export async function findDefaultClass({
   get,
 }: Requests): Promise<{ storageClass: FoundObject | undefined; names: string[] }> {
@@ -144,7 +142,7 @@ export async function findDefaultClass({
   };
 }
 
-/** Two zones that machines are in, or fewer where there are no more. A list of all machines may be long. */
+/** Returns up to two zones that have Kubernetes nodes. Avoids listing all nodes, which may be many. */
 export async function findZones({ get }: Requests): Promise<string[]> {
   const label = "topology.kubernetes.io/zone";
   const zoneOf = async (selector: string) => {
@@ -155,19 +153,19 @@ export async function findZones({ get }: Requests): Promise<string[]> {
   return first === undefined ? [] : [first, ...(await zoneOf(`${label},${label}!=${first}`))];
 }
 
-/** The uid of a Kubernetes cluster: that of a namespace which is made with it and can't be deleted. */
+/** Identifies a Kubernetes cluster by the UID of kube-system, which is created with it and cannot be deleted. */
 export async function findClusterUid(kubernetes: Requests): Promise<string | undefined> {
   return (await findObject(kubernetes, { kind: "Namespace", name: "kube-system" }, ""))?.uid;
 }
 
-/** An object that a cluster is made of; it has a namespace. */
+/** A namespaced object that the kit creates for a cluster. */
 export interface MadeObject {
   apiVersion: string;
   kind: string;
   name: string;
 }
 
-/** One that is there already under such a name, whoever made it. */
+/** Returns the existing object with that name, regardless of what created it. */
 export async function findNamesake(
   { get }: Requests,
   made: MadeObject,
@@ -193,19 +191,19 @@ function pathOf(apiVersion: string, kind: string, namespace: string | undefined)
   return `/${apiVersion.includes("/") ? "apis" : "api"}/${apiVersion}/${place}${plural}`;
 }
 
-/** Why not; `unasked`: this user may not even ask. */
+/** Why a pod was rejected. `unasked` means that this user may not create pods at all. */
 interface Refusal {
   kind: "refused" | "unasked";
   reason: string;
 }
 
-/** Makes a pod for show. Undefined where it would be taken. */
+/** Creates a pod as a dry run. Returns undefined if it would be admitted. */
 export async function tryPod(
   { post }: Requests,
   namespace: string,
   { metadata, spec }: Record<string, unknown>,
 ): Promise<Refusal | undefined> {
-  // Its account is made later; every namespace has this one.
+  // The pod's service account is created later; every namespace has `default`.
   const pod = {
     apiVersion: "v1",
     kind: "Pod",
@@ -217,7 +215,7 @@ export async function tryPod(
     return undefined;
   } catch (error) {
     if (!(error instanceof KubernetesError)) throw error;
-    // The same pod is there: then it was taken.
+    // The pod already exists, so it was admitted.
     if (error.status === 409) return undefined;
     const reason = error.message.replace(/^\w+ \S+: /, "");
     return { kind: /cannot create resource/.test(reason) ? "unasked" : "refused", reason };

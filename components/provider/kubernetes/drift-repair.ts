@@ -30,15 +30,14 @@ const stateShape = z.object({ objects: z.array(z.string()).default([]), baseline
 
 /** An object that Pulumi manages. */
 interface Tracked {
-  /** As Pulumi has it in this run. */
+  /** The object according to Pulumi in this run. */
   output: ApiObject;
-  /** As it was last applied. */
+  /** The object as it was last applied. */
   baseline: ApiObject;
   /** Whether Pulumi has applied it since this resource was last updated. In a preview that was a dry run. */
   applied: boolean;
 }
 
-/** The handler. */
 export function driftRepair(connect: Connect): Handler {
   const repair = async (context: Context, old: Properties, news: Properties): Promise<Properties> => {
     const inputs = inputsOf(news);
@@ -106,7 +105,7 @@ function track(old: Properties, outputs: readonly string[]): Tracked[] {
   });
 }
 
-/** Undefined if the object that Pulumi knows still exists. */
+/** Returns undefined if the object in Pulumi's state still exists. */
 async function describeLoss(
   kubernetes: Kubernetes,
   output: ApiObject,

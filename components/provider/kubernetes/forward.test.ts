@@ -6,7 +6,7 @@ import { openForward, type PodPort } from "./connection.ts";
 import { withForwards } from "./members.ts";
 import { FakeKubernetes } from "./testing/fake-kubernetes.ts";
 
-/** A server that says everything twice. */
+/** Starts a server that echoes its input twice. */
 async function doubling(t: TestContext): Promise<number> {
   const server = createServer((socket) =>
     socket.on("data", (chunk: Buffer) => socket.write(`${chunk.toString()}${chunk.toString()}`)),
@@ -28,7 +28,7 @@ async function say(socket: Socket, text: string): Promise<string> {
   return chunk.toString();
 }
 
-test("each connection is led to the pod anew, and all end with the forward", async (t) => {
+test("dials the pod for each connection, and closes all connections with the forward", async (t) => {
   const port = await doubling(t);
   const targets: PodPort[] = [];
   const { dial } = new FakeKubernetes();
@@ -46,7 +46,7 @@ test("each connection is led to the pod anew, and all end with the forward", asy
   await assert.rejects(once(dialled(forward.address), "connect"), /ECONNREFUSED/);
 });
 
-test("a pod that isn't there closes the connection, and the next one is tried again", async (t) => {
+test("closes the connection if the pod is missing, and dials again for the next one", async (t) => {
   const port = await doubling(t);
   const { dial } = new FakeKubernetes();
   let there = false;
@@ -64,7 +64,7 @@ test("a pod that isn't there closes the connection, and the next one is tried ag
   found.destroy();
 });
 
-test("forwards of members end when the work is done, and when it fails", async (t) => {
+test("closes the members' forwards when the work completes or fails", async (t) => {
   const port = await doubling(t);
   const kubernetes = new FakeKubernetes();
   const members = [

@@ -38,7 +38,7 @@ export function findPulumiEntry({ metadata }: ApiObject): ManagedFieldsEntry | u
     .at(-1);
 }
 
-/** Whether a HorizontalPodAutoscaler has taken over `spec.replicas`. */
+/** Returns whether a HorizontalPodAutoscaler manages `spec.replicas`. */
 export function isAutoscaled({ metadata }: ApiObject): boolean {
   return metadata.managedFields.some(
     ({ manager, subresource }) => manager === "kube-controller-manager" && subresource === "scale",

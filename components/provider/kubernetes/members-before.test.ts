@@ -9,9 +9,9 @@ import type { WithNodes } from "./members.ts";
 import { FakeKubernetes, podObject, testContext } from "./testing/fake-kubernetes.ts";
 
 let kubernetes: FakeKubernetes;
-/** A cluster that exists in this test only. */
+/** A fake cluster. */
 let model: { ready: Set<string>; voters: string[]; leader: string };
-/** What was done, in order. */
+/** The actions taken, in order. */
 let done: string[];
 let { context, lines } = testContext();
 
@@ -73,7 +73,7 @@ function stand(count: number, rolls = "a"): void {
   model = { ready: new Set(ids(count)), voters: ids(count), leader: "orders-3" };
 }
 
-test("what would leave the data behind is refused: another name, namespace or engine", async () => {
+test("rejects changes that would leave the data behind: a new name, namespace or engine", async () => {
   const config = { system: "coordinator", node: { id: "orders-1", address: "a" }, cluster: { name: "orders" } };
   const olds = inputs(3, "a", { config });
   const reasons = async (more: Properties) =>
@@ -96,8 +96,8 @@ beforeEach(() => {
   stand(3);
 });
 
-describe("the first creation", () => {
-  test("asks nobody, and lets nobody in", async () => {
+describe("initial creation", () => {
+  test("sends no requests and admits no nodes", async () => {
     kubernetes = new FakeKubernetes();
     model.ready.clear();
     const { id, state } = await handler.create(context, inputs(3));
@@ -107,13 +107,13 @@ describe("the first creation", () => {
   });
 });
 
-describe("a roll", () => {
-  test("that nothing speaks against changes nothing yet: the pods are replaced later", async () => {
+describe("a rollout", () => {
+  test("changes nothing yet if it is safe, since the pods are replaced later", async () => {
     await handler.update(context, "id", await recorded(3), inputs(3, "b"));
     assert.deepEqual([done, lines], [[], []]);
   });
 
-  test("is refused where the cluster can't do without a member", async () => {
+  test("is rejected if the cluster cannot tolerate a restart", async () => {
     kubernetes.objects.delete("/api/v1/namespaces/default/pods/orders-1");
     model.ready.delete("orders-1");
     const update = handler.update(context, "id", await recorded(3), inputs(3, "b"));
@@ -124,7 +124,7 @@ describe("a roll", () => {
     assert.deepEqual(done, []);
   });
 
-  test("that has begun goes on: who waits for the pods says what keeps them", async () => {
+  test("continues once begun, leaving it to MembersReady to report blocked pods", async () => {
     kubernetes.objects.set("/api/v1/namespaces/default/pods/orders-3", podObject("orders-3", { rolls: "b" }));
     model.ready.delete("orders-3");
     await handler.update(context, "id", await recorded(3, "b"), inputs(3, "b"));
@@ -134,7 +134,7 @@ describe("a roll", () => {
     });
   });
 
-  test("repairs members that are outdated themselves", async () => {
+  test("proceeds if the unready members are themselves outdated", async () => {
     model.ready.delete("orders-1");
     await handler.update(context, "id", await recorded(3), inputs(3, "b"));
     model.ready.clear();
@@ -142,13 +142,13 @@ describe("a roll", () => {
     assert.match(lines.join(), /^warning: no member is ready/);
   });
 
-  test("counts a member whose pod is gone, and no node that is still to come", async () => {
+  test("counts a member whose pod is gone, but not a node that has yet to join", async () => {
     await handler.update(context, "id", await recorded(3), inputs(5, "b"));
     kubernetes.objects.delete("/api/v1/namespaces/default/pods/orders-2");
     await assert.rejects(handler.update(context, "id", await recorded(3), inputs(3, "b")), /not ready: orders-2/);
   });
 
-  test("of a config that nodes take over by themselves is none", async () => {
+  test("is not needed for a config change that nodes reload", async () => {
     const nodes = ids(3).map((id) => ({ id, port: 8080, secure: false, checksum: "other" }));
     assert.deepEqual(await handler.diff(context, "id", await recorded(3), inputs(3, "a", { nodes })), {
       changes: [],
@@ -157,8 +157,8 @@ describe("a roll", () => {
   });
 });
 
-describe("fewer members", () => {
-  test("leave, the youngest first, before others roll", async () => {
+describe("scaling down", () => {
+  test("removes members, newest first, before others restart", async () => {
     stand(5);
     model.leader = "orders-5";
     const state = await handler.update(context, "id", await recorded(5, "a", { "orders-5": "t" }), inputs(3, "b"));
@@ -166,7 +166,7 @@ describe("fewer members", () => {
     assert.deepEqual(state["admissions"], {});
   });
 
-  test("stay where the quorum would be lost, and where a roll is refused", async () => {
+  test("removes no member if the quorum would be lost or the rollout is rejected", async () => {
     stand(5);
     model.ready = new Set(["orders-1", "orders-4", "orders-5"]);
     await assert.rejects(
@@ -181,8 +181,8 @@ describe("fewer members", () => {
   });
 });
 
-describe("more members", () => {
-  test("are let in, each anew when it comes again", async () => {
+describe("scaling up", () => {
+  test("admits new members, with a new admission time if they rejoin", async () => {
     const old = await recorded(3, "a", { "orders-2": "2026-01-01T00:00:00.000Z" });
     const state = await handler.update(context, "id", old, inputs(5));
     const now = "2026-11-21T08:00:00.000Z";
@@ -198,7 +198,7 @@ describe("more members", () => {
     assert.deepEqual(foreseen(inputs(3)), { admissions: { "orders-2": "2026-01-01T00:00:00.000Z" } });
   });
 
-  test("are let in where a removal wasn't gone through with", async () => {
+  test("readmits members after an abandoned removal", async () => {
     model.voters = ["orders-1", "orders-2"];
     const old = await recorded(3);
     assert.deepEqual(await handler.diff(context, "id", old, inputs(3)), {
@@ -210,10 +210,10 @@ describe("more members", () => {
   });
 });
 
-describe("a preview", () => {
+describe("preview", () => {
   const notes = async (old: Properties, news: Properties) => (await handler.diff(context, "id", old, news)).notes;
 
-  test("says who rolls, in which order", async () => {
+  test("lists the members to restart, in order", async () => {
     assert.deepEqual(await notes(await recorded(3), inputs(3, "b")), [
       "rolls orders-2, orders-1, orders-3 one at a time; orders-3 (then the leader) last",
     ]);
@@ -223,7 +223,7 @@ describe("a preview", () => {
     assert.deepEqual(done, []);
   });
 
-  test("says who leaves, and what would be refused", async () => {
+  test("lists the members to remove, and what would be rejected", async () => {
     stand(5);
     assert.deepEqual(await notes(await recorded(5), inputs(3)), ["removes member orders-5", "removes member orders-4"]);
     model.ready = new Set(["orders-5"]);
@@ -231,17 +231,17 @@ describe("a preview", () => {
     assert.match(said.join(), /^as it is now this will be refused: none of the members that stay/);
   });
 
-  test("sees what an update left", async () => {
+  test("detects the pending restarts of an interrupted update", async () => {
     const { changes } = await handler.diff(context, "id", await recorded(3, "b"), inputs(3, "b"));
     assert.deepEqual(changes, [{ path: "rolls", kind: "update", input: false }]);
   });
 
-  test("of nothing is no change", async () => {
+  test("reports no diff if nothing changed", async () => {
     assert.deepEqual(await handler.diff(context, "id", await recorded(3), inputs(3)), { changes: [], notes: [] });
   });
 });
 
-test("the join token is secret, and deleting leaves no files of the members", async () => {
+test("the join token is secret, and delete removes all the members' files", async () => {
   assert.deepEqual(handler.secrets, ["joinToken"]);
   const folder = "/api/v1/namespaces/default";
   const items = [{ metadata: { name: "orders-config" } }, { metadata: { name: "orders-config-0123456789" } }];
@@ -254,7 +254,7 @@ test("the join token is secret, and deleting leaves no files of the members", as
   ]);
 });
 
-describe("deleting waits for pods", () => {
+describe("delete", () => {
   const path = "/apis/apps/v1/namespaces/default/statefulsets/orders";
   const statefulSet = (terminationGracePeriodSeconds: number) => ({
     metadata: { name: "orders", uid: "u", deletionTimestamp: "2026-11-21T08:00:00Z" },
@@ -268,20 +268,20 @@ describe("deleting waits for pods", () => {
     };
   });
 
-  test("as long as their StatefulSet is being deleted", async () => {
+  test("waits for the pods while their StatefulSet is being deleted", async () => {
     kubernetes.objects.set(path, statefulSet(60));
     await handler.delete(context, "id", inputs(3));
     assert.equal(looks, 3);
     assert.deepEqual(lines, []);
   });
 
-  test("no longer than they have to stop", async () => {
+  test("waits no longer than the pods' grace period allows", async () => {
     kubernetes.objects.set(path, statefulSet(-30));
     await handler.delete(context, "id", inputs(3));
     assert.match(lines.join(), /^warning: pods of StatefulSet orders still run/);
   });
 
-  test("not where it stays", async () => {
+  test("does not wait if the StatefulSet is not being deleted", async () => {
     kubernetes.objects.set(path, { metadata: { name: "orders", uid: "u" }, spec: {} });
     await handler.delete(context, "id", inputs(3));
     assert.equal(looks, 1);

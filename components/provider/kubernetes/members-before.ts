@@ -1,6 +1,6 @@
 /**
- * `quorumkit:kubernetes:MembersBefore`: stands before the StatefulSet of the members. Members that are no longer planned
- * leave the cluster; where pods are going to be replaced, it refuses if the cluster can't do without one of them.
+ * `quorumkit:kubernetes:MembersBefore`: runs before the members' StatefulSet is updated. It removes members that are no
+ * longer planned, and rejects a pod replacement if the cluster cannot tolerate it.
  */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
@@ -43,18 +43,18 @@ import { lastLeading } from "./replace.ts";
 const shape = z.object({
   connection: connectionInput,
   namespace: z.string().min(1),
-  /** Name of the StatefulSet. It identifies the resource, with the namespace and the cluster's name. */
+  /** The StatefulSet's name. Together with the namespace and the cluster name, it identifies the resource. */
   statefulSet: z.string().min(1),
   cluster: z.string().min(1),
-  /** By their numbers, lowest first. What config they run doesn't matter here. */
+  /** In ascending ordinal order. Their config is irrelevant here. */
   nodes: z.array(memberInput.omit({ checksum: true })).min(1),
   elsewhere: elsewhereInput,
-  /** What the annotation `quorumkit.io/checksum` of the pods is to be. */
+  /** The desired value of the pods' `quorumkit.io/checksum` annotation. */
   rolls: z.string(),
-  /** Signs what is asked of the nodes; it is never sent. */
+  /** Signs requests to the nodes; it is never sent. */
   joinToken: z.string().min(1),
   patience: durationInput.default("20s"),
-  /** The config of the first member, without its secrets: a preview says what its changes do. */
+  /** The first member's config without secrets, so that a preview can describe the effect of changes. */
   config: configInputs.config.optional(),
 });
 
@@ -68,7 +68,7 @@ type Inputs = z.output<typeof shape>;
 const recordedNodes = shape.pick({ nodes: true });
 const recordedAdmissions = z.object({ admissions: z.record(z.string(), z.string()) });
 
-/** What the handler reaches. A test puts others in its place. */
+/** The handler's dependencies, which tests replace. */
 interface MembersBeforeDeps {
   connect: Connect;
   withNodes: WithNodes;
@@ -77,22 +77,21 @@ interface MembersBeforeDeps {
   now: () => number;
 }
 
-/** What there is to do. */
 interface Work {
   kubernetes: Kubernetes;
-  /** Those that have a pod, or leave; lowest number first. */
+  /** The members that have a pod or are leaving, in ascending ordinal order. */
   members: Member[];
-  /** Ids of members that leave the cluster, lowest number first. */
+  /** IDs of the members to remove from the cluster, in ascending ordinal order. */
   dropped: string[];
-  /** Ids of those that have a pod. */
+  /** IDs of the members that have a pod. */
   standing: string[];
-  /** Ids of those whose pod is replaced, lowest number first. */
+  /** IDs of the members whose pod will be replaced, in ascending ordinal order. */
   rolling: string[];
-  /** Some of them have been: what keeps the others is told by those that wait for them (members-ready.ts). */
+  /** Some pods are already replaced. In that case members-ready.ts reports what blocks the others. */
   begun: boolean;
-  /** Their cluster has members in other regions. */
+  /** The cluster has members in other regions. */
   across: boolean;
-  /** The join token that they may still have. */
+  /** The previous join token, which the members may still use. */
   formerToken: string | undefined;
 }
 
@@ -109,7 +108,6 @@ const complete: NonNullable<Previews["complete"]> = (context, olds, news) =>
     }),
   );
 
-/** The handler. */
 export function membersBefore({ connect, withNodes, api: apiOf, now }: MembersBeforeDeps): Handler {
   const find = async (inputs: Inputs, old: Properties, signal: AbortSignal): Promise<Work> => {
     const kubernetes = await connect(inputs.connection);
@@ -118,7 +116,7 @@ export function membersBefore({ connect, withNodes, api: apiOf, now }: MembersBe
     const found = await Promise.all(all.map(({ id }) => readPod(kubernetes, inputs.namespace, id, signal)));
     const pods = found.filter((pod) => pod !== undefined);
     const dropped = leaving.map(({ id }) => id);
-    // What really runs counts, not what is recorded: an update may have stopped half-way.
+    // Uses the live state, not the recorded state: an update may have been interrupted.
     const isNew = ({ metadata: { annotations } }: Pod) => annotations[rollsAnnotation] === inputs.rolls;
     const rolling = pods
       .filter((pod) => !isNew(pod))
@@ -146,7 +144,7 @@ export function membersBefore({ connect, withNodes, api: apiOf, now }: MembersBe
   ): Promise<Result> =>
     withNodes(kubernetes, namespace, members, (nodes) => work(apiOf(cluster, joinToken, formerToken), nodes));
 
-  /** Returns the nodes that are let in. */
+  /** Returns the nodes to admit. */
   const prepare = async (inputs: Inputs, old: Properties, { log, signal }: Context): Promise<string[]> => {
     const work = await find(inputs, old, signal);
     const added = addedTo(old, inputs);
@@ -196,7 +194,7 @@ export function membersBefore({ connect, withNodes, api: apiOf, now }: MembersBe
 
     async create(context, news) {
       const inputs = inputsOf(news);
-      // Members may be there already, where the resource was lost or is new to them.
+      // Members may already exist if this resource was lost or added later.
       const admitted = await prepare(inputs, {}, context);
       const id = `${inputs.namespace}/${inputs.statefulSet}`;
       return { id, state: state(inputs, {}, admitted) };
@@ -208,8 +206,8 @@ export function membersBefore({ connect, withNodes, api: apiOf, now }: MembersBe
     },
 
     /**
-     * The StatefulSet is being deleted by now: what goes after this waits for its pods. Their files are kept by Pulumi, since
-     * only here it is known when nobody needs them any more.
+     * The StatefulSet is being deleted by now; resources deleted after this one wait for its pods. Pulumi retains the pods'
+     * files, because only this handler knows when they are no longer needed.
      */
     async delete({ log, signal }, _id, old) {
       const { connection, namespace, statefulSet } = shape
@@ -227,7 +225,7 @@ export function membersBefore({ connect, withNodes, api: apiOf, now }: MembersBe
   };
 }
 
-/** A StatefulSet that is deleted stays until its pods have stopped. Those of a machine that is gone may never do. */
+/** A deleted StatefulSet remains until its pods have stopped. Pods on a lost Kubernetes node may never stop. */
 async function waitForEnd(
   kubernetes: Kubernetes,
   { namespace, statefulSet }: Pick<Inputs, "namespace" | "statefulSet">,
@@ -243,7 +241,7 @@ async function waitForEnd(
   }
 }
 
-/** Refuses before anything is done; else lets members leave. Returns what was seen first. */
+/** Rejects an unsafe change before doing anything, then removes leaving members. Returns the statuses from before the removal. */
 async function settleChanges(
   api: NodeApi,
   nodes: readonly ClusterNode[],
@@ -262,7 +260,7 @@ async function settleChanges(
   return found.sightings;
 }
 
-/** The same for members that vote across regions, of which none leaves ({@link refuseOtherVoters}). */
+/** Like `prepareChanges` for a cluster that spans regions, where no member is removed ({@link refuseOtherVoters}). */
 async function settleAcross(
   api: NodeApi,
   nodes: readonly ClusterNode[],
@@ -287,7 +285,7 @@ function sceneOf(nodes: readonly ClusterNode[], { rolling, dropped }: Pick<Work,
   return { nodes, rolling, gone: dropped, unreadyFirst: true };
 }
 
-/** Lines for a preview: what will happen, in this order. */
+/** Returns preview lines for the planned actions, in order. */
 function describeWork(sightings: readonly Sighting[], work: Work): string[] {
   const { dropped, rolling, begun, standing, across } = work;
   if (across && rolling.length > 0) {
@@ -316,7 +314,7 @@ function nodesWith(nodes: readonly ClusterNode[], ids: readonly string[]): Clust
   return ids.flatMap((id) => nodes.filter((node) => node.id === id));
 }
 
-/** Nodes that the last update didn't know. None at the first one: then all of them are the cluster. */
+/** Lists the nodes added since the last update. Empty on the first update, when all nodes bootstrap the cluster. */
 function addedTo(old: Properties, { nodes }: Inputs): string[] {
   const before = nodesOf(old);
   return before.length === 0
@@ -324,7 +322,7 @@ function addedTo(old: Properties, { nodes }: Inputs): string[] {
     : nodes.filter(({ id }) => !before.some((node) => node.id === id)).map(({ id }) => id);
 }
 
-/** Nodes that stand there and are no members of a cluster that serves: a removal wasn't gone through with. */
+/** Lists the nodes that have a pod but are not members of the serving cluster, because a removal was abandoned. */
 function strayed(sightings: readonly Sighting[], { nodes }: Inputs, { standing }: Work): string[] {
   const view = sightings.find((sighting) => isReady(sighting) && isView(sighting.view))?.view;
   if (!isView(view)) return [];
@@ -333,7 +331,7 @@ function strayed(sightings: readonly Sighting[], { nodes }: Inputs, { standing }
     .filter((id) => standing.includes(id) && !view.members.some((member) => member.id === id));
 }
 
-/** Those of nodes that are planned, with a new time for each that is let in now. */
+/** Returns the admission times of the planned nodes, with a new time for each node admitted now. */
 function admissionsOf(
   { nodes }: Inputs,
   old: Properties,
@@ -355,7 +353,7 @@ function nodesOf(old: Properties): Inputs["nodes"] {
   return parsed.success ? parsed.data.nodes : [];
 }
 
-/** No one update sees all regions, so none can add or remove a voter safely. */
+/** No single update sees all regions, so none can safely add or remove a voter. */
 function refuseOtherVoters(olds: Properties, news: Properties): CheckFailure[] {
   const [before, after] = [olds, news].map((properties) =>
     nodesOf(properties)
@@ -368,7 +366,7 @@ function refuseOtherVoters(olds: Properties, news: Properties): CheckFailure[] {
   return [{ property: "nodes", reason }];
 }
 
-/** Changes that would leave the data behind: the members would start anew, with empty volumes or none that they can read. */
+/** Rejects changes that would leave the data behind: the members would start over with empty or unreadable volumes. */
 function refuseMoves(olds: Properties, news: Properties): CheckFailure[] {
   const renamed = refuseOtherName(olds, news);
   if (renamed.length > 0) return renamed;
@@ -381,7 +379,7 @@ function refuseMoves(olds: Properties, news: Properties): CheckFailure[] {
   }
   const [before, after] = [recordedConfig(olds), recordedConfig(news)];
   if (before === undefined || after === undefined) return [];
-  // Members come back at other addresses, which follow the domain of Services.
+  // Node addresses may change, because they follow the Service domain.
   const moves = refuseMigrations(before, after).filter(({ path }) => path !== "node.address");
   return moves.map(({ path, reason }) => ({ property: `config.${path}`, reason }));
 }

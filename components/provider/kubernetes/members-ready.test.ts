@@ -85,13 +85,13 @@ beforeEach(() => {
   for (const id of ids) pod(id);
 });
 
-describe("it waits", () => {
-  test("until all are one cluster", async () => {
+describe("waits", () => {
+  test("until all members form one cluster", async () => {
     const { id, state } = await handler.create(context, inputs());
     assert.deepEqual([id, state["clusterId"]], ["default/orders", "c1"]);
   });
 
-  test("until Kubernetes has taken the change up, and the roll is over", async () => {
+  test("until Kubernetes has observed the change and the rollout is complete", async () => {
     let looks = 0;
     statefulSet({}, 3);
     kubernetes.onGet = (path) => {
@@ -104,7 +104,7 @@ describe("it waits", () => {
     assert.equal(looks, 4);
   });
 
-  test("and says what for", async () => {
+  test("and logs what it is waiting for", async () => {
     let looks = 0;
     pod("orders-2", { revision: "r0" });
     pod("orders-3", noImage);
@@ -119,7 +119,7 @@ describe("it waits", () => {
     assert.ok(looks > 1);
   });
 
-  test("for the node's own reasons", async () => {
+  test("and reports the node's own reasons", async () => {
     pod("orders-2", { ready: false });
     answers.set("orders-2", { ready: false, reasons: ["the store is not open"] });
     const wait = handler.update(context, "id", {}, inputs({ readyTimeout: "50ms" }));
@@ -129,7 +129,7 @@ describe("it waits", () => {
     );
   });
 
-  test("for a config that a kubelet is asked to bring at once", async () => {
+  test("for a config, after triggering the kubelet to sync it", async () => {
     answers.set("orders-2", { checksum: "old" });
     const wait = handler.update(context, "id", {}, inputs({ readyTimeout: "40ms" }));
     await assert.rejects(wait, /orders-2 runs another config than the planned one/);
@@ -139,7 +139,7 @@ describe("it waits", () => {
     assert.deepEqual(others, []);
   });
 
-  test("for what the StatefulSet may not make", async () => {
+  test("and reports why the StatefulSet cannot create a pod", async () => {
     kubernetes.objects.delete("/api/v1/namespaces/default/pods/orders-3");
     kubernetes.objects.set("/api/v1/namespaces/default/events", {
       items: [
@@ -152,8 +152,8 @@ describe("it waits", () => {
   });
 });
 
-describe("where Kubernetes leaves the pods to it", () => {
-  /** Pods that are deleted are made anew, by the newest revision; `started` says whether they get ready. */
+describe("with the OnDelete strategy", () => {
+  /** Recreates deleted pods at the newest revision. `started` determines whether they become ready. */
   function replacing(started: (id: string) => boolean = () => true): void {
     statefulSet({ updateRevision: "r2", availableReplicas: 3 }, 2, "OnDelete");
     kubernetes.onRemove = (path) => {
@@ -163,7 +163,7 @@ describe("where Kubernetes leaves the pods to it", () => {
   }
   const removed = () => kubernetes.removed.map((path) => path.replace(/.*\//, ""));
 
-  test("it replaces them one at a time, the leader last", async () => {
+  test("replaces pods one at a time, the leader last", async () => {
     replacing();
     await handler.update(context, "id", {}, inputs());
     assert.deepEqual(removed(), ["orders-3 uid-orders-3", "orders-2 uid-orders-2", "orders-1 uid-orders-1"]);
@@ -171,7 +171,7 @@ describe("where Kubernetes leaves the pods to it", () => {
     assert.deepEqual(replaced, ["info: replaces orders-3", "info: replaces orders-2", "info: replaces orders-1"]);
   });
 
-  test("one that doesn't come back holds the others", async () => {
+  test("stops if a replaced pod does not come back", async () => {
     replacing((id) => id !== "orders-3");
     await assert.rejects(
       handler.update(context, "id", {}, inputs()),
@@ -180,26 +180,26 @@ describe("where Kubernetes leaves the pods to it", () => {
     assert.deepEqual(removed(), ["orders-3 uid-orders-3"]);
   });
 
-  test("one that isn't ready for long enough holds them, too", async () => {
+  test("stops if a pod has not been ready for long enough", async () => {
     replacing();
     statefulSet({ updateRevision: "r2", availableReplicas: 2 }, 2, "OnDelete");
     await assert.rejects(handler.update(context, "id", {}, inputs({ readyTimeout: "40ms" })));
     assert.deepEqual(removed(), []);
   });
 
-  test("time is given to each of them", async () => {
+  test("applies the timeout to each pod", async () => {
     replacing();
     let looks = 0;
     kubernetes.onGet = (path) => {
       if (path === setPath) looks += 1;
-      // Each takes most of the time that there is.
+      // Each pod uses most of the timeout.
       statefulSet({ updateRevision: "r2", availableReplicas: looks % 6 === 0 ? 3 : 2 }, 2, "OnDelete");
     };
     await handler.update(context, "id", {}, inputs({ readyTimeout: "150ms" }));
     assert.equal(removed().length, 3);
   });
 
-  test("all go where none has been ready for long", async () => {
+  test("replaces all pods if none has been ready for a long time", async () => {
     replacing();
     for (const id of ids) pod(id, { ready: false, status: runningNode });
     answers.clear();
@@ -213,7 +213,7 @@ describe("where Kubernetes leaves the pods to it", () => {
   });
 });
 
-test("a machine that doesn't answer is named, with what to do", async () => {
+test("reports an unreachable Kubernetes node, with the fix", async () => {
   pod("orders-2", { ready: false });
   const object = kubernetes.objects.get("/api/v1/namespaces/default/pods/orders-2") as { spec: { nodeName?: string } };
   object.spec.nodeName = "worker-2";
@@ -227,7 +227,7 @@ test("a machine that doesn't answer is named, with what to do", async () => {
   );
 });
 
-test("members that share a machine are warned of where the quorum goes with it", async () => {
+test("warns if losing one Kubernetes node would lose the quorum", async () => {
   for (const [index, id] of ids.entries()) {
     const object = kubernetes.objects.get(`/api/v1/namespaces/default/pods/${id}`) as { spec: { nodeName?: string } };
     object.spec.nodeName = index === 0 ? "worker-1" : "worker-2";
@@ -236,7 +236,7 @@ test("members that share a machine are warned of where the quorum goes with it",
   assert.match(lines.join(), /^warning: orders-2 and orders-3 are on machine worker-2: the quorum is lost with it/);
 });
 
-test("files that no pod starts with any more are deleted, others stay", async () => {
+test("deletes files that no pod references and keeps the others", async () => {
   const list = (...names: string[]) => ({ items: names.map((name) => ({ metadata: { name } })) });
   const folder = "/api/v1/namespaces/default";
   kubernetes.objects.set(
@@ -253,8 +253,8 @@ test("files that no pod starts with any more are deleted, others stay", async ()
   ]);
 });
 
-describe("it gives up early", () => {
-  test("where an image can't be pulled, and says that the old pods serve", async () => {
+describe("fails early", () => {
+  test("if an image cannot be pulled, and reports that the old pods still serve", async () => {
     pod("orders-1", { revision: "r0" });
     pod("orders-2", { revision: "r0" });
     pod("orders-3", noImage);
@@ -264,7 +264,7 @@ describe("it gives up early", () => {
     );
   });
 
-  test("where a node that was made while it waited can't use its config", async () => {
+  test("if a node created during the wait cannot use its config", async () => {
     kubernetes.objects.delete("/api/v1/namespaces/default/pods/orders-3");
     let looks = 0;
     kubernetes.onGet = (path) => {
@@ -277,7 +277,7 @@ describe("it gives up early", () => {
     );
   });
 
-  test("but not for what went wrong before", async () => {
+  test("but not because of earlier failures", async () => {
     pod("orders-3", crashed(4));
     let looks = 0;
     kubernetes.onGet = (path) => {
@@ -288,7 +288,7 @@ describe("it gives up early", () => {
     assert.ok(looks >= 4);
   });
 
-  test("with the log of a node that left no message", async () => {
+  test("with the log of a node that left no termination message", async () => {
     pod("orders-3", crashed(1, 1, ""));
     kubernetes.logs.set(
       "/api/v1/namespaces/default/pods/orders-3/log?container=node&tailLines=10&previous=true",
@@ -298,7 +298,7 @@ describe("it gives up early", () => {
     await assert.rejects(wait, /exit code 1, 1 restarts: first\nout of memory/);
   });
 
-  test("where the connection leads elsewhere", async () => {
+  test("if the connection points to a different Kubernetes cluster", async () => {
     const update = (more: Properties) => handler.update(context, "id", {}, inputs(more));
     await update({ statefulSetUid: "s1" });
     await assert.rejects(
@@ -310,10 +310,10 @@ describe("it gives up early", () => {
   });
 });
 
-describe("a preview", () => {
+describe("preview", () => {
   const state = () => ({ ...inputs(), clusterId: "c1" });
 
-  test("of nothing is no change, whatever time it may take", async () => {
+  test("reports no diff if only the timeout changed", async () => {
     const none = { changes: [], notes: [] };
     assert.deepEqual(await handler.diff(context, "id", state(), inputs({ readyTimeout: "9m" })), none);
   });
@@ -325,13 +325,13 @@ describe("a preview", () => {
     assert.equal((await handler.update(context, "id", old, inputs()))["clusterId"], "c1");
   });
 
-  test("waits for what is made anew", async () => {
+  test("waits for pods that will be recreated", async () => {
     const { changes } = await handler.diff(context, "id", state(), inputs({ rolls: "b" }));
     assert.deepEqual(changes, [{ path: "rolls", kind: "update", input: true }]);
     assert.deepEqual(handler.foresee?.(state(), inputs({ rolls: "b" })), { clusterId: "c1" });
   });
 
-  test("sees a pod that isn't well, and a StatefulSet that is gone", async () => {
+  test("detects an unhealthy pod and a missing StatefulSet", async () => {
     pod("orders-2", crashed(7));
     const { changes, notes } = await handler.diff(context, "id", state(), inputs());
     assert.deepEqual(changes, [{ path: "clusterId", kind: "update", input: false }]);

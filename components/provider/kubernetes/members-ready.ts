@@ -1,7 +1,7 @@
 /**
- * `quorumkit:kubernetes:MembersReady`: stands after the StatefulSet of the members. It replaces their pods one at a time, has
- * their volumes grow, and waits until every pod is of the newest revision and ready, every node runs its planned config, and
- * all are one cluster.
+ * `quorumkit:kubernetes:MembersReady`: runs after the members' StatefulSet is updated. It replaces pods one at a time,
+ * expands volumes, and waits until every pod is ready at the newest revision, every node runs its planned config, and all
+ * nodes form one cluster.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration } from "@quorumkit/schema";
@@ -21,31 +21,31 @@ import { ForeignClusterError, MembersWatch, type Look, type Pace } from "./watch
 const shape = z.object({
   connection: connectionInput,
   namespace: z.string().min(1),
-  /** Name of the StatefulSet. It identifies the resource, with the namespace and the cluster's name. */
+  /** The StatefulSet's name. Together with the namespace and the cluster name, it identifies the resource. */
   statefulSet: z.string().min(1),
-  /** Differs from what is found where the connection leads to another Kubernetes cluster. */
+  /** Differs from the live UID if the connection points to a different Kubernetes cluster. */
   statefulSetUid: z.string().optional(),
   cluster: z.string().min(1),
   nodes: z.array(memberInput.required({ checksum: true })).min(1),
   elsewhere: elsewhereInput,
-  /** What the annotation `quorumkit.io/checksum` of the pods has to be. */
+  /** The required value of the pods' `quorumkit.io/checksum` annotation. */
   rolls: z.string().optional(),
-  /** What every member has a volume for. */
+  /** The volumes of each member. */
   volumes: z.array(volumeInput).default([]),
-  /** Signs what is asked of the nodes; it is never sent. */
+  /** Signs requests to the nodes; it is never sent. */
   joinToken: z.string().min(1),
-  /** For each member that is replaced, and for the cluster as a whole. */
+  /** Applies to each replaced member, and to the cluster as a whole. */
   readyTimeout: durationInput.default("5m"),
 });
 
 type Inputs = z.output<typeof shape>;
 
-/** How long it may take changes nothing about a cluster that is well. */
+/** The timeout does not affect a healthy cluster. */
 const compared = Object.keys(shape.shape).filter((name) => name !== "readyTimeout");
 
 const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["namespace", "statefulSet", "cluster"], compared);
 
-/** What the handler reaches. A test puts others in its place. */
+/** The handler's dependencies, which tests replace. */
 export interface MembersReadyDeps {
   connect: Connect;
   withNodes: WithNodes;
@@ -53,10 +53,9 @@ export interface MembersReadyDeps {
   pace: Pace;
 }
 
-/** How it looks in the plugin. */
+/** The timings that the plugin uses. */
 export const pace: Pace = { look: 1_000, report: 10_000, stuck: 60_000, nudge: 5_000, failing: 60_000 };
 
-/** The handler. */
 export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps): Handler {
   const withWatch = async <Result>(
     inputs: Inputs,
@@ -84,7 +83,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
   const waitFor = (inputs: Inputs, context: Context): Promise<Properties> =>
     withWatch(inputs, async (watch, kubernetes) => {
       const { log, signal } = context;
-      // A full disk may be what keeps a node from being ready.
+      // A full disk may be the reason why a node is not ready.
       await growVolumes(kubernetes, inputs, signal);
       const patience = parseDuration(inputs.readyTimeout);
       let deadline = Date.now() + patience;
@@ -99,7 +98,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
           await finish(kubernetes, inputs, seen, context);
           return { ...inputs, clusterId: seen.clusterId };
         }
-        // Where the other regions are there, members find them within moments.
+        // If the other regions are up, members find them within moments.
         if (seen.waiting.length === 0) lastBusy = Date.now();
         else if (Date.now() - lastBusy >= pace.report) {
           for (const line of seen.waiting) await log("warning", line);
@@ -117,7 +116,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
         }
         if (Date.now() - reported >= pace.report) {
           reported = Date.now();
-          // What a node wrote may be long; the error has all of it.
+          // A node's log output may be long; the error includes all of it.
           await log("info", `waits: ${lines.map((line) => line.split("\n")[0]).join("; ")}`);
         }
         await delay(pace.look, undefined, { signal });
@@ -134,7 +133,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       const failures = checkInputs(shape, news);
       const parsed = shape.pick({ connection: true, namespace: true, nodes: true, volumes: true }).safeParse(news);
       if (failures.length > 0 || !parsed.success) return failures;
-      // Whether Kubernetes can be reached at all is the preflight's to say.
+      // The preflight reports an unreachable Kubernetes API.
       return connect(parsed.data.connection)
         .then((kubernetes) => volumeProblems(kubernetes, parsed.data, signal))
         .catch(() => []);
@@ -176,7 +175,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
   };
 }
 
-/** What is seen to when all is well. */
+/** Runs the final steps once the members are healthy. */
 async function finish(
   kubernetes: Kubernetes,
   { namespace, statefulSet }: Inputs,
@@ -207,7 +206,7 @@ function describeFailure({ cluster, namespace, readyTimeout }: Inputs, { lines, 
     serving.length === 0
       ? []
       : [`The old pods still serve: ${serving.join(", ")}. They are replaced when the new ones are ready`];
-  // Without a majority of them there is no cluster that others could join.
+  // Without a majority there is no cluster for other members to join.
   const lost = lines.some((line) => line.includes("no majority"))
     ? ["Where most volumes are lost for good nothing comes back by itself: docs/runbooks/procedures/quorum-lost.md"]
     : [];

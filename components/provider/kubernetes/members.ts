@@ -1,22 +1,22 @@
-/** The members of a cluster, as they are reached in their pods. */
+/** Reaches the members of a cluster in their pods. */
 import { z } from "zod";
 import type { ClusterNode } from "../cluster/node-api.ts";
 import { type Kubernetes, openForward } from "./connection.ts";
 
-/** A member as an input. Its id is also the name of its pod. */
+/** A member as an input. Its ID is also the name of its pod. */
 export const memberInput = z.object({
   id: z.string().min(1),
-  /** Port of its API in the pod. */
+  /** The API port in the pod. */
   port: z.int().min(1).max(65_535),
-  /** Whether its API speaks TLS. */
+  /** Whether the API uses TLS. */
   secure: z.boolean(),
-  /** Checksum of the config that it has to run, where that counts. */
+  /** Checksum of the config that the member must run, if relevant. */
   checksum: z.string().default(""),
 });
 
 export type Member = z.output<typeof memberInput>;
 
-/** Does something with nodes at addresses of this machine, which are given back whatever becomes of it. */
+/** Runs `work` with a local address for each node, and always releases the addresses afterwards. */
 export type WithNodes = <Result>(
   kubernetes: Pick<Kubernetes, "dial">,
   namespace: string,
@@ -24,7 +24,7 @@ export type WithNodes = <Result>(
   work: (nodes: ClusterNode[]) => Promise<Result>,
 ) => Promise<Result>;
 
-/** Reaches nodes through forwards. */
+/** Reaches nodes through port-forwards. */
 export const withForwards: WithNodes = async (kubernetes, namespace, members, work) => {
   const forwards = await Promise.all(
     members.map(({ id, port }) => openForward(kubernetes, { namespace, pod: id, port })),

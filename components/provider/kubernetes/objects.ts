@@ -1,4 +1,4 @@
-/** Objects of Kubernetes, as far as they are read here. */
+/** The parts of Kubernetes objects that the provider reads. */
 import { z } from "zod";
 import { KubernetesError, type Requests } from "./requests.ts";
 
@@ -59,10 +59,8 @@ const pod = z.object({
     .prefault({}),
 });
 
-/** A pod. */
 export type Pod = z.output<typeof pod>;
 
-/** The state of one of its containers. */
 export type ContainerStatus = z.output<typeof containerStatus>;
 
 const statefulSet = z.object({
@@ -91,7 +89,6 @@ const statefulSet = z.object({
     .prefault({}),
 });
 
-/** A StatefulSet. */
 export type StatefulSet = z.output<typeof statefulSet>;
 
 const machine = z.object({
@@ -114,18 +111,18 @@ const events = z.object({
   ),
 });
 
-/** An annotation of pods that is changed so that their kubelet brings changed config maps into them at once. */
+/** A pod annotation that is changed to make the kubelet sync updated ConfigMaps immediately. */
 export const nudgeAnnotation = "quorumkit.io/config-nudge";
 
-/** The label of pods that says which revision of their StatefulSet they were made from. */
+/** The pod label with the StatefulSet revision that the pod was created from. */
 const revisionLabel = "controller-revision-hash";
 
-/** Path of an object of the core API. */
+/** Returns the path of an object in the core API. */
 export function corePath(namespace: string, kind: string, name: string): string {
   return `/api/v1/namespaces/${encodeURIComponent(namespace)}/${kind}/${encodeURIComponent(name)}`;
 }
 
-/** Undefined where there is none. */
+/** Returns undefined if the pod does not exist. */
 export async function readPod(
   { get }: Requests,
   namespace: string,
@@ -136,7 +133,7 @@ export async function readPod(
   return found === undefined ? undefined : pod.parse(found);
 }
 
-/** Undefined where there is none. */
+/** Returns undefined if the StatefulSet does not exist. */
 export async function readStatefulSet(
   { get }: Requests,
   namespace: string,
@@ -148,7 +145,7 @@ export async function readStatefulSet(
   return found === undefined ? undefined : statefulSet.parse(found);
 }
 
-/** Since when a machine (a node of Kubernetes) doesn't answer; undefined where it does, or where this user may not look. */
+/** Returns when a Kubernetes node stopped being Ready. Undefined if it is ready or this user may not read it. */
 export async function silentSince({ get }: Requests, name: string, signal: AbortSignal): Promise<string | undefined> {
   const found = await get(`/api/v1/nodes/${encodeURIComponent(name)}`, signal).catch((error: unknown) => {
     if (error instanceof KubernetesError) return undefined;
@@ -159,7 +156,7 @@ export async function silentSince({ get }: Requests, name: string, signal: Abort
   return ready === undefined || ready.status === "True" ? undefined : ready.lastTransitionTime;
 }
 
-/** The latest warning about an object, in its own words; undefined where there is none. */
+/** Returns the latest warning event for an object, if any. */
 export async function readWarning(
   { get }: Requests,
   namespace: string,
@@ -174,7 +171,6 @@ export async function readWarning(
   return last === undefined ? undefined : `${last.reason}: ${last.message}`;
 }
 
-/** Whether Kubernetes calls it ready. */
 export function isPodReady({ metadata, status }: Pod): boolean {
   return (
     metadata.deletionTimestamp === undefined &&
@@ -182,7 +178,6 @@ export function isPodReady({ metadata, status }: Pod): boolean {
   );
 }
 
-/** The revision that it was made from. */
 export function revisionOf({ metadata: { labels } }: Pod): string {
   return labels[revisionLabel] ?? "";
 }

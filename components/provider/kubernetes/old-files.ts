@@ -1,6 +1,6 @@
 /**
- * ConfigMaps and Secrets that members start with have a checksum in their names. One that is outdated has to stay as long as
- * a pod names it: its containers may start again at any time, also when a roll is held half-way.
+ * The members' ConfigMaps and Secrets have a checksum in their names. An outdated one must be kept while a pod references
+ * it: the pod's containers may restart at any time, including during a stalled rollout.
  */
 import { instanceLabel } from "../../plan/kubernetes-names.ts";
 import { corePath } from "./objects.ts";
@@ -8,7 +8,7 @@ import type { Requests } from "./requests.ts";
 
 const kinds = ["configmaps", "secrets"] as const;
 
-/** Deletes those of a cluster that no pod names; `all` with what cert-manager has made, which nobody else deletes. */
+/** Deletes the cluster's files that no pod references. `all` includes cert-manager's Secret, which nothing else deletes. */
 export async function deleteOldFiles(
   kubernetes: Requests,
   { namespace, cluster, all = false }: { namespace: string; cluster: string; all?: boolean },
@@ -17,7 +17,7 @@ export async function deleteOldFiles(
   const folder = `/api/v1/namespaces/${encodeURIComponent(namespace)}`;
   const selector = encodeURIComponent(`${instanceLabel}=${cluster}`);
   const path = (kind: string) => `${folder}/${kind}?labelSelector=${selector}`;
-  // Volumes name them in several ways; a name with a checksum stands for nothing else.
+  // Volumes reference them in several ways, so search the JSON; a name with a checksum is unambiguous.
   const pods = all ? "" : JSON.stringify(await kubernetes.get(path("pods"), signal));
   const pattern = new RegExp(`^${cluster}-(?:(?:config|secret)-[0-9a-f]{10}${all ? "|certificate" : ""})$`);
   for (const kind of kinds) {

@@ -40,7 +40,7 @@ const unschedulable = {
   },
 };
 
-describe("what keeps a pod", () => {
+describe("diagnoses why a pod is not ready", () => {
   const cases: [string, PodParts, string | undefined, string | undefined][] = [
     ["nothing", {}, undefined, undefined],
     ["that it is an old one", { revision: "r0" }, "its pod is still the old one", "passing"],
@@ -89,7 +89,7 @@ describe("what keeps a pod", () => {
   }
 });
 
-test("what ended before anybody looked may have been another config's fault", async () => {
+test("attributes exits before the first poll to a possibly different config", async () => {
   const found = await pod(
     container(waiting("CrashLoopBackOff"), { restartCount: 5, lastState: terminated(78, "bad") }),
   );
@@ -98,21 +98,21 @@ test("what ended before anybody looked may have been another config's fault", as
   assert.equal(troubleOf(found, wanted, 4)?.hope, "never");
 });
 
-test("a log is looked at where the container said nothing, a node where it runs", async () => {
+test("falls back to the log if a container left no message, and to the node if it is running", async () => {
   const ended = await pod(container(waiting("CrashLoopBackOff"), { restartCount: 1, lastState: terminated(1) }));
   assert.deepEqual(troubleOf(ended, wanted, 0)?.log, { container: "node", previous: true });
   const running = troubleOf(await pod(container({ running: {} })), wanted, 0);
   assert.deepEqual([running?.runs, running?.log], [true, { container: "node", previous: false }]);
 });
 
-test("no pod, and one that stops, are waited for", async () => {
+test("waits for a missing or terminating pod", async () => {
   assert.equal(troubleOf(undefined, wanted, 0)?.hope, "waits");
   const object = await pod({});
   const stopping = { ...object, metadata: { ...object.metadata, deletionTimestamp: "2026-11-21T08:00:00Z" } };
   assert.deepEqual(troubleOf(stopping, wanted, 0), { text: "its pod is stopping", hope: "passing" });
 });
 
-test("of the log of a node that runs only errors are shown", () => {
+test("shows only the errors from a running node's log", () => {
   const log = [
     '{"level":"info","msg":"waits for others"}',
     '{"level":"error","msg":"the disk is full","node_id":"orders-1"}',

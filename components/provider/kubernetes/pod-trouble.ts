@@ -1,29 +1,27 @@
-/** What keeps a pod from being ready. Pure. */
+/** Diagnoses why a pod is not ready. Pure. */
 import { rollsAnnotation } from "../../plan/kubernetes-names.ts";
 import { isPodReady, revisionOf, type ContainerStatus, type Pod } from "./objects.ts";
 
-/** What keeps a pod. */
 export interface Trouble {
-  /** In the words of Kubernetes or of the node, for a line after its name. */
+  /** The message from Kubernetes or the node, shown after the pod's name. */
   text: string;
   /**
-   * `never`: it can't become well without a change. `stuck`: it hardly can, and is given a while. `waits`: it may.
-   * `passing`: it belongs to every roll.
+   * `never`: cannot recover without a change. `stuck`: unlikely to recover, but gets a grace period. `waits`: may recover.
+   * `passing`: a normal part of every rollout.
    */
   hope: "never" | "stuck" | "waits" | "passing";
-  /** Where the container that isn't well may have said more. */
+  /** The container log that may have more detail. */
   log?: { container: string; previous: boolean };
-  /** Its container runs, so that the node itself can say what it waits for. */
+  /** The container is running, so the node itself can report what it is waiting for. */
   runs?: boolean;
 }
 
-/** How often a container may end before it is given up. */
 const mostRestarts = 3;
 
-/** Exit code of a node whose config it can't use. */
+/** The exit code of a node with an unusable config. */
 const badConfig = 78;
 
-/** Reasons for which a container isn't made, and what becomes of it by itself. */
+/** The reasons why a container is not created, each with its chance of recovery. */
 const waitingReasons: Readonly<Record<string, Trouble["hope"]>> = {
   ErrImagePull: "stuck",
   ImagePullBackOff: "stuck",
@@ -36,39 +34,36 @@ const waitingReasons: Readonly<Record<string, Trouble["hope"]>> = {
   RunContainerError: "stuck",
 };
 
-/** What pods are to be like. */
 export interface Wanted {
   /** The newest revision of the StatefulSet. */
   revision: string;
-  /** What they are made from; undefined where it isn't looked at. */
+  /** The restart checksum; undefined if it is not checked. */
   rolls: string | undefined;
 }
 
-/** Whether a pod is made from what is wanted. */
 export function isNewest(pod: Pod, { revision, rolls }: Wanted): boolean {
   return revisionOf(pod) === revision && (rolls === undefined || pod.metadata.annotations[rollsAnnotation] === rolls);
 }
 
 /**
- * What keeps `pod`; undefined where it is made from what is wanted, and ready. `restarts` are those of its containers when
- * it was first looked at: what ended before that may have been another config's fault.
+ * Returns why `pod` is not ready, or undefined if it is up to date and ready. `restarts` is its restart count when it was
+ * first observed: earlier exits may have been caused by a different config.
  */
 export function troubleOf(pod: Pod | undefined, wanted: Wanted, restarts: number): Trouble | undefined {
   if (pod === undefined) return { text: "its pod is not there yet", hope: "waits" };
   if (pod.metadata.deletionTimestamp !== undefined) return { text: "its pod is stopping", hope: "passing" };
-  // Kubernetes replaces what is outdated, whether it is well or not.
+  // Kubernetes replaces an outdated pod regardless of its health.
   if (!isNewest(pod, wanted)) return { text: "its pod is still the old one", hope: "passing" };
   if (isPodReady(pod)) return undefined;
   return scheduling(pod) ?? containers(pod, restarts) ?? generally(pod);
 }
 
-/** Whether the node in it runs: its first container. */
+/** Returns whether the pod's first container, the node, is running. */
 export function runs({ metadata, spec, status }: Pod): boolean {
   const node = status.containerStatuses.find(({ name }) => name === spec.containers[0]?.name);
   return metadata.deletionTimestamp === undefined && node?.state.running !== undefined;
 }
 
-/** How often containers of a pod ended. */
 export function restartsOf(pod: Pod | undefined): number {
   return (pod?.status.containerStatuses ?? []).reduce((sum, { restartCount }) => sum + restartCount, 0);
 }
@@ -101,7 +96,7 @@ function containerTrouble(
     const message = waiting.message === "" ? "" : `: ${waiting.message}`;
     return { text: `${waiting.reason}${message} (image ${image})`, hope };
   }
-  // An init container that ended well has done its work.
+  // An init container that exited successfully has done its work.
   if (ended === undefined || state.running !== undefined || (ended.exitCode === 0 && waiting === undefined)) {
     return undefined;
   }
@@ -130,12 +125,11 @@ function generally({ spec, status: { phase, reason, message } }: Pod): Trouble {
   };
 }
 
-/** The end of a text. */
 export function lastLines(text: string, count: number): string {
   return text.trim().split("\n").slice(-count).join("\n");
 }
 
-/** What a node's log says of errors, without the rest of each record: a node that runs logs much that is none. */
+/** Returns only the error messages from a node's log, since a running node logs many other records. */
 export function errorLines(log: string): string {
   return log
     .split("\n")

@@ -37,19 +37,19 @@ beforeEach(() => {
   ({ context, lines } = testContext());
 });
 
-test("a Kubernetes cluster that has everything has no problem", async () => {
+test("reports no problems for a Kubernetes cluster that has everything", async () => {
   const objects = [{ kind: "StorageClass", name: "standard", option: "target.kubernetes.storage_class" }];
   assert.deepEqual(await reasons({ objects }), []);
   const { id, state } = await handler.create(context, inputs());
   assert.deepEqual([id, state["kubernetesVersion"], state["certManager"]], ["orders", "1.33.3", false]);
 });
 
-test("one that doesn't answer is told once", async () => {
+test("reports an unreachable cluster once", async () => {
   trouble = new UnreachableError("target.kubernetes.context: no answer");
   assert.deepEqual(await reasons(), ["connection: target.kubernetes.context: no answer"]);
 });
 
-test("one that is too old is told with what it has to be", async () => {
+test("reports a version that is too old, with the minimum", async () => {
   kubernetes.objects.set("/version", { gitVersion: "v1.30.9+k3s1" });
   assert.match(
     (await reasons()).join(),
@@ -57,8 +57,8 @@ test("one that is too old is told with what it has to be", async () => {
   );
 });
 
-describe("what isn't there", () => {
-  test("is told all at once, each with its option, what is there, and the fix", async () => {
+describe("missing objects", () => {
+  test("are all reported at once, each with its option, the existing alternatives and the fix", async () => {
     kubernetes.objects.set("/apis/storage.k8s.io/v1/storageclasses", { items: [named("standard")] });
     kubernetes.objects.set("/api/v1/namespaces/orders/serviceaccounts", { items: [named("default"), named("build")] });
     const found = await reasons({
@@ -83,7 +83,7 @@ describe("what isn't there", () => {
     ]);
   });
 
-  test("may be a key", async () => {
+  test("include a missing key", async () => {
     const path = "/api/v1/namespaces/orders/secrets/join";
     kubernetes.objects.set(path, named("join", { data: { token: "c2VjcmV0" } }));
     const objects = [
@@ -97,7 +97,7 @@ describe("what isn't there", () => {
     assert.ok(!reason.includes("c2VjcmV0"));
   });
 
-  test("isn't missed where this user may not look", async () => {
+  test("are not reported if this user may not read them", async () => {
     kubernetes.forbidden.add("/apis/scheduling.k8s.io/v1/priorityclasses/high");
     const objects = [{ kind: "PriorityClass", name: "high", option: "target.kubernetes.scheduling.priority_class" }];
     assert.deepEqual(await reasons({ objects }), []);
@@ -105,14 +105,14 @@ describe("what isn't there", () => {
   });
 });
 
-describe("a namespace that is adopted", () => {
+describe("an adopted namespace", () => {
   const pods = [{ metadata: { name: "orders-1" }, spec: { serviceAccountName: "orders", containers: [] } }];
 
-  test("has to be there", async () => {
+  test("must exist", async () => {
     assert.match((await reasons({ createNamespace: false })).join(), /^namespace: namespace orders isn't there/);
   });
 
-  test("is asked whether it takes the pods", async () => {
+  test("is checked for pod admission with a dry run", async () => {
     kubernetes.objects.set("/api/v1/namespaces/orders", named("orders"));
     assert.deepEqual(await reasons({ createNamespace: false, pods }), []);
     const [[path, body] = ["", undefined]] = kubernetes.posts;
@@ -127,12 +127,12 @@ describe("a namespace that is adopted", () => {
     assert.deepEqual(await reasons({ createNamespace: false, pods }), []);
   });
 
-  test("isn't asked where it is made", async () => {
+  test("gets no dry run if the namespace is created instead", async () => {
     await reasons({ pods });
     assert.deepEqual(kubernetes.posts, []);
   });
 
-  test("keeps what others made under a name of the cluster's", async () => {
+  test("protects unrelated objects whose names collide with the cluster's", async () => {
     const made = [
       { apiVersion: "v1", kind: "Service", name: "orders" },
       { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", name: "orders-deny" },
@@ -160,7 +160,7 @@ describe("a namespace that is adopted", () => {
     assert.deepEqual(await reasons(adopting, inputs(adopting)), []);
   });
 
-  test("is told once to hold other pods to less than the cluster's", async () => {
+  test("logs once if it enforces weaker pod security than the cluster's pods meet", async () => {
     const adopting = { createNamespace: false };
     const said = async (labels: Record<string, string>, olds?: Properties) => {
       lines.length = 0;
@@ -179,14 +179,14 @@ describe("a namespace that is adopted", () => {
   });
 });
 
-describe("a namespace that is made", () => {
+describe("a created namespace", () => {
   const made = (instance: string) => ({
     "app.kubernetes.io/part-of": "quorumkit",
     "app.kubernetes.io/instance": instance,
   });
   const orders = { statefulSet: "orders" };
 
-  test("isn't taken from others, who would lose it with the cluster", async () => {
+  test("is rejected if it belongs to others, since it would be deleted with the cluster", async () => {
     for (const labels of [{}, made("stock")]) {
       kubernetes.objects.set("/api/v1/namespaces/orders", { metadata: { name: "orders", labels } });
       const refusal = /^namespace: namespace orders is there already, .*Fix: set create_namespace to false/;
@@ -196,25 +196,25 @@ describe("a namespace that is made", () => {
     }
   });
 
-  test("is taken up again where the cluster left it behind", async () => {
+  test("is adopted if the cluster left it behind", async () => {
     kubernetes.objects.set("/api/v1/namespaces/orders", { metadata: { name: "orders", labels: made("orders") } });
     assert.deepEqual(await reasons(orders), []);
   });
 });
 
-describe("the Kubernetes cluster of the last update", () => {
+describe("the Kubernetes cluster's UID", () => {
   const path = "/api/v1/namespaces/kube-system";
   const lead = (uid: string) => kubernetes.objects.set(path, { metadata: { name: "kube-system", uid } });
   const completed = (olds?: Properties) => handler.complete?.(context, olds, inputs());
 
-  test("is recorded, also by a state from before", async () => {
+  test("is recorded, including for an older state", async () => {
     lead("one");
     assert.deepEqual(await completed(), { clusterUid: "one" });
     assert.deepEqual(await completed(inputs()), { clusterUid: "one" });
     assert.deepEqual(await reasons({}, inputs()), []);
   });
 
-  test("is the only one that is taken", async () => {
+  test("must match the last update's", async () => {
     lead("two");
     const [reason = "", ...others] = await reasons({ createNamespace: false }, inputs({ clusterUid: "one" }));
     assert.match(
@@ -226,7 +226,7 @@ describe("the Kubernetes cluster of the last update", () => {
     assert.deepEqual(await reasons({}, inputs({ clusterUid: "two" })), []);
   });
 
-  test("isn't asked for by who may not read it, and not forgotten", async () => {
+  test("is neither required nor lost if the user may not read it", async () => {
     kubernetes.forbidden.add(path);
     assert.deepEqual(await completed(), {});
     assert.deepEqual(await completed(inputs({ clusterUid: "one" })), { clusterUid: "one" });
@@ -235,7 +235,7 @@ describe("the Kubernetes cluster of the last update", () => {
   });
 });
 
-test("turning keep_data off is warned of, with what a destroy deletes from then on", async () => {
+test("warns when keep_data is turned off, listing what a destroy will delete", async () => {
   const loss = { statefulSet: "orders", keepData: false };
   await reasons(loss, inputs());
   await reasons({ ...loss, createNamespace: false }, inputs({ createNamespace: false }));
@@ -252,7 +252,7 @@ test("turning keep_data off is warned of, with what a destroy deletes from then 
   );
 });
 
-test("what the cluster can do without is a warning, also while it is down", async () => {
+test("only warns about a missing optional API, including while it is down", async () => {
   const definitions = [
     {
       ...{ name: "pods.metrics.k8s.io", version: "v1beta1", option: "autoscaling.enabled", value: "true" },
@@ -273,7 +273,7 @@ test("what the cluster can do without is a warning, also while it is down", asyn
   assert.equal(lines.length, 2);
 });
 
-describe("a storage class that makes volumes before pods have a machine", () => {
+describe("a storage class with Immediate binding", () => {
   const classes = "/apis/storage.k8s.io/v1/storageclasses";
   const named = { ...standard, volumeBindingMode: "Immediate" };
   const orders = { statefulSet: "orders" };
@@ -283,7 +283,7 @@ describe("a storage class that makes volumes before pods have a machine", () => 
     zones = ["a", "b"];
     kubernetes.objects.set(classes, { items: [named] });
     kubernetes.objects.set(`${classes}/standard`, named);
-    // Asked for one machine with a zone, and then for one with another.
+    // The check requests one Kubernetes node with a zone, then one in a different zone.
     kubernetes.onGet = (path) => {
       if (!path.startsWith("/api/v1/nodes")) return;
       const zone = zones[path.includes(encodeURIComponent("!=a")) ? 1 : 0];
@@ -294,7 +294,7 @@ describe("a storage class that makes volumes before pods have a machine", () => 
     };
   });
 
-  test("is warned of where machines are in several zones, whoever names it", async () => {
+  test("causes a warning with several zones, whether it is named or the default", async () => {
     const objects = [{ kind: "StorageClass", name: "standard", option: "target.kubernetes.storage_class" }];
     await reasons(orders);
     await reasons({ ...orders, objects, defaultStorageClass: false });
@@ -303,7 +303,7 @@ describe("a storage class that makes volumes before pods have a machine", () => 
       assert.match(line, /^warning: storage class standard .*zones \(a, b, …\).*WaitForFirstConsumer$/);
   });
 
-  test("is well in one zone, or none", async () => {
+  test("causes no warning with one zone or none", async () => {
     zones = ["a"];
     await reasons(orders);
     zones = [];
@@ -311,7 +311,7 @@ describe("a storage class that makes volumes before pods have a machine", () => 
     assert.deepEqual(lines, []);
   });
 
-  test("is no question any more where all members run", async () => {
+  test("causes no warning once all members run", async () => {
     const members = (readyReplicas: number) => {
       const metadata = { name: "orders", uid: "u" };
       const path = "/apis/apps/v1/namespaces/orders/statefulsets/orders";
@@ -325,12 +325,12 @@ describe("a storage class that makes volumes before pods have a machine", () => 
   });
 });
 
-test("nothing is asked while an input is not known yet", async () => {
+test("sends no requests while an input is unknown", async () => {
   trouble = new Error("asked");
   assert.deepEqual(await handler.check?.(context, undefined, { connection: {}, createNamespace: true }), []);
 });
 
-test("a preview sees what came since", async () => {
+test("a preview detects CRDs installed since the last update", async () => {
   const { state } = await handler.create(context, inputs());
   assert.deepEqual(await handler.diff(context, "orders", state, inputs()), { changes: [], notes: [] });
   kubernetes.objects.set("/apis/cert-manager.io/v1", { resources: [{ name: "certificates" }] });
@@ -339,7 +339,7 @@ test("a preview sees what came since", async () => {
   ]);
 });
 
-test("a cluster that is there is refused to a new component, and not to the one that has it", async () => {
+test("rejects an existing cluster for a new component, but not for its owner", async () => {
   const path = "/apis/apps/v1/namespaces/orders/statefulsets/orders";
   assert.deepEqual(await reasons({ statefulSet: "orders" }), []);
   kubernetes.objects.set(path, {

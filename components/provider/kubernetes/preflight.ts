@@ -1,6 +1,6 @@
 /**
- * `quorumkit:kubernetes:ClusterPreflight`: the Kubernetes cluster that a cluster is made in. It finds everything that is
- * known to go wrong before anything is made, in previews too.
+ * `quorumkit:kubernetes:ClusterPreflight`: checks the target Kubernetes cluster for known problems before anything is
+ * created, including in previews.
  */
 import { canonicalJson, shellQuote } from "@quorumkit/schema";
 import { z } from "zod";
@@ -28,13 +28,13 @@ import { isForbidden, KubernetesError } from "./requests.ts";
 
 const shape = z.object({
   connection: connectionInput,
-  /** The cluster's namespace. It identifies the resource. */
+  /** The cluster's namespace, which identifies the resource. */
   namespace: z.string().min(1),
-  /** Name of the cluster and of its StatefulSet: a component that is new finds out whether it has been moved. */
+  /** The name of the cluster and its StatefulSet. A new component uses it to detect that it was moved. */
   statefulSet: z.string().min(1).optional(),
-  /** Whether the namespace is made. Otherwise it has to be there. */
+  /** Whether to create the namespace. Otherwise it must exist. */
   createNamespace: z.boolean(),
-  /** Whether the volumes, and the namespace if it is made, outlive the cluster. */
+  /** Whether the volumes, and the namespace if it was created, outlive the cluster. */
   keepData: z.boolean().default(true),
   /** Whether volumes are claimed without a storage class. */
   defaultStorageClass: z.boolean().default(false),
@@ -64,27 +64,26 @@ const shape = z.object({
     .default([]),
   pods: z.array(z.record(z.string(), z.unknown())).default([]),
   made: z.array(z.object({ apiVersion: z.string(), kind: z.string(), name: z.string() })).default([]),
-  /** Which Kubernetes cluster it is: found out here, and recorded. */
+  /** Identifies the Kubernetes cluster. Computed by the provider and recorded. */
   clusterUid: z.string().optional(),
 });
 
 type Inputs = z.output<typeof shape>;
 
-// What is looked for is looked for in every check: nothing of it changes what was found.
+// Every check looks up the required objects again, and they do not affect the outputs, so they are not diffed.
 const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["namespace"], ["connection", "namespace"]);
 
-/** The oldest version that is supported. */
+/** The oldest supported Kubernetes version. */
 const oldest = [1, 31] as const;
 
-/** What a check goes by. */
 interface Search extends Pick<Context, "urn" | "log" | "signal"> {
   kubernetes: Kubernetes;
   inputs: Inputs;
-  /** The last inputs; undefined for a new component. */
+  /** The previous inputs; undefined for a new component. */
   olds: Partial<Inputs> | undefined;
 }
 
-/** The handler for one run of the provider, with the way to reach Kubernetes. */
+/** Creates the handler for one provider run. */
 export function preflight(connect: Connect): Handler {
   const claims = new Claims();
   const observe = async (inputs: Inputs): Promise<Properties> => {
@@ -100,7 +99,7 @@ export function preflight(connect: Connect): Handler {
     async check({ urn, log, signal }, olds, news) {
       const failures = checkInputs(shape, news);
       const parsed = shape.safeParse(news);
-      // Nothing can be asked while some inputs aren't known; the update asks again.
+      // Nothing can be checked while some inputs are unknown; the update checks again.
       if (failures.length > 0 || !parsed.success) return failures;
       const { connection, namespace, statefulSet } = parsed.data;
       if (statefulSet !== undefined) {
@@ -111,7 +110,7 @@ export function preflight(connect: Connect): Handler {
       try {
         const kubernetes = await connect(connection);
         const search = { urn, log, signal, kubernetes, inputs: parsed.data, olds };
-        // Whatever else is missing in another Kubernetes cluster is nobody's question.
+        // If this is the wrong Kubernetes cluster, other problems in it are irrelevant.
         const elsewhere = await refuseElsewhere(search);
         if (elsewhere.length > 0) return elsewhere;
         const problems = await findProblems(search);
@@ -127,7 +126,7 @@ export function preflight(connect: Connect): Handler {
       const parsed = shape.safeParse(news);
       if (!parsed.success) return {};
       const kubernetes = await connect(parsed.data.connection);
-      // Who may not look any more still knows which one it was.
+      // Keep the recorded UID if the user may no longer read it.
       const clusterUid = (await unlessForbidden(() => findClusterUid(kubernetes))) ?? olds?.["clusterUid"];
       return clusterUid === undefined ? {} : { clusterUid };
     },
@@ -137,7 +136,7 @@ export function preflight(connect: Connect): Handler {
       const changes = changesOf(old, inputs);
       if (changes.length > 0) return { changes, notes: [] };
       const found = await observe(inputs);
-      // A newer version of Kubernetes is nobody's change.
+      // A Kubernetes upgrade is not a diff.
       const differing = ["operator", "certManager"].filter((name) => old[name] !== found[name]);
       return { changes: differing.map((path) => ({ path, kind: "update", input: false })), notes: [] };
     },
@@ -155,8 +154,8 @@ export function preflight(connect: Connect): Handler {
 }
 
 /**
- * Objects that are recorded count as made: in another Kubernetes cluster an update would change what isn't there, and the
- * data would stay behind.
+ * Pulumi assumes that recorded objects exist. In a different Kubernetes cluster an update would change objects that do not
+ * exist, and the data would be left behind.
  */
 async function refuseElsewhere({ urn, kubernetes, olds }: Search): Promise<CheckFailure[]> {
   if (olds?.clusterUid === undefined) return [];
@@ -210,7 +209,7 @@ async function reportMissing({ urn, log, kubernetes, inputs, olds }: Search): Pr
   );
 }
 
-/** A preview of `pulumi destroy` asks no provider anything: it is said when it is decided. */
+/** Warns when the option changes, because the preview of `pulumi destroy` does not call providers. */
 async function warnOfLoss({ log, inputs, olds }: Search): Promise<void> {
   const { keepData, createNamespace, namespace, statefulSet } = inputs;
   if (keepData || olds?.keepData === false) return;
@@ -222,7 +221,7 @@ async function warnOfLoss({ log, inputs, olds }: Search): Promise<void> {
   );
 }
 
-/** The objects of a component that was moved can't be made a second time. */
+/** The objects of a moved component cannot be created a second time. */
 async function refuseMoved({ kubernetes, inputs, signal }: Search): Promise<CheckFailure[]> {
   const { namespace, statefulSet } = inputs;
   if (statefulSet === undefined) return [];
@@ -250,7 +249,7 @@ async function namespaceProblems(search: Search): Promise<CheckFailure[]> {
   const labels = found.value?.labels;
   const isKnown = olds?.namespace === namespace && olds.createNamespace === createNamespace;
   if (createNamespace) {
-    // One that a cluster left behind with its volumes is taken up again. Any other would be deleted with the cluster.
+    // Adopt a namespace that the cluster left behind with its volumes. Any other would be deleted with the cluster.
     if (isKnown || labels === undefined || isOwn(inputs, labels)) return [];
     const reason =
       `namespace ${namespace} is there already, and wasn't made for cluster ${statefulSet} (target.kubernetes.create_namespace is true). ` +
@@ -279,13 +278,13 @@ async function namespaceProblems(search: Search): Promise<CheckFailure[]> {
   return groups.flat();
 }
 
-/** Whether an object was made for this cluster: one that was kept when it was destroyed. */
+/** Returns whether an object was created for this cluster, and retained when it was destroyed. */
 function isOwn({ statefulSet }: Inputs, labels: Readonly<Record<string, string>>): boolean {
   if (statefulSet === undefined) return true;
   return labels["app.kubernetes.io/part-of"] === "quorumkit" && labels[instanceLabel] === statefulSet;
 }
 
-/** What others made under the same name would be changed with the cluster, and deleted with it. */
+/** An unrelated object with the same name would be changed and deleted with the cluster. */
 async function namesakeProblem(
   { kubernetes, inputs }: Search,
   object: Inputs["made"][number],
@@ -330,14 +329,14 @@ async function storageProblem(search: Search): Promise<CheckFailure[]> {
   return [{ property: "defaultStorageClass", reason }];
 }
 
-/** A volume that is made before its pod has a machine may be in a zone where the pod can't run. */
+/** A volume that is provisioned before its pod is scheduled may be in a zone where the pod cannot run. */
 async function warnOfZones(search: Search, { name, volumeBindingMode }: FoundObject): Promise<void> {
   const { kubernetes, inputs, signal, log } = search;
   if (volumeBindingMode !== "Immediate") return;
   const zones = await ifAllowed(log, "a second zone", () => findZones(kubernetes));
   if (zones === undefined || zones.length < 2) return;
   const { namespace, statefulSet } = inputs;
-  // The class of volumes can't change: where all members run, nothing is left to do.
+  // The storage class cannot change, so there is nothing to fix once all members run.
   const members = await unlessForbidden(() => readStatefulSet(kubernetes, namespace, statefulSet ?? namespace, signal));
   if (members !== undefined && members.status.readyReplicas >= members.spec.replicas) return;
   await log(
@@ -393,7 +392,7 @@ async function podProblem(
   return [{ property: `pods[${index}]`, reason }];
 }
 
-/** Undefined for who may not look. */
+/** Returns undefined if RBAC denies the read. */
 async function unlessForbidden<Found>(look: () => Promise<Found>): Promise<Found | undefined> {
   try {
     return await look();
@@ -403,7 +402,7 @@ async function unlessForbidden<Found>(look: () => Promise<Found>): Promise<Found
   }
 }
 
-/** Who may not look goes on without: making the object would say the same, later. */
+/** Logs and skips a check that RBAC denies. Creating the object would report the same problem later. */
 async function ifAllowed<Found>(
   log: Search["log"],
   what: string,
@@ -418,7 +417,7 @@ async function ifAllowed<Found>(
   }
 }
 
-/** `StorageClass` in words. */
+/** Converts a kind such as `StorageClass` to `storage class`. */
 function wordsOf(kind: string): string {
   if (kind === "ConfigMap") return "config map";
   return kind.replaceAll(/([a-z])([A-Z])/g, "$1 $2").toLowerCase();

@@ -5,8 +5,8 @@ import { quorumOf } from "../../plan/clustered.ts";
 import { type MemberPod, nextReplaced } from "./replace.ts";
 
 /**
- * A pod for each letter: `o` is outdated, `-` the newest. In capitals (`O`, `_`) it fails; `a` and `.` are starting, one that
- * is outdated and one that isn't; `x` and `!` are down likewise.
+ * One pod per letter, as outdated or up to date: `o` and `-` are ready, `O` and `_` are failing, `a` and `.` are starting,
+ * `x` and `!` are down.
  */
 function pods(text: string): MemberPod[] {
   return Array.from(text, (letter, index) => ({
@@ -26,32 +26,32 @@ const cases: [string, string | undefined, string[]][] = [
   ["o--", "n1", ["n1"]],
   ["ooo", undefined, ["n3"]],
   ["o", undefined, ["n1"]],
-  // What isn't ready yet, and what is down and the newest already, holds the others.
+  // An up-to-date pod that is starting or down blocks the others.
   ["oo.", "n1", []],
   ["oo!", "n1", []],
-  // What is down goes first, whatever its number.
+  // A pod that is down goes first, regardless of its ordinal.
   ["xoo", "n2", ["n1"]],
   ["xxo", "n3", ["n1", "n2"]],
   ["xxx", undefined, ["n1", "n2", "n3"]],
-  // What fails may vote all the same.
+  // A failing member may still vote.
   ["oOo", "n1", ["n2"]],
   ["oOO", "n1", ["n3"]],
   ["oO.", "n1", []],
   ["oO!", "n1", []],
-  // An election isn't over yet: none is ready, and all are about to be.
+  // An election is in progress: no pod is ready, but all are about to be.
   ["aaa", undefined, []],
   ["OOa", undefined, []],
-  // The quorum is gone for good.
+  // The quorum is permanently lost.
   ["OO_", undefined, ["n1", "n2"]],
 ];
 
 for (const [text, leader, expected] of cases) {
-  test(`${text}, ${leader ?? "nobody"} leads: ${expected.join(", ") || "none"}`, () => {
+  test(`${text}, leader ${leader ?? "nobody"}: ${expected.join(", ") || "none"}`, () => {
     assert.deepEqual(nextReplaced(pods(text), leader), expected);
   });
 }
 
-test("no vote that the quorum needs is taken, and no healthy member while another isn't", () => {
+test("never stops a vote that the quorum needs, or a healthy member while another is unhealthy", () => {
   const letter = fc.constantFrom("o", "-", "O", "_", "a", ".", "x", "!");
   fc.assert(
     fc.property(fc.array(letter, { minLength: 1, maxLength: 7 }), fc.nat(6), (letters, number) => {

@@ -1,30 +1,30 @@
 /**
- * Which pods of members are replaced next. Kubernetes would go by their numbers alone, and take a healthy member while
- * another one is down. Pure.
+ * Selects the member pods to replace next. Kubernetes would use only their ordinals, and could stop a healthy member while
+ * another is down. Pure.
  */
 import { quorumOf } from "../../plan/clustered.ts";
 
-/** The pod of a member, as it was found. */
+/** The observed state of a member's pod. */
 export interface MemberPod {
   id: string;
-  /** It is there, isn't stopping, and was made from something else than is wanted now. */
+  /** The pod exists, is not terminating, and was created from an outdated spec. */
   outdated: boolean;
   ready: boolean;
-  /** The node runs, and the others reach it: its vote may count though it isn't ready. */
+  /** The node runs and the other members reach it, so its vote may count even if it is not ready. */
   up: boolean;
-  /** It has not been ready for longer than a start and an election take. */
+  /** The pod has been unready for longer than a startup and an election take. */
   failing: boolean;
 }
 
 /**
- * Ids of the pods that can go now. What is down goes first, all at once, since nothing hangs on it; then what fails, as long
- * as the others are a quorum; then followers from the highest number down, and the leader last, each when all others are
- * ready again.
+ * Returns the IDs of the pods that can be replaced now. Pods that are down go first, all at once, since nothing depends on
+ * them. Failing pods are next, if the others form a quorum. Then come followers in descending ordinal order and the leader
+ * last, each once all others are ready again.
  */
 export function nextReplaced(pods: readonly MemberPod[], leader: string | undefined): string[] {
   const outdated = pods.filter((pod) => pod.outdated);
   const broken = outdated.filter(({ ready }) => !ready);
-  // Nobody has decided anything for a while: nothing is left that could be lost.
+  // The cluster has been unavailable for a while, so there is nothing left to lose.
   const lost = pods.every(({ ready, up, failing }) => !ready && (failing || !up));
   const down = broken.filter(({ up }) => lost || !up);
   if (down.length > 0) return down.map(({ id }) => id);
@@ -38,7 +38,7 @@ export function nextReplaced(pods: readonly MemberPod[], leader: string | undefi
   ).slice(0, 1);
 }
 
-/** The order in which healthy members are replaced: from the highest number down, the leader last. */
+/** Returns the replacement order for healthy members: descending ordinals, the leader last. */
 export function lastLeading(ids: readonly string[], leader: string | undefined): string[] {
   const followers = ids.filter((id) => id !== leader).toReversed();
   return leader !== undefined && ids.includes(leader) ? [...followers, leader] : followers;

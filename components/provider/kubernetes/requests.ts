@@ -1,4 +1,4 @@
-/** Requests to the API of a Kubernetes cluster. */
+/** Requests to the Kubernetes API. */
 import type { RequestOptions } from "node:http";
 import type { KubeConfig } from "@kubernetes/client-node";
 import { z } from "zod";
@@ -6,27 +6,27 @@ import { mapAt, shellQuote } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { send } from "../core/requests.ts";
 
-/** Requests by path. Objects are read by objects.ts. */
+/** Requests by API path. objects.ts parses the objects. */
 export interface Requests {
-  /** Undefined where there is no such object. */
+  /** Returns undefined if the object does not exist. */
   get: (path: string, signal?: AbortSignal) => Promise<unknown>;
-  /** Names of the objects in a list, without what they hold; none where there is no such list. */
+  /** Returns only the names of the objects in a list; empty if the list does not exist. */
   names: (path: string, signal?: AbortSignal) => Promise<string[]>;
-  /** The text of a log; undefined where there is none. */
+  /** Returns the text of a log, or undefined if it does not exist. */
   text: (path: string, signal?: AbortSignal) => Promise<string | undefined>;
-  /** Merges a part into an object (RFC 7386). */
+  /** Applies a JSON merge patch (RFC 7386). */
   patch: (path: string, part: unknown, signal?: AbortSignal) => Promise<void>;
-  /** Server-side apply that takes over conflicting fields. Returns the resulting object. */
+  /** Server-side apply that forces conflicts. Returns the resulting object. */
   apply: (path: string, manifest: unknown, fieldManager: string, signal?: AbortSignal) => Promise<unknown>;
   post: (path: string, body: unknown, signal?: AbortSignal) => Promise<void>;
-  /** Deletes an object; of a `uid` that one alone. It is no error where it is gone. */
+  /** Deletes an object, with `uid` as a precondition if given. Succeeds if the object is already gone. */
   remove: (path: string, uid: string | undefined, signal?: AbortSignal) => Promise<void>;
 }
 
-/** The API said no. */
+/** The API rejected a request. */
 export class KubernetesError extends Error {
   override readonly name = "KubernetesError";
-  /** Status code of the answer. */
+  /** The HTTP status code. */
   readonly status: number;
 
   constructor(status: number, message: string) {
@@ -35,12 +35,12 @@ export class KubernetesError extends Error {
   }
 }
 
-/** Whether RBAC has denied a request. */
+/** Returns whether RBAC has denied a request. */
 export function isForbidden(error: unknown): error is KubernetesError {
   return error instanceof KubernetesError && error.status === 403;
 }
 
-/** The cluster doesn't answer, or not to this user. The message names the option, and the fix. */
+/** The cluster does not respond, or does not authenticate this user. The message names the option and the fix. */
 export class UnreachableError extends Error {
   override readonly name = "UnreachableError";
 }
@@ -48,7 +48,6 @@ export class UnreachableError extends Error {
 /** An empty PartialObjectMetadataList has `items: null`. */
 const listed = z.object({ items: z.array(z.object({ metadata: z.object({ name: z.string() }) })).nullable() });
 
-/** How long an answer may take, in milliseconds. */
 const limit = 10_000;
 
 interface Question {
@@ -56,7 +55,7 @@ interface Question {
   path: string;
   body?: string;
   type?: string;
-  /** Default: JSON, and logs as they are. */
+  /** Default: JSON, and plain text for logs. */
   accept?: string;
 }
 
@@ -65,7 +64,6 @@ interface Answer {
   text: string;
 }
 
-/** The requests of a cluster. */
 export function requestsOf(config: KubeConfig, { server, context }: { server: string; context: string }): Requests {
   const ask = async (question: Question, signal: AbortSignal | undefined): Promise<Answer> => {
     let answer: Answer;
@@ -144,15 +142,15 @@ export function requestsOf(config: KubeConfig, { server, context }: { server: st
       const body = JSON.stringify(uid === undefined ? {} : { preconditions: { uid } });
       const question = { method: "DELETE", path, body, type: "application/json" };
       const answer = await ask(question, signal);
-      // 409: another one has its name by now.
+      // 409: a different object has that name by now.
       if (answer.status !== 404 && answer.status !== 409) must(answer, question);
     },
   };
 }
 
-/** What the API says, without the parts that only programs read. */
+/** Returns the human-readable message of an API response. */
 function messageOf({ status, text }: Answer): string {
-  // A proxy in between may answer with a page.
+  // A proxy may respond with an HTML page.
   const { message } = mapAt(parseJson(text));
   return typeof message === "string" && message !== "" ? message : `status ${status}`;
 }

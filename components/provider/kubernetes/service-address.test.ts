@@ -20,7 +20,7 @@ beforeEach(() => {
   service();
 });
 
-test("it waits for the address", async () => {
+test("waits for the address", async () => {
   let looks = 0;
   kubernetes.onGet = () => {
     looks += 1;
@@ -39,7 +39,7 @@ test("a deleted Service fails without waiting, with the command that recreates i
   );
 });
 
-test("where nobody gives one out it says so, and looks again with the next update", async () => {
+test("warns if no address is assigned, and checks again on the next update", async () => {
   const { state } = await handler.create(context, inputs);
   assert.equal(state["host"], "");
   assert.match(lines.join(), /^warning: service orders-public has no address after 50ms: .*Fix: /);

@@ -1,4 +1,4 @@
-/** `quorumkit:kubernetes:ServiceAddress`: the address that somebody outside of Kubernetes gives a Service of type LoadBalancer. */
+/** `quorumkit:kubernetes:ServiceAddress`: the external address that is assigned to a Service of type LoadBalancer. */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Context, Handler } from "../core/handler.ts";
@@ -29,7 +29,6 @@ const serviceShape = z.object({
   }),
 });
 
-/** The handler. */
 export function serviceAddress(connect: Connect): Handler {
   /** Empty if the Service has no address, undefined if it does not exist. */
   const look = async ({ connection, namespace, service }: Inputs, signal: AbortSignal): Promise<string | undefined> => {

@@ -31,7 +31,7 @@ beforeEach(() => {
 });
 
 describe("larger volumes", () => {
-  test("each claim that is there and smaller grows, and is waited for", async () => {
+  test("expands each existing smaller claim and waits for it", async () => {
     const waiting = await growVolumes(kubernetes, of("20Gi"), signal);
     const requests = { storage: "20Gi" };
     assert.deepEqual(kubernetes.patches, [[`${folder}/data-orders-1`, { spec: { resources: { requests } } }]]);
@@ -41,13 +41,13 @@ describe("larger volumes", () => {
     ]);
   });
 
-  test("a preview says so", async () => {
+  test("are listed in the preview", async () => {
     assert.deepEqual(await describeVolumes(kubernetes, of("20Gi"), signal), [
       "grows volume data-orders-1 from 10Gi to 20Gi",
     ]);
   });
 
-  test("are refused where their class can't do it", async () => {
+  test("are rejected if the storage class does not allow expansion", async () => {
     const path = "/apis/storage.k8s.io/v1/storageclasses/standard";
     kubernetes.objects.set(path, { allowVolumeExpansion: true });
     assert.deepEqual(await volumeProblems(kubernetes, of("20Gi"), signal), []);
@@ -67,7 +67,7 @@ test("smaller volumes change nothing", async () => {
   assert.deepEqual(kubernetes.patches, []);
 });
 
-test("volumes of another class are refused, once for all", async () => {
+test("rejects a different storage class once for all volumes", async () => {
   const problems = await volumeProblems(kubernetes, of("10Gi", "fast"), signal);
   assert.deepEqual(
     problems.map(({ reason }) => reason),
@@ -78,7 +78,7 @@ test("volumes of another class are refused, once for all", async () => {
   assert.deepEqual(await volumeProblems(kubernetes, of("10Gi", "standard"), signal), []);
 });
 
-test("quantities are read as Kubernetes writes them", () => {
+test("parses Kubernetes quantities", () => {
   const quantities: [string, number][] = [
     ["1Gi", 2 ** 30],
     ["1.5Ki", 1_536],

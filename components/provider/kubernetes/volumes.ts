@@ -1,18 +1,18 @@
-/** Volumes of members. The template in a StatefulSet can't change, so that claims which are there are seen to one by one. */
+/** The members' volumes. A StatefulSet's claim template is immutable, so existing claims are updated individually. */
 import { z } from "zod";
 import type { CheckFailure } from "../core/handler.ts";
 import { corePath } from "./objects.ts";
 import type { Requests } from "./requests.ts";
 
-/** A volume that every member has, as an input. */
+/** A volume that every member has. */
 export const volumeInput = z.object({
-  /** Its name in the pods; the claim of orders-1 is `<name>-orders-1`. */
+  /** The volume's name in the pods. The claim of orders-1 is `<name>-orders-1`. */
   name: z.string().min(1),
-  /** As Kubernetes writes it: `10Gi`. */
+  /** A Kubernetes quantity, for example `10Gi`. */
   size: z.string().min(1),
-  /** The option that says it. */
+  /** The option that sets it. */
   option: z.string().min(1),
-  /** Undefined where the Kubernetes cluster chooses. */
+  /** Undefined if the Kubernetes cluster chooses the class. */
   storageClass: z.string().optional(),
 });
 
@@ -33,21 +33,20 @@ const claimShape = z.object({
 
 const classShape = z.object({ allowVolumeExpansion: z.boolean().default(false) });
 
-/** A claim that is there, and what it is to be. */
+/** An existing claim and its desired spec. */
 interface Claim {
   name: string;
   path: string;
   wanted: Volume;
-  /** What it asks for now. */
+  /** The currently requested size. */
   size: string;
-  /** What it has; undefined until it is bound. */
+  /** The actual capacity; undefined until the claim is bound. */
   capacity: string | undefined;
   storageClass: string | undefined;
-  /** What Kubernetes says about its growth. */
+  /** The conditions that Kubernetes reports about its expansion. */
   said: string;
 }
 
-/** Whose volumes. */
 export interface VolumesOf {
   namespace: string;
   nodes: readonly { id: string }[];
@@ -73,7 +72,7 @@ async function findClaims({ get }: Requests, { namespace, nodes, volumes }: Volu
 
 const grows = ({ size, wanted }: Claim) => bytesOf(wanted.size) > bytesOf(size);
 
-/** What claims that are there can't become. */
+/** Finds changes that existing claims do not support. */
 export async function volumeProblems(
   kubernetes: Requests,
   of: VolumesOf,
@@ -109,13 +108,13 @@ function isOfOtherClass({ wanted, storageClass }: Claim): boolean {
   return wanted.storageClass !== undefined && wanted.storageClass !== storageClass;
 }
 
-/** Lines for a preview: which volumes grow, and which stay larger than planned. */
+/** Returns a preview line for each volume that will be expanded. */
 export async function describeVolumes(kubernetes: Requests, of: VolumesOf, signal: AbortSignal): Promise<string[]> {
   const claims = await findClaims(kubernetes, of, signal);
   return claims.filter(grows).map(({ name, size, wanted }) => `grows volume ${name} from ${size} to ${wanted.size}`);
 }
 
-/** Has claims grow that are smaller than planned. Returns a line for each volume that isn't as large yet. */
+/** Expands the claims that are smaller than planned. Returns a line for each volume that has not reached its size yet. */
 export async function growVolumes(kubernetes: Requests, of: VolumesOf, signal: AbortSignal): Promise<string[]> {
   const claims = await findClaims(kubernetes, of, signal);
   for (const { path, wanted } of claims.filter(grows)) {
@@ -136,7 +135,7 @@ const unitBytes: Readonly<Record<string, number>> = Object.fromEntries(
   ]),
 );
 
-/** The bytes of a quantity as Kubernetes writes it. */
+/** Converts a Kubernetes quantity to bytes. */
 export function bytesOf(quantity: string): number {
   const [, amount = "", unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(quantity) ?? [];
   return Number(amount) * (unit === "" ? 1 : (unitBytes[unit] ?? Number.NaN));

@@ -1,4 +1,4 @@
-/** Looks at the members of a cluster on Kubernetes while they become what is planned. */
+/** Monitors the members of a cluster on Kubernetes while they converge to the planned state. */
 import { restoreFailure } from "@quorumkit/schema";
 import { quorumOf } from "../../plan/clustered.ts";
 import { failedRestores, isReady, isView, leaderOf, lookAround, missing, type Sighting } from "../cluster/formation.ts";
@@ -28,73 +28,71 @@ import {
 } from "./pod-trouble.ts";
 import { nextReplaced } from "./replace.ts";
 
-/** Who is looked at. */
 interface Watched {
   kubernetes: Kubernetes;
   api: NodeApi;
   namespace: string;
   statefulSet: string;
-  /** Its uid; undefined where any will do. */
+  /** The StatefulSet's UID; undefined to accept any. */
   uid: string | undefined;
-  /** Ids are names of pods, too. */
+  /** Node IDs are also the pod names. */
   nodes: readonly ClusterNode[];
   /** Members in other regions. */
   elsewhere?: Elsewhere | undefined;
   rolls: string | undefined;
-  /** How often, and for how long, in milliseconds. */
   pace: Pace;
 }
 
 /** In milliseconds. */
 export interface Pace {
-  /** Between two looks. */
+  /** The poll interval. */
   look: number;
-  /** Between two lines about what is waited for. */
+  /** The interval between progress lines. */
   report: number;
-  /** How long a pod may be stuck before it is given up. */
+  /** How long a pod may be stuck before the update fails. */
   stuck: number;
-  /** Before a kubelet is asked again to bring a config into a pod. */
+  /** The interval between attempts to make a kubelet sync a pod's config. */
   nudge: number;
-  /** How long a member may not be ready before it counts as failing: longer than its start and an election take. */
+  /** How long a member may be unready before it counts as failing: longer than a startup and an election take. */
   failing: number;
 }
 
-/** What was seen. */
+/** The result of one poll. */
 export interface Look {
-  /** Id of the cluster, empty for a lone node; undefined while something is missing. */
+  /** The cluster ID, empty for a single node; undefined while any condition is unmet. */
   clusterId: string | undefined;
-  /** What is missing, a line each, the gravest first. */
+  /** One line per unmet condition, most serious first. */
   lines: string[];
-  /** Lines about pods that can't become well without a change. */
+  /** Lines about pods that cannot recover without a change. */
   hopeless: string[];
-  /** Where all that is missing is in other regions: whom each member waits for. */
+  /** What each member waits for, if the only missing members are in other regions. */
   waiting: string[];
-  /** Pods of before that are ready. */
+  /** Outdated pods that are ready. */
   serving: string[];
-  /** Pods that can be replaced now; none where Kubernetes does that by itself. */
+  /** Pods that can be replaced now; empty if Kubernetes replaces them automatically. */
   outdated: Pod[];
-  /** How many are as they are to be. */
+  /** The number of pods that are up to date and ready. */
   done: number;
-  /** Machines that have so many members that the quorum goes with them, a text for each. */
+  /** One line per Kubernetes node that runs so many members that losing it would lose the quorum. */
   crowded: string[];
 }
 
-/** The StatefulSet isn't where it is looked for. */
+/** The StatefulSet is not in the connected Kubernetes cluster. */
 export class ForeignClusterError extends Error {
   override readonly name = "ForeignClusterError";
 }
 
-/** What is known of a pod from earlier looks. */
+/** A pod's state from earlier polls. */
 interface Memory {
   uid: string;
   restarts: number;
-  /** When it was last ready, or first looked at. */
+  /** When the pod was last ready, or first observed. */
   lastReady: number;
   stuckSince: number | undefined;
   nudgedAt: number;
 }
 
-/** Looks again and again, and remembers what tells a pod that is stuck from one that has only begun. */
+/** Keeps a history across polls to distinguish a stuck pod from one that has just started. */
 export class MembersWatch {
   readonly #watched: Watched;
   readonly #memories = new Map<string, Memory>();
@@ -103,7 +101,7 @@ export class MembersWatch {
     this.#watched = watched;
   }
 
-  /** Looks once. `nudge`: kubelets are asked to bring changed config maps into pods at once. */
+  /** Polls once. With `nudge`, triggers kubelets to sync changed ConfigMaps into pods immediately. */
   async look(signal: AbortSignal, { nudge }: { nudge: boolean }): Promise<Look> {
     const { kubernetes, namespace, nodes, api, rolls, elsewhere } = this.#watched;
     const set = await this.#statefulSet(signal);
@@ -155,12 +153,12 @@ export class MembersWatch {
       ),
       outdated: held.length > 0 ? [] : next,
       done: pods.filter((pod) => pod !== undefined && isPodReady(pod) && isNewest(pod, wanted)).length,
-      // The quorum of all regions bears the loss of a whole one.
+      // A cross-region quorum tolerates the loss of an entire region.
       crowded: elsewhere === undefined ? crowdedMachines(pods) : [],
     };
   }
 
-  /** Those that may go now, where Kubernetes waits for somebody to delete them. */
+  /** Returns the pods that can be deleted now, if the StatefulSet uses the OnDelete strategy. */
   #replaceable(
     { metadata, spec, status }: StatefulSet,
     { pods, sightings, wanted }: { pods: readonly (Pod | undefined)[]; sightings: readonly Sighting[]; wanted: Wanted },
@@ -181,7 +179,7 @@ export class MembersWatch {
       };
     });
     const next = nextReplaced(members, leaderOf(sightings));
-    // A new pod that falls over right after its start holds the others: it has to be ready for a while (minReadySeconds).
+    // A new pod must stay ready for minReadySeconds, so that one that crashes right after startup blocks the rollout.
     const settled = status.availableReplicas >= spec.replicas;
     const serving = members.filter(({ ready }) => ready).map(({ id }) => id);
     return pods
@@ -189,13 +187,13 @@ export class MembersWatch {
       .filter(({ metadata: { name } }) => next.includes(name) && (settled || !serving.includes(name)));
   }
 
-  /** Kubernetes takes a pod for ready for some probes after the other regions have gone. */
+  /** Kubernetes still reports a pod as ready for a few probes after the other regions are lost. */
   #serves(sighting: Sighting, pod: Pod | undefined): boolean {
     const alone = this.#watched.elsewhere !== undefined && waitsForOthers(sighting);
     return pod !== undefined && isPodReady(pod) && !alone;
   }
 
-  /** A machine that is gone keeps its pods: they might still run. */
+  /** Kubernetes does not replace the pods of an unreachable node, because they might still be running. */
   async #machineTrouble(pod: Pod | undefined, signal: AbortSignal): Promise<Trouble | undefined> {
     const machine = pod?.spec.nodeName;
     if (pod === undefined || machine === undefined || isPodReady(pod)) return undefined;
@@ -227,7 +225,7 @@ export class MembersWatch {
       if (this.#serves(sighting, pod)) known.lastReady = Date.now();
       return known;
     }
-    // A pod that came while it was watched has the fault of now; of others it isn't known.
+    // All restarts of a pod created during monitoring are due to the current config; for older pods the cause is unknown.
     const restarts = known === undefined ? restartsOf(pod) : 0;
     const memory: Memory = {
       uid,
@@ -246,7 +244,7 @@ export class MembersWatch {
     return memory.stuckSince !== undefined && Date.now() - memory.stuckSince >= this.#watched.pace.stuck;
   }
 
-  /** What Kubernetes says, and what the node itself does. */
+  /** Combines the information from Kubernetes with what the node itself reports. */
   async #explain({ node, answer }: Sighting, trouble: Trouble, signal: AbortSignal): Promise<string> {
     const { kubernetes, namespace, statefulSet } = this.#watched;
     const { text, hope, log, runs = false } = trouble;
@@ -263,7 +261,7 @@ export class MembersWatch {
     const query = `container=${encodeURIComponent(log.container)}&tailLines=10${log.previous ? "&previous=true" : ""}`;
     const said = await kubernetes
       .text(`${corePath(namespace, "pods", node.id)}/log?${query}`, signal)
-      // It says more, where it can be had.
+      // The log is optional detail.
       .catch(() => undefined);
     signal.throwIfAborted();
     const end = lastLines(runs ? errorLines(said ?? "") : (said ?? ""), runs ? 3 : 10);
@@ -283,7 +281,7 @@ export class MembersWatch {
     return warnings.flat();
   }
 
-  /** A kubelet brings a changed config map into a pod within a minute, and at once where the pod changes. */
+  /** A kubelet syncs a changed ConfigMap into a pod within a minute, or immediately if the pod changes. */
   async #nudge(sighting: Sighting, memory: Memory, signal: AbortSignal): Promise<void> {
     const { kubernetes, namespace, pace } = this.#watched;
     const { node, answer } = sighting;
@@ -294,7 +292,7 @@ export class MembersWatch {
     const annotations = { [nudgeAnnotation]: new Date().toISOString() };
     await kubernetes
       .patch(corePath(namespace, "pods", node.id), { metadata: { annotations } }, signal)
-      // Who may not do it waits for the minute.
+      // A user who may not patch pods waits for the regular sync.
       .catch(() => undefined);
   }
 }
@@ -310,7 +308,7 @@ function crowdedMachines(pods: readonly (Pod | undefined)[]): string[] {
     .map(([machine, there]) => `${there.map(({ metadata }) => metadata.name).join(" and ")} are on machine ${machine}`);
 }
 
-/** The address of a forward means nothing to anybody. */
+/** The local address of a port-forward is meaningless to users. */
 function withoutAddress(line: string): string {
   return line.replace(/ at https?:\/\/127\.0\.0\.1:\d+/, "");
 }

@@ -15,7 +15,7 @@ before(async () => {
 
 after(() => rm(directory, { recursive: true }));
 
-test("what isn't as wanted is found, written for its owner alone, and removed again", async () => {
+test("finds differing files, writes them with owner-only access, and removes them", async () => {
   const first = { "join-token": "a", "node.key": "k" };
   assert.deepEqual(await compareFiles(configFile, first, []), { "join-token": undefined, "node.key": undefined });
   await writeFiles(configFile, Object.keys(first), first);
@@ -35,7 +35,7 @@ test("what isn't as wanted is found, written for its owner alone, and removed ag
   assert.deepEqual(await readdir(directory), []);
 });
 
-test("names lead nowhere else", () => {
+test("rejects names that are not plain file names or are reserved", () => {
   const accepts = (name: string) => filesInput(["node.yaml", "node.log"]).safeParse({ [name]: "x" }).success;
   for (const name of ["join-token", "ca.crt", "node.key"]) assert.ok(accepts(name), name);
   for (const name of ["../x", "a/b", "/etc/passwd", ".hidden", "..", "", "node.yaml", "node.log", "a b"]) {

@@ -1,4 +1,4 @@
-/** The files of a node: its config, and beside it join token, certificates and passwords. */
+/** A node's files: its config and, next to it, the join token, certificates and passwords. */
 import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { nodeConfigSchema, readNodeConfig, toWire, type NodeConfig, writeYaml, readLocated } from "@quorumkit/schema";
@@ -13,22 +13,21 @@ const notice = [
   "",
 ].join("\n");
 
-/** The text of a config file. */
 export function configText(config: NodeConfig): string {
   return `${notice}${writeYaml(toWire(nodeConfigSchema, config), { lineWidth: 120 })}`;
 }
 
-/** The config in a text; undefined where the text is missing or holds no valid config. */
+/** Returns undefined if the content is missing or is not a valid config. */
 export function parseConfig(content: string | undefined): NodeConfig | undefined {
   return readNodeConfig(readLocated(content ?? "").value).value;
 }
 
-/** A config the way resources carry it. */
+/** Splits a config into the plain and secret parts that resources carry. */
 export function partsOf(config: NodeConfig): ConfigParts {
   return splitSecrets(toWire(nodeConfigSchema, config) as Record<string, unknown>);
 }
 
-/** Contents of the files beside the config, by name. `own` are the names of those that the node or its resource writes. */
+/** The schema for the files next to the config, by name. `reservedNames` are written by the node or its resource. */
 export function filesInput(own: readonly string[]) {
   const name = z
     .string()
@@ -37,12 +36,12 @@ export function filesInput(own: readonly string[]) {
   return z.record(name, z.string()).optional();
 }
 
-/** Names of these files at the last update. */
+/** Returns the names of the sibling files at the last update. */
 export function recordedFiles({ files }: Properties): string[] {
   return typeof files === "object" && files !== null ? Object.keys(files) : [];
 }
 
-/** What the files hold that aren't as wanted, by name; undefined for one that is missing. */
+/** Returns the current contents of the files that differ, by name; undefined for a missing file. */
 export async function compareFiles(
   configFile: string,
   wanted: Readonly<Record<string, string>>,
@@ -56,7 +55,7 @@ export async function compareFiles(
   return found;
 }
 
-/** Gives the named files their contents; one without content is removed. */
+/** Writes the named files, and removes those without content. */
 export async function writeFiles(
   configFile: string,
   names: readonly string[],

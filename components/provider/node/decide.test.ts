@@ -15,7 +15,7 @@ const hot = configOf({ monitoring: { log_level: "debug" } });
 const cold = configOf({ api: { port: 8090 } });
 const both = configOf({ api: { port: 8090 }, monitoring: { log_level: "debug" } });
 
-/** A node that runs `running` from a file that holds `filed`. */
+/** A node that runs `running` and whose config file contains `onDisk`. */
 function observed(running: NodeConfig | undefined, filed: NodeConfig | undefined = running): Observation {
   return {
     process: "running",
@@ -25,14 +25,14 @@ function observed(running: NodeConfig | undefined, filed: NodeConfig | undefined
   };
 }
 
-/** The same node, with files beside its config that aren't as wanted. */
+/** The same node, with sibling files that differ from the desired contents. */
 function withFiles(observation: Observation): Observation {
   return { ...observation, changedFiles: ["node.crt", "node.key"] };
 }
 
 const gone: Observation = { process: "gone", filed: config, answer: undefined, runtime: "current" };
 
-describe("decide", () => {
+describe("planReconcile", () => {
   const cases: [string, NodeConfig | undefined, Observation, NodeConfig, string[], string | undefined][] = [
     [
       "a new node",
@@ -143,11 +143,11 @@ describe("decide", () => {
   }
 });
 
-describe("explain", () => {
+describe("describeReconcilePlan", () => {
   const lines = (recorded: NodeConfig, found: Observation, wanted: NodeConfig) =>
     explain(decide(recorded, found, wanted), found);
 
-  test("says what each key will do", () => {
+  test("describes the effect of each option", () => {
     assert.deepEqual(lines(config, observed(config), hot), [
       'monitoring.log_level: hot, reloaded without a restart ("info" -> "debug")',
     ]);
@@ -179,7 +179,7 @@ describe("explain", () => {
     ]);
   });
 
-  test("says nothing where nothing is done", () => {
+  test("returns no lines if there is nothing to do", () => {
     assert.deepEqual(lines(config, observed(config), config), []);
   });
 
@@ -190,8 +190,8 @@ describe("explain", () => {
   });
 });
 
-describe("refuseMigrations", () => {
-  test("path-in-try-it: the command that moves the data has its paths in quotes", () => {
+describe("rejectMigrations", () => {
+  test("path-in-try-it: quotes the paths in the command that moves the data", () => {
     const [before, after] = ["/my data", "/d'été"].map((path) => configOf({ storage: { data_dir: path } }));
     assert.ok(before && after);
     assert.ok(refuseMigrations(before, after)[0]?.reason.includes(`mv '/my data' '/d'\\''été';`));
@@ -224,7 +224,7 @@ describe("refuseMigrations", () => {
     assert.equal(refuseMigrations(alone(), alone({ engine: "etcd" }))[0]?.path, "consensus.engine");
   });
 
-  test("lets everything else through", () => {
+  test("accepts all other changes", () => {
     assert.deepEqual(refuseMigrations(config, both), []);
   });
 });
@@ -232,14 +232,14 @@ describe("refuseMigrations", () => {
 const list = (...items: Record<string, unknown>[]) => JSON.stringify(items);
 const [a, b, c] = ["a", "b", "c"].map((id) => ({ id, port: 1 }));
 
-test("values are shown, long ones cut", () => {
+test("shows values and truncates long ones", () => {
   assert.equal(describeChange({ before: '"info"', after: '"debug"' }), '"info" -> "debug"');
   assert.equal(describeChange({ before: "unset", after: "x".repeat(500) }), `unset -> ${"x".repeat(119)}…`);
   assert.equal(describeChange({ before: '["a"]', after: "[]" }), '["a"] -> []');
   assert.equal(describeChange({ before: "(hidden)", after: "(hidden)" }), "(hidden) -> (hidden)");
 });
 
-test("of things with ids it says which come, go and change", () => {
+test("lists the added, dropped and changed items of a list with IDs", () => {
   assert.ok(a && b && c);
   assert.equal(describeChange({ before: list(a, b), after: list(b, c) }), "adds c; drops a");
   assert.equal(describeChange({ before: list(), after: list(b, c) }), "adds b, c");

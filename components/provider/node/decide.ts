@@ -1,4 +1,4 @@
-/** Decides what has to be done to a node so that it runs a config. Pure: what is there goes in, what to do comes out. */
+/** Plans the steps that make a node run a config, from its observed state. Pure. */
 import {
   type Change,
   configChecksum,
@@ -11,10 +11,13 @@ import {
 import { diffIds, indexById } from "../../plan/list-items.ts";
 import { fromJson } from "../../plan/stack-file/config.ts";
 
-/** Longer values are cut: a preview has one line for each option. */
+/** Longer values are truncated, because a preview has one line per option. */
 const longest = 120;
 
-/** `"info" -> "debug"`; of lists of things that have ids, which come, go and change: `adds node-4`. */
+/**
+ * Formats a change as `"info" -> "debug"`. For lists of items with IDs, names the added, dropped and changed ones: `adds
+ * node-4`.
+ */
 export function describeChange({ before, after }: Pick<Change, "before" | "after">): string {
   const [old, now] = [before, after].map((text) => indexById(fromJson(text)));
   if (old === undefined || now === undefined || (old.size === 0 && now.size === 0))
@@ -33,35 +36,34 @@ function cut(text: string): string {
   return text.length <= longest ? text : `${text.slice(0, longest - 1)}…`;
 }
 
-/** What was found of a node. */
 export interface Observation {
-  /** Whether its process (container, unit) is there. */
+  /** Whether its process (or container, or unit) is running. */
   process: "running" | "gone";
-  /** The config in its file; undefined where there is none, or none that can be read. */
+  /** The config in its file; undefined if the file is missing or invalid. */
   filed: NodeConfig | undefined;
-  /** What it answers; undefined where it doesn't. */
+  /** Its readiness response; undefined if it does not respond. */
   answer: { checksum: string; ready: boolean; reasons: readonly string[] } | undefined;
   /** Whether the process was started from the runtime that would be started now. */
   runtime: "current" | "outdated";
-  /** Names of the files beside the config (join token, certificates) that aren't as wanted. */
+  /** Names of the files next to the config (join token, certificates) that differ from the desired contents. */
   changedFiles?: readonly string[];
 }
 
-/** One step. Steps are taken in order. */
+/** Steps run in order. */
 export type Step = "write-files" | "write-config" | "start" | "reload" | "restart";
 
-/** What to do, and why. */
+/** The steps to take, and why. */
 export interface Decision {
   steps: Step[];
-  /** Options that differ from what the node runs (or is recorded to run), secrets hidden. */
+  /** Options that differ from the running (or recorded) config, with secrets hidden. */
   changes: Change[];
-  /** Set where the world isn't as recorded: one sentence. */
+  /** A sentence that describes the drift from the recorded state, if any. */
   drift: string | undefined;
 }
 
 /**
- * Compares. `recorded` is the config of the last update. What the node really runs is known by its checksum only: it is
- * the recorded config, or the one in the file, or a third one, in which case it has to restart.
+ * `recorded` is the config of the last update. The running config is only known by its checksum: it is the recorded one, the
+ * one in the file, or a third one, in which case the node must restart.
  */
 export function decide(recorded: NodeConfig | undefined, observed: Observation, wanted: NodeConfig): Decision {
   const wantedChecksum = configChecksum(wanted);
@@ -97,7 +99,7 @@ export function decide(recorded: NodeConfig | undefined, observed: Observation, 
   return { steps: [...write, hot ? "reload" : "restart"], changes, drift };
 }
 
-/** Says what the steps do, a line for each changed option. */
+/** Describes the steps, with one line per changed option. */
 export function explain(decision: Decision, observed: Observation): string[] {
   const { steps, changes, drift } = decision;
   const last = steps.at(-1);
@@ -114,7 +116,7 @@ export function explain(decision: Decision, observed: Observation): string[] {
   return lines;
 }
 
-/** What becomes of a changed option, `last` being the last step that is taken. */
+/** Describes how a changed option is applied. `last` is the plan's final step. */
 export function effectOf({ apply }: Pick<Change, "apply">, last: Step | undefined): string {
   if (last === "start") return `${apply}, taken over when the node starts`;
   if (apply === "hot") return last === "restart" ? "hot, taken over by the restart" : "hot, reloaded without a restart";
@@ -122,7 +124,7 @@ export function effectOf({ apply }: Pick<Change, "apply">, last: Step | undefine
   return `${apply}, restarts the node`;
 }
 
-/** The recorded output that is no longer true of a node which needs these steps. */
+/** Returns the recorded output that is out of date for a node that needs these steps. */
 export function outdatedOutput({ steps }: Pick<Decision, "steps">): "status" | "configChecksum" {
   return steps.includes("start") || steps.includes("restart") ? "status" : "configChecksum";
 }
@@ -134,11 +136,11 @@ function remedy(last: Step | undefined): string {
   return "it will be written again";
 }
 
-/** Changes that need data to be moved, which no update does by itself: one sentence each, with the way that works. */
+/** Lists the changes that require moving data, which no update does automatically. Each reason includes the manual procedure. */
 export function refuseMigrations(recorded: NodeConfig, wanted: NodeConfig): { path: string; reason: string }[] {
   const engines = [engineOfNode(recorded), engineOfNode(wanted)] as const;
   const changes = listChanges(nodeConfigSchema, recorded, wanted).filter(({ apply }) => apply === "migrate");
-  // The number of nodes decides the engine where the config doesn't.
+  // If the config does not set the engine, the number of nodes determines it.
   const silently = engines[0] !== engines[1] && changes.every(({ path }) => path !== "consensus.engine");
   return [
     ...(silently ? [refuseEngine(...engines)] : []),

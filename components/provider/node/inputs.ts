@@ -1,4 +1,4 @@
-/** Resources that carry a node config: how it is read, and what they refuse before anything happens. */
+/** Parses and validates the inputs of resources that carry a node config. */
 import { type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { joinSecrets } from "../../plan/secrets.ts";
@@ -8,10 +8,9 @@ import { refuseMigrations } from "./decide.ts";
 
 const wireMap = z.record(z.string(), z.unknown());
 
-/** A node config in two parts, see plan/secrets.ts. */
+/** A node config in two parts; see plan/secrets.ts. */
 export const configInputs = { config: wireMap, secretConfig: wireMap.optional() };
 
-/** Properties that carry a node config. */
 interface CarriesConfig {
   config: Record<string, unknown>;
   secretConfig?: Record<string, unknown> | undefined;
@@ -19,19 +18,18 @@ interface CarriesConfig {
 
 const carrier = z.object(configInputs);
 
-/** True where a config is among the properties. */
 export function hasConfig(properties: Properties): properties is Properties & CarriesConfig {
   return carrier.safeParse(properties).success;
 }
 
-/** The node config that inputs carry. They were checked, so a problem here is an error of its own. */
+/** Returns the node config in the inputs. They were already validated, so a problem here is thrown as an error. */
 export function configOf(inputs: CarriesConfig): NodeConfig {
   const { value, errors } = readConfig(inputs);
   if (value === undefined) throw new Error(errors.map(({ path, message }) => `${path}: ${message}`).join("\n"));
   return value;
 }
 
-/** Problems of the config in known inputs, as failures of the property `config`. */
+/** Returns the config's problems as failures of the `config` property. */
 function checkConfig(known: Properties): CheckFailure[] {
   if (!hasConfig(known)) return [];
   return readConfig(known).errors.map(({ path, message }) => ({
@@ -44,15 +42,15 @@ function readConfig({ config, secretConfig }: CarriesConfig): ReturnType<typeof 
   return readNodeConfig(joinSecrets({ config, secretConfig }));
 }
 
-/** The shape of a resource's inputs, and the one that says which node it is. */
+/** A resource's input schema, and the name of the input that identifies the node. */
 interface NodeInputs {
   shape: z.ZodObject;
   identity: string;
 }
 
 /**
- * Bad inputs, bad configs, and changes that would leave data behind. A resource of another identity is made anew: then data
- * that aren't kept may go, and those that are have to be where the new one looks for them.
+ * Rejects invalid inputs, invalid configs and changes that would leave data behind. A new identity replaces the resource:
+ * data that is not kept may then be deleted, and kept data must be where the new resource expects it.
  */
 export function checkNode(
   { shape, identity }: NodeInputs,
@@ -73,7 +71,7 @@ export function checkNode(
   return refuseMigrations(recorded, wanted).map(({ path, reason }) => ({ property: `config.${path}`, reason }));
 }
 
-/** The config of the last update; undefined where none is recorded, or a release wrote it that this one can't read. */
+/** Returns the last update's config. Undefined if none is recorded or this release cannot read it. */
 export function recordedConfig(old: Properties | undefined): NodeConfig | undefined {
   if (old === undefined || !hasConfig(old)) return undefined;
   try {
@@ -83,7 +81,7 @@ export function recordedConfig(old: Properties | undefined): NodeConfig | undefi
   }
 }
 
-/** Refuses what a new resource would change of a node that it takes over, where the node's data would stay behind. */
+/** Rejects the adoption of a running node if the new resource's config would leave the node's data behind. */
 export function refuseTakeover(running: NodeConfig, wanted: NodeConfig): CheckFailure[] {
   return refuseMigrations(running, wanted).map(({ path }) => {
     const reason =

@@ -11,7 +11,7 @@ function onChange(olds: Properties | undefined, news: Properties, unknowns: stri
   return completeOnChange({ unknowns: new Set(unknowns) }, olds, news, ({ apply }, hot) => `${apply}, hot: ${hot}`);
 }
 
-test("each changed option is there with what it does, and is a line of the diff", () => {
+test("lists each changed option with its effect, and adds it to the diff", () => {
   const news = node({ api: { port: 8090 }, monitoring: { log_level: "debug" } });
   const decided = onChange(node(), news);
   assert.deepEqual(decided, {
@@ -23,7 +23,7 @@ test("each changed option is there with what it does, and is a line of the diff"
   );
 });
 
-test("there is nothing of it for a new node, without a change, and while secrets aren't known", () => {
+test("is absent for a new node, without changes, and while secrets are unknown", () => {
   assert.deepEqual(onChange(undefined, node()), {});
   assert.deepEqual(onChange(node(), node()), {});
   assert.deepEqual(onChange(node(), node({ api: { port: 1 } }), ["secretConfig"]), {});

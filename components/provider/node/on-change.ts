@@ -1,20 +1,20 @@
-/** What a change of options does to a node, as a property of the resource: so it stands in every form of a preview. */
+/** Exposes the effect of changed options as a resource property, so that it appears in every preview format. */
 import { type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
 import type { Context, Handler, Properties, PropertyChange } from "../core/handler.ts";
 import { effectOf } from "./decide.ts";
 import { configOf, hasConfig, recordedConfig } from "./inputs.ts";
 
-/** The name of the property. It is there in the update that changes something, and gone in the next one. */
+/** The property exists only in the update that changes something, and is removed in the next. */
 export const changeNotes = "onChange";
 
-/** What each changed option does, by its name in files. `effect` is told whether all changes together are hot. */
+/** Returns the effect of each changed option, by its config-file name. `effect` receives whether all changes are hot. */
 export function completeOnChange(
   { unknowns }: Pick<Context, "unknowns">,
   olds: Properties | undefined,
   news: Properties,
   effect: (change: Change, hot: boolean) => string,
 ): Properties {
-  // Without its secrets a config would seem to have lost some.
+  // Without its secrets, the config would appear to have lost options.
   if (unknowns?.has("secretConfig") === true) return {};
   const recorded = recordedConfig(olds);
   if (recorded === undefined || !hasConfig(news)) return {};
@@ -24,13 +24,13 @@ export function completeOnChange(
   return { [changeNotes]: Object.fromEntries(changes.map((change) => [change.path, effect(change, hot)])) };
 }
 
-/** The same for a node that its own resource reloads or restarts. */
+/** `completeOnChange` for a node that its own resource reloads or restarts. */
 export const completeNode: NonNullable<Handler["complete"]> = (context, olds, news) =>
   Promise.resolve(completeOnChange(context, olds, news, (change, hot) => effectOf(change, hot ? "reload" : "restart")));
 
 /**
- * The same for a node that its own resource starts: another runtime restarts it. `runtimeOf` gives outputs that say which one
- * it would be.
+ * Like `withOnChange`, for a node that its own resource starts, which a new runtime restarts. `getRuntimeOutputs` returns
+ * the outputs that identify the runtime.
  */
 export function withRuntime(
   diff: Handler["diff"],
@@ -45,7 +45,7 @@ export function withRuntime(
   };
 }
 
-/** A comparison of inputs that shows it, too. */
+/** Wraps a diff so that it includes the `onChange` entries. */
 export function withOnChange(diff: Handler["diff"]): Handler["diff"] {
   return async (context, id, old, news) => {
     const { changes, notes } = await diff(context, id, old, news);
@@ -53,7 +53,7 @@ export function withOnChange(diff: Handler["diff"]): Handler["diff"] {
   };
 }
 
-/** The lines of a diff that show it. */
+/** Returns the diff entries for `onChange`. */
 export function listOnChange(news: Properties): PropertyChange[] {
   return Object.keys(news[changeNotes] ?? {}).map((option) => {
     return { path: `${changeNotes}[${JSON.stringify(option)}]`, kind: "add", input: true };

@@ -4,7 +4,7 @@ import { askThrough } from "./ready.ts";
 
 const at = "2026-01-01T00:00:00.000Z";
 
-/** What is said of the last reload by a node that answers so. */
+/** Returns the last reload as parsed from these responses. */
 async function lastReloadOf(ready: unknown, config?: unknown): Promise<unknown> {
   const bodies: Record<string, unknown> = {
     "/api/v1/ready": { ready: true, node_id: "node-1", config: { last_reload: ready } },
@@ -16,7 +16,7 @@ async function lastReloadOf(ready: unknown, config?: unknown): Promise<unknown> 
   return answer?.lastReload;
 }
 
-test("why a reload was refused comes from the config, or from an earlier release with readiness", async () => {
+test("reads a reload error from the config endpoint, or from the readiness response of an earlier release", async () => {
   const refused = { ok: false, at };
   const error = "needs a restart: api.port (rolling)";
   assert.deepEqual(await lastReloadOf(refused, { last_reload: { ...refused, error } }), { ...refused, error });

@@ -1,26 +1,26 @@
-/** Asks a node whether it is ready, and has it take over a new config. */
+/** Queries a node's readiness and reloads its config. */
 import { configChecksum, isMap, type NodeConfig } from "@quorumkit/schema";
 
 import { poll, send, toNode } from "../core/requests.ts";
 
-/** What `GET /api/v1/ready` says. */
+/** The response of `GET /api/v1/ready`. */
 export interface ReadyAnswer {
   ready: boolean;
   nodeId: string;
   reasons: string[];
-  /** True where its start goes on as soon as other members are there. */
+  /** True if startup continues as soon as other members are available. */
   waitingForMembers: boolean;
-  /** Keys that are being replaced, a line each; an earlier release doesn't say. */
+  /** One line per key that is being rotated. Earlier releases omit it. */
   handingOver?: string[];
   checksum: string;
-  /** How often a reload was taken over. */
+  /** The number of applied reloads. */
   generation: number;
-  /** The last reload: when it was, and its error, where it was refused and the node tells it to anybody. */
+  /** The last reload's time and, if it was rejected and the node exposes the reason, its error. */
   lastReload: { ok: boolean; at: string; error: string | undefined } | undefined;
   version: string;
 }
 
-/** Asks once. Undefined where nothing answers, or something that is no quorumkit node. */
+/** Returns undefined if there is no response, or the responder is not a quorumkit node. */
 export async function askReady(
   address: string,
   timeout: number,
@@ -39,8 +39,8 @@ export async function askReady(
 }
 
 /**
- * Asks for readiness, and where the last reload was refused for the reason: that is told to whoever may read the config.
- * @param ask gives the body at a path of the API; what it throws for the first one is thrown
+ * Queries readiness and, if the last reload was rejected, the reason, which requires read access to the config.
+ * @param ask returns the body at an API path; an error from the first request is rethrown
  */
 export async function askThrough(ask: (path: string) => Promise<unknown>): Promise<ReadyAnswer | undefined> {
   const answer = readAnswer(await ask("/api/v1/ready"));
@@ -51,7 +51,7 @@ export async function askThrough(ask: (path: string) => Promise<unknown>): Promi
   return { ...answer, lastReload: { ...answer.lastReload, error } };
 }
 
-/** Reads the body of an answer; undefined where it isn't one. */
+/** Returns undefined if the body is not a readiness response. */
 function readAnswer(body: unknown): ReadyAnswer | undefined {
   if (!isMap(body) || typeof body["ready"] !== "boolean" || typeof body["node_id"] !== "string") return undefined;
   const config = isMap(body["config"]) ? body["config"] : {};
@@ -79,28 +79,27 @@ function text(value: unknown): string {
   return typeof value === "string" ? value : value === undefined ? "" : JSON.stringify(value);
 }
 
-/** How long a node may take for a reload, in milliseconds. */
+/** In milliseconds. */
 const reloadTimeout = 15_000;
 
-/** A reload: how the node is told, and what it must answer. */
 interface Reload {
-  /** Tells the node (SIGHUP). */
+  /** Signals the node (SIGHUP). */
   tell: () => Promise<unknown>;
   ask: () => Promise<ReadyAnswer | undefined>;
-  /** What it answered before. */
+  /** The response before the reload. */
   before: ReadyAnswer | undefined;
   wanted: NodeConfig;
   signal: AbortSignal;
 }
 
-/** Undefined when the node runs the new config, else what it said against it. */
+/** Returns undefined once the node runs the new config, otherwise an error message. */
 export async function reloadAndWait({ tell, ask, before, wanted, signal }: Reload): Promise<string | undefined> {
   const last = before?.lastReload?.at;
   const checksum = configChecksum(wanted);
   await tell();
   const { seen: answer } = await poll(
     ask,
-    // The checksum alone doesn't tell: where only files beside the config have changed it is the same.
+    // The checksum alone is not enough: it stays the same if only sibling files changed.
     (current) =>
       current?.lastReload !== undefined &&
       current.lastReload.at !== last &&
@@ -112,7 +111,7 @@ export async function reloadAndWait({ tell, ask, before, wanted, signal }: Reloa
   return `node ${wanted.node.id} refused to reload its config: ${refusalOf(answer)}`;
 }
 
-/** Why a node refused its last reload. */
+/** Returns the reason why a node rejected its last reload. */
 export function refusalOf(answer: ReadyAnswer | undefined): string {
   if (answer === undefined) return "it does not answer";
   return answer.lastReload?.error ?? "its log says why";

@@ -1,4 +1,4 @@
-/** Takes the steps that were decided. A node that refuses its new config goes on with, or gets back, the old one. */
+/** Applies the reconcile steps. If a node rejects its new config, it keeps or is rolled back to the old one. */
 import { rm } from "node:fs/promises";
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
@@ -11,18 +11,17 @@ import { type ProcessIdentity, type ProcessObservation, signalProcess } from "./
 import type { Runtime } from "./programs.ts";
 import { Interrupted, startNode, stopNode } from "./start.ts";
 
-/** What is needed to change a node. */
 interface Job {
   inputs: NodeProcessInputs;
   wanted: NodeConfig;
   runtime: Runtime;
   observed: ProcessObservation;
-  /** Variables that name programs, where the node is started. */
+  /** Environment variables with program paths, if the node is started. */
   programs: Readonly<Record<string, string>>;
   signal: AbortSignal;
 }
 
-/** Takes the steps and returns the process that runs afterwards. */
+/** Applies the steps and returns the resulting process. */
 export async function applySteps(job: Job, steps: readonly Step[]): Promise<ProcessIdentity> {
   const { inputs, wanted, observed } = job;
   const [current] = observed.processes;
@@ -45,7 +44,7 @@ export async function applySteps(job: Job, steps: readonly Step[]): Promise<Proc
   return result;
 }
 
-/** A restart must not leave a node that served less than ready; others may be started before their fellow members are. */
+/** A node that was ready must be ready again after a restart. Others may start before the other members do. */
 function start({ inputs, runtime, observed, programs, signal }: Job, config: NodeConfig): Promise<ProcessIdentity> {
   return startNode({
     runtime,
@@ -59,7 +58,7 @@ function start({ inputs, runtime, observed, programs, signal }: Job, config: Nod
   });
 }
 
-/** Gives every file that isn't as wanted its content; one without content is removed. */
+/** Writes the files that differ from the desired state. A file without content is removed. */
 function putFiles({ inputs, observed }: Job, contents: Readonly<Record<string, string | undefined>>): Promise<void> {
   return writeFiles(inputs.configFile, Object.keys(observed.filesFound), contents);
 }
@@ -79,7 +78,7 @@ async function reload({ wanted, observed, signal }: Job, identity: ProcessIdenti
   if (refusal !== undefined) throw new Error(refusal);
 }
 
-/** Puts the old config file back, and the old node where it was stopped for the new one. Says what was done. */
+/** Restores the old config file, and restarts the old node if it was stopped. Returns a message about the result. */
 async function restore(job: Job, steps: readonly Step[]): Promise<string> {
   const { inputs, observed } = job;
   await putFiles(job, observed.filesFound);

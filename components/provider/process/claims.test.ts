@@ -29,7 +29,7 @@ describe("two resources of one program", () => {
       .map(({ reason }) => reason);
   };
 
-  test("may have nodes with nothing in common", () => {
+  test("may have nodes that do not conflict", () => {
     assert.deepEqual(reasons(node("a", 9000), node("b", 9010)), []);
   });
 
@@ -37,24 +37,24 @@ describe("two resources of one program", () => {
     ["the config file /srv/a/node.yaml", node("b", 9010, { configFile: "/srv/a/node.yaml" })],
     ["api.port 9000", node("b", 9000)],
   ] as const) {
-    test(`can't share ${what}`, () => {
+    test(`cannot share ${what}`, () => {
       const [reason = "", ...more] = reasons(node("a", 9000), second);
       assert.ok(reason.startsWith(`node b-1 would share ${what} with node a-1 of urn:0.`), reason);
       assert.deepEqual(more, []);
     });
   }
 
-  test("are told apart by their URNs: a resource is checked several times", () => {
+  test("are identified by URN, because a resource is checked several times", () => {
     const wanted: WantedNodes = new Map();
     for (const port of [9000, 9000, 9010]) assert.deepEqual(claimNode(wanted, "urn", undefined, node("a", port)), []);
   });
 });
 
-describe("for a new resource whose node runs already", () => {
+describe("a new resource whose node is already running", () => {
   let home: string;
   let running: ChildProcess;
 
-  /** With its files and its data in a directory. */
+  /** A node with its files and data in one directory. */
   const nodeIn = (directory: string, data = join(directory, "data")): Properties => {
     const { config } = node("a", 9000);
     return {
@@ -77,7 +77,7 @@ describe("for a new resource whose node runs already", () => {
     await rm(home, { recursive: true });
   });
 
-  test("with files elsewhere, the commands bring its data, also into a directory below", async () => {
+  test("suggests commands that move the data if the files are elsewhere, even into a subdirectory", async () => {
     const inner = join(home, "a-1");
     const [failure] = await refuseElsewhere(nodeIn(inner), undefined);
     const commands = /pulumi up: (.*)$/.exec(failure?.reason ?? "")?.[1] ?? "false";
@@ -85,7 +85,7 @@ describe("for a new resource whose node runs already", () => {
     assert.ok(existsSync(join(inner, "data", "kept")));
   });
 
-  test("it is taken over with its data, or not at all", async () => {
+  test("adopts the node only together with its data", async () => {
     assert.deepEqual(await refuseOtherData(nodeIn(home)), []);
     const [failure, ...more] = await refuseOtherData(nodeIn(home, "/srv/empty"));
     assert.equal(failure?.property, "config.storage.data_dir");

@@ -1,4 +1,4 @@
-/** What nodes of this machine can't share, and what a new resource may not take over. */
+/** Detects conflicts between nodes on this host, and running nodes that a new resource must not adopt. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
@@ -11,20 +11,19 @@ import { configOf, hasConfig, refuseTakeover } from "../node/inputs.ts";
 import { parseConfig } from "../node/config-file.ts";
 import { findNodes, listConfigFiles } from "./process-table.ts";
 
-/** A node that a resource of the program wants. */
 interface Wanted {
   configFile: string;
   id: string;
   dataDirectory: string;
   endpoints: readonly Endpoint[];
-  /** The config file that the state has; a replacement is checked a second time, without the state. */
+  /** The config file in the state. It is kept because a replacement is checked again without the state. */
   before?: string | undefined;
 }
 
-/** What the resources of one program want, by their URNs. The engine starts the provider anew for each preview and update. */
+/** The claims of one program's resources, by URN. The engine restarts the provider for each preview and update. */
 export type WantedNodes = Map<string, Wanted>;
 
-/** Refuses a node that another resource of the program wants too, or one that needs something of it. */
+/** Claims a node. Fails if another resource of the program claims its config file, data directory or a port. */
 export function claimNode(
   wanted: WantedNodes,
   urn: string,
@@ -61,8 +60,8 @@ function findShared(mine: Wanted, other: Wanted): string | undefined {
 }
 
 /**
- * A new resource takes over the node that is there, with its data. One that runs with files in another place it can't: its own
- * would be empty, and have no port. `before` is the config file of the resource that it replaces.
+ * A new resource adopts a running node with its data. It cannot if the node's files are elsewhere: the new node would be
+ * empty and its ports taken. `before` is the config file of the resource that it replaces.
  */
 export async function refuseElsewhere(news: Properties, before: string | undefined): Promise<CheckFailure[]> {
   const { configFile } = news;
@@ -85,7 +84,7 @@ export async function refuseElsewhere(news: Properties, before: string | undefin
   return [];
 }
 
-/** The same for one that runs with the same files, and other data. */
+/** Rejects adopting a node that runs with the same config file but different data. */
 export async function refuseOtherData(news: Properties): Promise<CheckFailure[]> {
   const { configFile } = news;
   if (typeof configFile !== "string" || !hasConfig(news) || (await findNodes(configFile)).length === 0) return [];
@@ -93,7 +92,7 @@ export async function refuseOtherData(news: Properties): Promise<CheckFailure[]>
   return running === undefined ? [] : refuseTakeover(running, configOf(news));
 }
 
-/** Commands that put what a node has written where it is looked for with another config. */
+/** Returns shell commands that move a node's data and backups to the paths in the new config. */
 function moves(before: NodeConfig, after: NodeConfig): string[] {
   const places = [
     [before.storage.dataDir, after.storage.dataDir],
@@ -105,7 +104,7 @@ function moves(before: NodeConfig, after: NodeConfig): string[] {
   });
 }
 
-/** The config file of another node that runs with a data directory; undefined where none does. */
+/** Returns the config file of another running node that uses a data directory, if any. */
 export async function findUser(dataDirectory: string, configFile: string): Promise<string | undefined> {
   for (const file of await listConfigFiles()) {
     const config: NodeConfig | undefined = parseConfig(await readIfThere(file).catch(() => undefined));

@@ -23,13 +23,13 @@ function context(name: string): Context {
   return { urn: `urn:${name}`, log: () => Promise.resolve(), signal: new AbortController().signal };
 }
 
-/** What a component asks for. */
+/** Returns the inputs that a component would pass. */
 function inputs(component: string, stack = "dev", more: Properties = {}): Properties {
   const named = `shop/${stack}`;
   return { cluster: "orders", directory: join(base, stack, component), stack: named, origin: named, ...more };
 }
 
-/** What the provider makes of it, as the engine asks: a check, and the making where there is no state. */
+/** Calls the handler as the engine does: check, then create if there is no state. */
 async function settle(component: string, news: Properties, olds?: Properties): Promise<Properties> {
   assert.deepEqual(await handler.check?.(context(component), olds, news), []);
   const settled = { ...news, ...(await handler.complete?.(context(component), olds, news)) };
@@ -43,14 +43,14 @@ async function nodeIn(...folders: string[]): Promise<void> {
   await writeFile(join(base, ...folders, "node.yaml"), "node: { id: orders-1 }\n");
 }
 
-test("a place that was decided stays, whatever the component, the stack and the account are called", async () => {
+test("keeps the directory if the component, stack or account is renamed", async () => {
   const first = await settle("orders", inputs("orders"));
   assert.equal(first["directory"], join(base, "dev", "orders"));
   const renamed = await settle("orders-db", inputs("orders-db", "prod", { directory: "/elsewhere/x" }), first);
   assert.deepEqual(renamed, { ...first, stack: "shop/prod" });
 });
 
-test("another name of the cluster is refused before anything is made for it, and a half-taken one can go back", async () => {
+test("rejects a cluster rename up front, and allows reverting a partially applied one", async () => {
   const first = await settle("orders", inputs("orders"));
   const other = inputs("orders", "dev", { cluster: "shop" });
   const half = await settle("orders", other, first);
@@ -62,7 +62,7 @@ test("another name of the cluster is refused before anything is made for it, and
   assert.equal((await settle("orders", inputs("orders"), half))["cluster"], "orders");
 });
 
-test("a new component finds the place of its cluster, also after the stack was renamed", async () => {
+test("a new component finds its cluster's directory, even after a stack rename", async () => {
   const first = await settle("orders", inputs("orders"));
   await settle("orders", inputs("orders", "prod"), first);
   handler = clusterPlace();
@@ -70,7 +70,7 @@ test("a new component finds the place of its cluster, also after the stack was r
   assert.deepEqual([wrapped["directory"], wrapped["origin"]], [join(base, "dev", "orders"), "shop/dev"]);
 });
 
-test("another stack, another cluster and a second component of one program have places of their own", async () => {
+test("other stacks, other clusters and a second component each get their own directory", async () => {
   await settle("orders", inputs("orders"));
   assert.equal((await settle("twin", inputs("twin")))["directory"], join(base, "dev", "twin"));
   assert.equal((await settle("orders", inputs("orders", "test")))["directory"], join(base, "test", "orders"));
@@ -78,7 +78,7 @@ test("another stack, another cluster and a second component of one program have 
   assert.equal((await settle("bills", bills))["directory"], join(base, "dev", "bills"));
 });
 
-test("a component gets no place of another cluster or stack that has its name's", async () => {
+test("a component does not reuse a directory of the same name that another cluster or stack owns", async () => {
   const first = await settle("orders", inputs("orders"));
   await settle("orders-db", inputs("orders-db", "prod"), first);
   handler = clusterPlace();
@@ -86,11 +86,11 @@ test("a component gets no place of another cluster or stack that has its name's"
   assert.equal(bills["directory"], join(base, "dev", "orders-2"));
   const fresh = await settle("fresh", inputs("orders"));
   assert.equal(fresh["directory"], join(base, "dev", "orders-3"));
-  // Its containers and volumes would have the names of those that the first one has kept.
+  // Its containers and volumes would otherwise collide with those that the first one kept.
   assert.deepEqual([first["origin"], bills["origin"], fresh["origin"]], ["shop/dev", "shop/dev", "shop/dev-2"]);
 });
 
-test("a place that was moved to another disk is found behind its link", async () => {
+test("follows a symlink to a directory that was moved to another disk", async () => {
   const first = await settle("orders", inputs("orders"));
   await rename(String(first["directory"]), join(base, "disk"));
   await symlink(join(base, "disk"), String(first["directory"]));
@@ -99,14 +99,14 @@ test("a place that was moved to another disk is found behind its link", async ()
 });
 
 for (const folders of [[], ["config"], ["orders-1"], ["orders-1", "etc-quorumkit"]]) {
-  test(`a place of before there were records is found by its node in ./${folders.join("/")}`, async () => {
+  test(`finds a legacy directory without a record by its node in ./${folders.join("/")}`, async () => {
     await nodeIn("dev", "old-name", ...folders);
     await nodeIn("test", "orders", ...folders);
     assert.equal((await settle("new-name", inputs("new-name")))["directory"], join(base, "dev", "old-name"));
   });
 }
 
-test("two places that may be meant are named, and none is taken", async () => {
+test("fails and lists both if two directories match", async () => {
   await nodeIn("dev", "a");
   await nodeIn("dev", "b");
   const asked = handler.complete?.(context("c"), undefined, inputs("c"));
@@ -116,7 +116,7 @@ test("two places that may be meant are named, and none is taken", async () => {
   );
 });
 
-test("a place goes with its cluster, and stays while there are data", async () => {
+test("deletes the directory with its cluster unless it contains data", async () => {
   const place = await settle("orders", inputs("orders"));
   const directory = String(place["directory"]);
   await writeFile(join(directory, "data"), "");
@@ -127,11 +127,11 @@ test("a place goes with its cluster, and stays while there are data", async () =
   assert.ok(!existsSync(directory));
 });
 
-test("a place that another account has to make is refused beforehand", async () => {
+test("rejects up front a directory that this account cannot create", async () => {
   const first = await settle("orders", inputs("orders"));
   await rm(join(base, "dev"), { recursive: true });
   await chmod(base, 0o555);
-  // Root may write everywhere, and can't be another account for a while: a process of its own can.
+  // Root can write anywhere and cannot switch users temporarily, so this runs in a child process.
   const program = `
     import { clusterPlace } from ${JSON.stringify(new URL("cluster-place.ts", import.meta.url))};
     if (process.getuid() === 0) process.setuid(65534);

@@ -1,6 +1,6 @@
 /**
- * `quorumkit:host:ClusterPlace`: where a cluster of this machine has its files, and the name of the stack in what it is called
- * on a Docker host. Both are decided once and then kept, so that a component, a stack and an account can get other names.
+ * `quorumkit:host:ClusterPlace`: the directory of a local cluster, and the stack name used in its Docker names. Both are
+ * chosen once and then kept, so that the component, the stack and the user account can be renamed.
  */
 import { access, constants, mkdir, readdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -13,23 +13,23 @@ import { Claims } from "../core/ownership.ts";
 import { readIfThere, writePrivately } from "../core/files.ts";
 import { absolutePathInput, checkInputs, decidedBefore, kindOf } from "../core/inputs.ts";
 
-/** Says in a directory whose it is. It stays when the cluster is destroyed and its data are kept. */
+/** Records which cluster owns a directory. It remains if the cluster is destroyed but its data is kept. */
 export const placeFile = "place.json";
 
 const recordShape = z.object({ cluster: z.string(), stack: z.string(), origin: z.string() });
 
-/** A cluster, the stack that it is in (`<project>/<stack>`), and the one that it was made in. */
+/** A cluster, its current stack (`<project>/<stack>`), and the stack in which it was created. */
 type PlaceRecord = z.output<typeof recordShape>;
 
-/** A directory with what it says of itself. */
 interface FoundPlace {
   directory: string;
   origin: string;
 }
 
 /**
- * Where a cluster is that a resource is new for. `wanted` is where it would be made; what a project has on this machine lies
- * around that, by its stacks. `taken` says which places belong to other components of the program.
+ * Finds the existing directory for a new resource's cluster, or picks a free one. `wanted` is the default directory; the
+ * project's other directories are around it, grouped by stack. `isTaken` is true for those of the program's other
+ * components.
  */
 async function findPlace(
   wanted: string,
@@ -52,7 +52,7 @@ async function findPlace(
   const [first, second] = free;
   if (first?.directory === wanted || (first !== undefined && second === undefined)) return first;
   if (first === undefined) {
-    // A component or stack that has another name now has kept its directory, and the names of its containers and volumes.
+    // A renamed component or stack keeps its directory and its container and volume names.
     const kept = [...records.values()].filter((record) => record.cluster === cluster && record.stack !== stack);
     return {
       directory: firstFree(wanted, (directory) => !taken(directory) && !records.has(directory)),
@@ -65,12 +65,12 @@ async function findPlace(
   );
 }
 
-/** The first of `name`, `name-2`, `name-3`, … that is free. */
+/** Returns the first free name of `name`, `name-2`, `name-3`, … */
 function firstFree(name: string, isFree: (name: string) => boolean): string {
   for (let number = 2, next = name; ; next = `${name}-${number}`, number += 1) if (isFree(next)) return next;
 }
 
-/** What a directory says of itself; undefined where it says nothing. */
+/** Returns undefined if the directory has no valid record. */
 async function readPlace(directory: string): Promise<PlaceRecord | undefined> {
   try {
     return recordShape.parse(JSON.parse((await readIfThere(join(directory, placeFile))) ?? ""));
@@ -79,10 +79,10 @@ async function readPlace(directory: string): Promise<PlaceRecord | undefined> {
   }
 }
 
-/** A node that is alone has its config in one of these places, by the way that it runs. */
+/** A single node's config is in one of these folders, depending on how the node runs. */
 const placesAlone = ["", "config"];
 
-/** Whether there is the config of the first node. Releases before that file have no more. */
+/** Whether the first node's config exists. Releases before `place.json` left no other evidence. */
 async function hasNode(directory: string, cluster: string, alone = placesAlone): Promise<boolean> {
   const first = nodeIdOf(cluster, "member", 1);
   for (const folder of [...alone, first, join(first, "etc-quorumkit")]) {
@@ -96,7 +96,6 @@ function idIn(config: string): unknown {
   return mapAt(readLocated(config).value, "node")["id"];
 }
 
-/** The directories of the project's other stacks. */
 async function listOthers(ofStack: string): Promise<string[]> {
   const stacks = await listDirectories(dirname(ofStack));
   return (await Promise.all(stacks.filter((other) => other !== ofStack).map(listDirectories))).flat();
@@ -104,26 +103,25 @@ async function listOthers(ofStack: string): Promise<string[]> {
 
 async function listDirectories(directory: string): Promise<string[]> {
   const entries = await readdir(directory, { withFileTypes: true }).catch(() => []);
-  // A link may lead to one on another disk. Behind one that leads to a file nothing is found.
+  // A symlink may point to a directory on another disk. A symlink to a file yields no match.
   return entries
     .filter((entry) => entry.isDirectory() || entry.isSymbolicLink())
     .map(({ name }) => join(directory, name));
 }
 
 const shape = z.object({
-  /** Name of the cluster. */
   cluster: z.string().min(1),
-  /** Where it is made if it has no place yet. */
+  /** The directory to use if the cluster has none yet. */
   directory: absolutePathInput,
-  /** The stack that it is in, `<project>/<stack>`. */
+  /** The current stack: `<project>/<stack>`. */
   stack: z.string().min(1),
-  /** The stack that it was made in: the names on a Docker host have it. */
+  /** The stack in which the cluster was created. Docker names contain it. */
   origin: z.string().min(1),
 });
 
 const { standard, byState, inputsOf, changesOf } = kindOf(shape, []);
 
-/** The handler for one run of the provider. */
+/** Creates the handler for one provider run. */
 export function clusterPlace(claims = new Claims()): Handler {
   const bring = async (news: Properties): Promise<Properties> => {
     const inputs = inputsOf(news);
@@ -142,15 +140,15 @@ export function clusterPlace(claims = new Claims()): Handler {
       const failures = checkInputs(shape, news);
       const directory = olds?.["directory"];
       if (failures.length > 0 || typeof directory !== "string") return failures;
-      // Before members get certificates for another name; a node that is alone has more to say against it. A name that an
-      // update took over without its nodes can go back.
+      // Rejects a rename before members get certificates for the new name. A single node reports its own, more detailed
+      // errors. A rename that an update recorded but did not apply to the nodes can be reverted.
       const renamed = (await hasNode(directory, String(olds?.["cluster"]), [])) ? refuseOtherName(olds, news) : [];
       return renamed.length > 0 ? renamed : checkAccess(directory);
     },
 
     async complete({ urn }, olds, news) {
       const parsed = shape.safeParse(news);
-      // Names and directories of this machine are known beforehand.
+      // Local names and directories are never unknown.
       if (!parsed.success) return {};
       const recorded = shape.safeParse(olds);
       const taken = (place: string) => ![undefined, urn].includes(claims.holder(place));
@@ -177,7 +175,7 @@ export function clusterPlace(claims = new Claims()): Handler {
     async delete(_context, _id, old) {
       const { directory } = inputsOf(old);
       const left = await readdir(directory).catch(() => []);
-      // With data in it, it is found again by the cluster's name.
+      // If data remains, keep the record so that the directory is found again by cluster name.
       if (left.some((name) => name !== placeFile)) return;
       await rm(directory, { recursive: true, force: true });
     },
@@ -185,8 +183,8 @@ export function clusterPlace(claims = new Claims()): Handler {
 }
 
 /**
- * Another account's files can neither be read nor written, and its processes not be signalled. On another machine the
- * directory, and those around it, may have to be made.
+ * Another account's files cannot be read or written, and its processes cannot be signalled. On a different host the
+ * directory may not exist yet, so this checks its nearest existing ancestor.
  */
 async function checkAccess(directory: string, existing = directory): Promise<CheckFailure[]> {
   try {

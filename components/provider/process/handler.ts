@@ -1,4 +1,4 @@
-/** `quorumkit:host:NodeProcess`: a node as a process of this machine. Its id is the path of its config file. */
+/** `quorumkit:host:NodeProcess`: a node that runs as a local process. Its id is the path of its config file. */
 import { rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, relative } from "node:path";
@@ -21,12 +21,12 @@ import { putRemovalAside, requireQuorumWithout } from "./quorum.ts";
 import { locateRuntime, providePrograms, type Runtime } from "./programs.ts";
 import { portsToCheck, stopNode } from "./start.ts";
 
-/** How long a node may take to answer: briefly where only a preview depends on it. In milliseconds. */
+/** How long to wait for a node's response, in milliseconds. Shorter in previews. */
 const patience = { preview: 2_000, update: 10_000 };
 
 const { standard, byState, inputsOf, changesOf } = kindOf(nodeProcessInputs, ["configFile"]);
 
-/** The handler for one run of the provider. */
+/** Creates the handler for one provider run. */
 export function nodeProcess(): Handler {
   const wanted: WantedNodes = new Map();
   const check: Previews["check"] = ({ urn }, olds, news) => {
@@ -73,7 +73,7 @@ export function nodeProcess(): Handler {
     },
 
     async hindrances(news) {
-      // One that runs already is taken over.
+      // A running node is adopted, so its ports need not be free.
       const config = (await findNodes(String(news["configFile"]))).length > 0 ? undefined : recordedConfig(news);
       return config === undefined ? [] : findPortProblems(portsToCheck(config));
     },
@@ -88,7 +88,7 @@ export function nodeProcess(): Handler {
       try {
         return { id: inputs.configFile, state: { ...(await bringUp(context, inputs, {})), owner } };
       } catch (error) {
-        // Whoever had the node goes on with it.
+        // The previous owner keeps the node.
         if (before === undefined) await releaseDirectory(directory);
         else await writePrivately(join(directory, ownerFile), before);
         throw error;
@@ -125,12 +125,12 @@ export function nodeProcess(): Handler {
   };
 }
 
-/** The runtime that a node would be started from. */
+/** Returns the version of the runtime that the node would start from. */
 function runtimeOf(news: Properties) {
   return Promise.resolve({ runtimeVersion: locateRuntime(inputsOf(news).runtime).version });
 }
 
-/** Where the node runs as wanted, and the state says something else of it. */
+/** Detects that the node runs as desired but its pid or owner differs from the state. */
 async function findDrift(
   id: string,
   old: Properties,
@@ -160,7 +160,7 @@ async function read({ log }: Context, id: string, old: Properties): Promise<Foun
     observed.processes[0],
     typeof version === "string" ? version : (observed.full?.version ?? ""),
   );
-  // An import shares the node with whoever has it: then its state is lost, or it is going to leave it.
+  // An import shares the node with its current owner, whose state is either lost or about to drop the node.
   const owner = recorded === undefined ? (await readOwner(dirname(id)))?.token : old["owner"];
   return { inputs, state: { ...state, owner } };
 }
@@ -172,7 +172,7 @@ async function bringUp(context: Context, inputs: NodeProcessInputs, old: Propert
   const observed = await observe(inputs, old, patience.update, runtime);
   const { steps } = decide(recordedConfig(old), observed, wanted);
   const running = recordedConfig(old) ?? observed.filed;
-  // Before a node is stopped, since this may take minutes; and for the old config too, which it may get back.
+  // Fetch programs before stopping the node, because this may take minutes. Include the old config for a rollback.
   const startsWith = steps.includes("restart") ? [observed.filed, wanted] : steps.includes("start") ? [wanted] : [];
   const programs = await providePrograms(
     context,
@@ -217,7 +217,6 @@ function describe(
   return { ...inputs, ...outputsOf(inputs, config), ...process };
 }
 
-/** What follows from the inputs. */
 function outputsOf({ configFile }: NodeProcessInputs, config: NodeConfig) {
   return {
     nodeId: config.node.id,
@@ -228,7 +227,7 @@ function outputsOf({ configFile }: NodeProcessInputs, config: NodeConfig) {
   };
 }
 
-/** Removes a data directory, but never one that another node runs with, or that holds more than a node's data could. */
+/** Removes a data directory, unless another node uses it or it may contain more than a node's data. */
 async function removeData(directory: string, configFile: string): Promise<void> {
   if ((await findUser(directory, configFile)) !== undefined) return;
   const holds = (place: string) => {

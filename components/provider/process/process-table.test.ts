@@ -19,7 +19,7 @@ import {
 } from "./process-table.ts";
 import { spawnLookalike } from "./testing/lookalike-process.ts";
 
-test("a node is known by its config file, and only by that", () => {
+test("identifies a node only by its config file", () => {
   const program = ["/usr/bin/node", "/x/quorumkit-node.ts"];
   for (const option of ["--config", "-c"]) {
     assert.equal(configFileIn([...program, "start", option, "/a/node.yaml"]), "/a/node.yaml");
@@ -47,7 +47,7 @@ test("finds, signals and waits for a process", async () => {
 });
 
 test(
-  "a node that was started by hand is known by its whole path, also through a link",
+  "finds a manually started node by its absolute path, even through a symlink",
   { skip: process.platform !== "linux" },
   async (t) => {
     const home = await mkdtemp(join(tmpdir(), "quorumkit-by-hand-"));
@@ -71,7 +71,7 @@ test(
   },
 );
 
-test("a process with the same number but another start is never signalled", async () => {
+test("never signals a process with the same pid but a different start time", async () => {
   const child = await spawnLookalike("/tmp/other.yaml");
   try {
     const pid = child.pid ?? 0;
@@ -84,7 +84,7 @@ test("a process with the same number but another start is never signalled", asyn
   }
 });
 
-test("reads the output of ps, where there is no /proc", () => {
+test("parses the output of ps on systems without /proc", () => {
   const output = [
     "  501 Ss   Sat Nov 21 03:51:46 2026 /usr/local/bin/node /x/quorumkit-node.ts start --config /a/node.yaml",
     "  502 Z    Sat Nov  7 03:51:46 2026 (node)",
@@ -99,7 +99,7 @@ test("reads the output of ps, where there is no /proc", () => {
   ]);
 });
 
-test("a node whose program was removed is outdated, whatever its version", async () => {
+test("a node whose program was removed is outdated, regardless of its version", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorumkit-observe-"));
   const program = join(folder, "quorumkit-node.mjs");
   const configFile = join(folder, "node.yaml");

@@ -1,4 +1,4 @@
-/** Finds the process of a node and signals it, so that a process which merely has the same number is never touched. */
+/** Finds and signals node processes without ever touching an unrelated process that reuses a pid. */
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
 import { basename, dirname, isAbsolute, join } from "node:path";
@@ -11,45 +11,44 @@ import { compareFiles, parseConfig } from "../node/config-file.ts";
 import type { Observation } from "../node/decide.ts";
 import { askReady, type ReadyAnswer } from "../node/ready.ts";
 
-/** A process that can't be mistaken for a later one with the same number. */
+/** Identifies a process even if its pid is reused. */
 export interface ProcessIdentity {
   pid: number;
-  /** When it started, with the boot it started in: two processes never share number and start. */
+  /** The start time, including the boot id. No two processes share both pid and start time. */
   startedAt: string;
 }
 
-/** A process and how it was called. */
 interface ProcessEntry extends ProcessIdentity {
   command: readonly string[];
 }
 
-/** The nodes that were started with this config file (`… start --config FILE`). */
+/** Finds the nodes that were started with this config file (`… start --config FILE`). */
 export async function findNodes(configFile: string): Promise<ProcessEntry[]> {
   const names = [configFile, behindLinks(configFile)];
   return (await listProcesses()).filter((entry) => names.includes(configFileOf(entry) ?? ""));
 }
 
-/** The config files of all nodes that run. */
+/** Lists the config files of all running nodes. */
 export async function listConfigFiles(): Promise<string[]> {
   return [...new Set((await listProcesses()).flatMap((entry) => configFileOf(entry) ?? []))];
 }
 
-/** The config file that a process runs a node with; undefined where it runs none. */
+/** Returns the absolute path of a process's config file, or undefined if it is not a node. */
 function configFileOf({ pid, command }: ProcessEntry): string | undefined {
   const file = configFileIn(command);
   if (file === undefined || isAbsolute(file)) return file;
-  // Somebody started it by hand. Only Linux says in which directory, and only of this account's processes.
+  // The node was started by hand. Only Linux exposes its working directory, and only for this user's processes.
   const directory = readLink(`/proc/${pid}/cwd`);
   return directory === undefined ? undefined : join(directory, file);
 }
 
-/** The config file that a command line starts a node with, as it stands there; undefined where it starts none. */
+/** Returns the config file argument as written, or undefined if the command does not start a node. */
 export function configFileIn(command: readonly string[]): string | undefined {
   const start = command.indexOf("start");
   return start > 0 && ["--config", "-c"].includes(command[start + 1] ?? "") ? command[start + 2] : undefined;
 }
 
-/** The path of a file in the directory that links lead to: the system knows the directories of processes by that. */
+/** Resolves symlinks in a file's directory, because the OS reports working directories as real paths. */
 function behindLinks(file: string): string {
   try {
     return join(realpathSync(dirname(file)), basename(file));
@@ -62,7 +61,7 @@ async function listProcesses(): Promise<ProcessEntry[]> {
   return process.platform === "linux" ? listLinux() : listPosix();
 }
 
-/** Signals a process if it still is the one that was meant. Returns false where it is gone. */
+/** Signals a process if its identity still matches. Returns false if it has exited. */
 export async function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals): Promise<boolean> {
   if (!(await isRunning(identity))) return false;
   try {
@@ -74,7 +73,7 @@ export async function signalProcess(identity: ProcessIdentity, signal: NodeJS.Si
   }
 }
 
-/** Waits until a process is gone. Returns false when the time is over. */
+/** Returns false on timeout. */
 export async function waitUntilGone(identity: ProcessIdentity, milliseconds: number): Promise<boolean> {
   const deadline = Date.now() + milliseconds;
   while (await isRunning(identity)) {
@@ -84,12 +83,12 @@ export async function waitUntilGone(identity: ProcessIdentity, milliseconds: num
   return true;
 }
 
-/** True while the process lives; one that has ended but was not collected by its parent doesn't. */
+/** A zombie does not count as running. */
 export async function isRunning({ pid, startedAt }: ProcessIdentity): Promise<boolean> {
   return (await identify(pid))?.startedAt === startedAt;
 }
 
-/** The identity of a living process; undefined where there is none with this number. */
+/** Returns the identity of the live process with this pid, if any. */
 export async function identify(pid: number): Promise<ProcessIdentity | undefined> {
   if (process.platform === "linux") return identifyLinux(pid);
   return (await listPosix()).find((entry) => entry.pid === pid);
@@ -109,7 +108,7 @@ function identifyLinux(pid: number): ProcessIdentity | undefined {
   const stat = readProc(`/proc/${pid}/stat`);
   const boot = readProc("/proc/sys/kernel/random/boot_id");
   if (stat === undefined || boot === undefined) return undefined;
-  // The second field is the name in parentheses, which may hold anything; field 3 is the state, field 22 the start.
+  // Field 2 is the name in parentheses and may contain any character. Field 3 is the state, field 22 the start time.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const [state] = fields;
   const started = fields[19];
@@ -121,7 +120,7 @@ function readProc(path: string): string | undefined {
   try {
     return readFileSync(path, "utf8");
   } catch {
-    // Gone since it was listed, or another user's.
+    // The process has exited since it was listed, or belongs to another user.
     return undefined;
   }
 }
@@ -134,7 +133,7 @@ function readLink(path: string): string | undefined {
   }
 }
 
-/** Other systems have ps; its start times are whole seconds, and words with spaces can't be told apart. */
+/** Other systems use ps, which has start times in whole seconds and cannot delimit arguments with spaces. */
 async function listPosix(): Promise<ProcessEntry[]> {
   const { stdout } = await promisify(execFile)("ps", ["-axww", "-o", "pid=,stat=,lstart=,command="], {
     maxBuffer: 64 * 1024 * 1024,
@@ -143,7 +142,7 @@ async function listPosix(): Promise<ProcessEntry[]> {
   return readPs(stdout);
 }
 
-/** Reads what `ps -axww -o pid=,stat=,lstart=,command=` prints. */
+/** Parses the output of `ps -axww -o pid=,stat=,lstart=,command=`. */
 export function readPs(output: string): ProcessEntry[] {
   return output.split("\n").flatMap((line) => {
     const match = /^\s*(\d+)\s+(\S+)\s+(\w{3}\s+\w{3}\s+\d+\s+[\d:]+\s+\d{4})\s+(.*)$/.exec(line);
@@ -153,29 +152,27 @@ export function readPs(output: string): ProcessEntry[] {
   });
 }
 
-/** What was found, with what is needed to act on it. */
+/** An observation with the details that are needed to act on it. */
 export interface ProcessObservation extends Observation {
-  /** Processes that were started with the config file; more than one only where somebody started a second. */
+  /** Processes that use the config file. There are several only if a second one was started by hand. */
   processes: ProcessIdentity[];
   fileText: string | undefined;
   full: ReadyAnswer | undefined;
-  /** What the files hold that aren't as wanted; undefined for one that is missing. */
+  /** Current contents of the files that differ from the desired state. Undefined for a missing file. */
   filesFound: Readonly<Record<string, string | undefined>>;
 }
 
-/** Where to look, and what is wanted there. */
 interface Search {
   configFile: string;
   /** The config of the last update. */
   recorded?: NodeConfig | undefined;
   runtime?: Observation["runtime"];
-  /** Contents of the files beside the config, and names of those of the last update. */
+  /** Desired contents of the files next to the config, and the file names of the last update. */
   files?: { wanted: Readonly<Record<string, string>>; before: readonly string[] };
-  /** How long a node may take to answer, in milliseconds. */
+  /** How long to wait for the node's response, in milliseconds. */
   patience: number;
 }
 
-/** Looks. */
 export async function observeProcess({
   configFile,
   recorded,
@@ -201,13 +198,13 @@ export async function observeProcess({
   };
 }
 
-/** What a node hasn't loaded yet it can't load any more, where its package was replaced by one in another place. */
+/** If the package was replaced by one at a different path, the node can no longer load further modules. */
 function hasLostProgram({ command }: ProcessEntry): boolean {
   const program = command[command.indexOf("start") - 1];
   return program !== undefined && isAbsolute(program) && !existsSync(program);
 }
 
-/** The running config is the recorded one or the one in the file, so the node is at the address of one of them. */
+/** The node runs either the recorded config or the one in the file, so it listens at one of their addresses. */
 async function askEither(
   configs: readonly (NodeConfig | undefined)[],
   patience: number,

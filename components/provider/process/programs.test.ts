@@ -39,12 +39,12 @@ function config(name: string, changes: Record<string, unknown> = {}): NodeConfig
 const member = (name: string, consensus: Record<string, unknown> = {}) =>
   config(name, { consensus: { engine: "etcd", ...consensus } });
 
-test("a node without programs of its own gets none", async () => {
+test("provides nothing for a node that starts no programs", async () => {
   assert.deepEqual(await providePrograms(context, [config("alone")], providers, {}), {});
   assert.deepEqual(asked, []);
 });
 
-test("a member gets an etcd, and its data remembers which", async () => {
+test("provides etcd for a member and records it in the data directory", async () => {
   const programs = { QUORUMKIT_ETCD: "/cache/etcd" };
   assert.deepEqual(await providePrograms(context, [member("member")], providers, {}), programs);
   assert.equal(await readFile(join(directory, "member", "etcd-program"), "utf8"), "/cache/etcd\n");
@@ -52,7 +52,7 @@ test("a member gets an etcd, and its data remembers which", async () => {
   assert.deepEqual(asked, [undefined, "/cache/etcd"]);
 });
 
-test("an etcd that the config or the environment names is left to the node", async () => {
+test("provides no etcd if the config or the environment specifies one", async () => {
   const named = member("named", { binary: "/opt/etcd" });
   assert.deepEqual(await providePrograms(context, [named], providers, {}), {});
   assert.deepEqual(await providePrograms(context, [member("named")], providers, { QUORUMKIT_ETCD: "/opt/etcd" }), {});
@@ -62,13 +62,13 @@ test("an etcd that the config or the environment names is left to the node", asy
   });
 });
 
-test("a model server that the node manages is got, too", async () => {
+test("provides a model server that the node manages", async () => {
   const node = config("models", { system: "ollamamax", inference: { model_server: { managed: true } } });
   assert.deepEqual(await providePrograms(context, [node], providers, {}), { QUORUMKIT_OLLAMA: "/cache/ollama" });
   assert.deepEqual(await providePrograms(context, [node], { ...providers, engine: () => undefined }, {}), {});
 });
 
-test("one node after the other; a failure says what to do, and the next one tries again", async () => {
+test("serializes nodes, explains a failure and retries for the next node", async () => {
   let running = 0;
   const failing = {
     ...providers,
@@ -88,7 +88,7 @@ test("one node after the other; a failure says what to do, and the next one trie
   assert.deepEqual(await third, { QUORUMKIT_ETCD: "/cache/etcd" });
 });
 
-test("whoever cancels doesn't wait for it", async () => {
+test("stops waiting on cancellation", async () => {
   const cancellation = new AbortController();
   const endless = { ...providers, etcd: () => new Promise<string>(() => undefined) };
   const result = providePrograms({ ...context, signal: cancellation.signal }, [member("d")], endless, {});

@@ -1,4 +1,4 @@
-/** Gets the programs that a node starts itself, etcd and its workload's engine, if neither its config nor the machine has them. */
+/** Provides the programs that a node starts, etcd and its workload's engine, if neither its config nor the host has them. */
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
@@ -10,26 +10,23 @@ import { findManagedEngine } from "../../plan/sidecar.ts";
 import type { Context } from "../core/handler.ts";
 import { readIfThere } from "../core/files.ts";
 
-/** They are loaded when a node is started: most runs of the provider start none. */
+/** Imported lazily, because most provider runs start no node. */
 type Scripts = typeof import("@quorumkit/toolchain/installer/scripts.ts");
 
-/** The ways to get them. A test puts others in their place. */
+/** Replaceable in tests. */
 interface Providers {
   etcd: Scripts["provideEtcd"];
   /** Undefined if the toolchain cannot provide it. The node then searches the PATH. */
   engine: (binary: string) => Promise<string> | undefined;
 }
 
-/** Says which etcd the data was last used with. */
+/** Records which etcd binary last used the data. */
 const recordName = "etcd-program";
 
-/** One node after the other: what the first one gets is there for the others, and its log is its own. */
+/** Serializes nodes, so that later ones reuse the first download and progress goes to the right log. */
 let turn: Promise<unknown> = Promise.resolve();
 
-/**
- * The variables that tell a node where its programs are, whichever of the configs it is started with. What is there already
- * is found without a word.
- */
+/** Returns the environment variables with the program paths for all the configs. Installed programs are found silently. */
 export function providePrograms(
   context: Pick<Context, "log" | "signal">,
   configs: readonly NodeConfig[],
@@ -69,7 +66,7 @@ async function provide(
   const needs = new Set(listEndpoints(config).map(({ purpose }) => purpose));
   const { binary } = config.consensus;
   const programs: Record<string, string> = {};
-  // What is named is the node's to judge: it says what is wrong with it.
+  // The node itself validates a binary that the user specifies.
   if (needs.has("consensus-client") && !binary && !env["QUORUMKIT_ETCD"]) {
     programs["QUORUMKIT_ETCD"] = await etcdFor(config.storage.dataDir, providers);
   }
@@ -81,7 +78,7 @@ async function provide(
   return programs;
 }
 
-/** Where the PATH of today has none, data goes on with the etcd that it was used with. */
+/** If the current PATH has no etcd, reuses the binary that last used the data. */
 async function etcdFor(dataDirectory: string, { etcd }: Providers): Promise<string> {
   const record = join(dataDirectory, recordName);
   const program = await etcd({ tools: [], before: (await readIfThere(record))?.trim() });
@@ -98,20 +95,19 @@ function cancelled(signal: AbortSignal): Promise<never> {
   });
 }
 
-/** The node program that a process is started from. */
+/** The node runtime that a process is started from. */
 export interface Runtime {
-  /** The Node.js that runs it. */
+  /** Path of the Node.js binary. */
   node: string;
-  /** The package that it is in. */
+  /** The package directory. */
   directory: string;
-  /** Its entry file. */
   entry: string;
   version: string;
 }
 
 const packageName = "@quorumkit/node-runtime";
 
-/** Beside the provider, where both are in the package `quorumkit`. */
+/** The runtime that is bundled with the provider in the `quorumkit` package. */
 const packaged = join(import.meta.dirname, "..", "..", "..", "runtime", "package.json");
 
 /** Finds the runtime: the given directory, else QUORUMKIT_RUNTIME, else the provider's own, else the project's package. */
@@ -133,7 +129,7 @@ function findManifest(from: string): string | undefined {
   try {
     return createRequire(join(from, "resolve.js")).resolve(`${packageName}/package.json`);
   } catch {
-    // Packages that don't export their manifest are looked up the way npm lays them out.
+    // If a package does not export its manifest, search the node_modules directories.
     for (let place = from; ; place = dirname(place)) {
       const manifest = join(place, "node_modules", packageName, "package.json");
       if (existsSync(manifest)) return manifest;

@@ -17,7 +17,7 @@ after(() => {
   for (const server of servers) server.close();
 });
 
-/** Something that answers readiness as a node does; returns its port. */
+/** Starts a fake readiness endpoint and returns its port. */
 async function answering(id: string, ready: boolean): Promise<number> {
   const body = JSON.stringify({ ready, node_id: id, reasons: ready ? [] : ["starting: store"], config: {} });
   const server = createServer((_request, response) => response.writeHead(ready ? 200 : 503).end(body));
@@ -26,7 +26,7 @@ async function answering(id: string, ready: boolean): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** The config of the first of several members: + is ready, - is not, . does not answer, ? is another node. */
+/** Creates the first member's config. Peers: + is ready, - is not ready, . does not respond, ? is a different node. */
 async function configOf(others: string): Promise<NodeConfig> {
   const peers = [];
   for (const [index, mark] of others.split("").entries()) {
@@ -44,11 +44,11 @@ async function configOf(others: string): Promise<NodeConfig> {
   return value;
 }
 
-test("the quorum of so many", () => {
+test("computes the quorum size", () => {
   assert.deepEqual([1, 2, 3, 4, 5, 6, 7].map(quorumOf), [1, 2, 2, 3, 3, 4, 4]);
 });
 
-describe("a member can be restarted where the others are a quorum", () => {
+describe("allows a restart if the other members form a quorum", () => {
   for (const others of ["++", "++++", "+++-", "++.+", ""]) {
     test(`others: ${others || "none"}`, async () => {
       const config = await configOf(others);
@@ -56,12 +56,12 @@ describe("a member can be restarted where the others are a quorum", () => {
     });
   }
 
-  test("others, restarted for the same change, are elsewhere by now", async () => {
+  test("finds members that already restarted at their new address", async () => {
     await requireQuorumWithout(await configOf(".+"), await configOf("+."), 100, signal);
   });
 });
 
-describe("else it is refused with the reason", () => {
+describe("otherwise rejects the restart with a reason", () => {
   const cases: [string, RegExp][] = [
     [
       "+.",
@@ -91,7 +91,7 @@ async function directoryWith(files: Readonly<Record<string, string>>, after: (wo
 
 const removed = JSON.stringify({ member_id: "17", removed_at: "2026-11-21T08:00:00.000Z" });
 
-test("the place of a removed member can be used again", async (t) => {
+test("a removed member's data directory can be reused", async (t) => {
   const directory = await directoryWith({ "member.json": removed, "formation.json": "{}", "p2p.key": "k" }, (work) => {
     t.after(work);
   });
@@ -104,7 +104,7 @@ test("the place of a removed member can be used again", async (t) => {
   assert.equal(await putRemovalAside(directory), false);
 });
 
-test("that of a member, a damaged one and an empty one are left as they are", async (t) => {
+test("leaves the directory unchanged if its record is active, corrupted or missing", async (t) => {
   const member = JSON.stringify({ member_id: "17", removed_at: null });
   for (const files of [{ "member.json": member, "formation.json": "{}" }, { "member.json": "{" }, {}]) {
     const directory = await directoryWith(files, (work) => {

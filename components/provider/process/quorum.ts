@@ -1,4 +1,4 @@
-/** Whether a cluster can do without one of its members for the time of a restart. */
+/** Checks that a cluster keeps its quorum while one member restarts. */
 import { readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
@@ -8,9 +8,9 @@ import { poll } from "../core/requests.ts";
 import { askReady, type ReadyAnswer } from "../node/ready.ts";
 
 /**
- * Waits until enough of the other members are ready for the cluster to go on without this one. Throws, before anything
- * was done, saying which are not and why. `config` is the one that the node runs. Members that have been restarted for the same
- * change may be where `wanted` has them.
+ * Waits until enough other members are ready to form a quorum without this one. Otherwise throws before changing anything,
+ * and lists the members that are not ready and why. `config` is the running config. Members that were already restarted for
+ * this change may listen at their addresses in `wanted`.
  */
 export async function requireQuorumWithout(
   config: NodeConfig,
@@ -51,9 +51,9 @@ function why(answer: ReadyAnswer | undefined): string {
 }
 
 /**
- * A node that was removed doesn't join again by itself: its data directory says so. Making the node anew is the decision
- * to let it in, so what says so is put aside. The old data itself was moved by the node when it was removed.
- * @returns whether there was anything
+ * A removed node does not rejoin automatically, because its data directory records the removal. Recreating the resource
+ * readmits it, so this renames the record. The node moved its old data when it was removed.
+ * @returns whether there was a removal record
  */
 export async function putRemovalAside(dataDirectory: string): Promise<boolean> {
   const file = join(dataDirectory, "member.json");
@@ -61,7 +61,7 @@ export async function putRemovalAside(dataDirectory: string): Promise<boolean> {
   try {
     record = JSON.parse(await readFile(file, "utf8"));
   } catch {
-    // None, or a damaged one, about which the node has something to say.
+    // The record is missing, or it is corrupted and the node reports that.
     return false;
   }
   if (typeof record !== "object" || record === null) return false;

@@ -1,4 +1,4 @@
-/** Starts the process of a node, apart from the one that runs Pulumi, and waits until it is ready. */
+/** Starts a node as a process that is detached from Pulumi, and waits until it is ready. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, open } from "node:fs/promises";
@@ -13,16 +13,15 @@ import { poll } from "../core/requests.ts";
 import { identify, isRunning, signalProcess, waitUntilGone, type ProcessIdentity } from "./process-table.ts";
 import type { Runtime } from "./programs.ts";
 
-/** Where a node's process reads and writes. */
 export interface ProcessFiles {
   configFile: string;
-  /** Its standard output (JSON logs), continued by every start. */
+  /** Standard output (JSON logs), appended on every start. */
   logFile: string;
-  /** Its standard error, begun anew by every start. */
+  /** Standard error, truncated on every start. */
   errorFile: string;
 }
 
-/** Variables that a node gets from the user's environment. Others could change its config unseen. */
+/** Variables that a node inherits. Others could silently change its config. */
 const passedOn = [
   "PATH",
   "HOME",
@@ -33,37 +32,33 @@ const passedOn = [
   "SSL_CERT_FILE",
   "SSL_CERT_DIR",
   "NODE_EXTRA_CA_CERTS",
-  // Which programs these are decides nothing about the node's config.
+  // Program paths do not affect the node's config.
   "QUORUMKIT_ETCD",
   ...engines.map(engineVariable),
 ];
 
-/** A start. */
 interface Start {
   runtime: Runtime;
   files: ProcessFiles;
-  /** The config that already is in its file. */
+  /** The config, which is already written to its file. */
   config: NodeConfig;
-  /** Variables that name programs, see programs.ts. */
+  /** Environment variables with program paths, see programs.ts. */
   programs: Readonly<Record<string, string>>;
-  /** How long it may take, in milliseconds. */
+  /** In milliseconds. */
   timeout: number;
-  /**
-   * What counts as started: `ready`, or for one of several members also that it waits for the others, which are started
-   * after it.
-   */
+  /** The state that counts as started. `waiting-for-members` also accepts a member that waits for peers that start later. */
   enough: "ready" | "waiting-for-members";
-  /** Whether it goes on starting when the user cancels. */
+  /** Whether the node keeps starting if the user cancels. */
   goesOn: boolean;
   signal: AbortSignal;
 }
 
-/** The user doesn't wait for a node that has been started, and goes on starting. */
+/** The user cancelled the wait, but the node continues in the background. */
 export class Interrupted extends Error {}
 
 /**
- * Starts a node. One that doesn't come as far as is wanted is stopped again. One that is to go on, since there was a node
- * before it, outlives the cancellation of the update.
+ * Starts a node, and stops it again if it does not reach the required state. A node that succeeds an earlier process
+ * (`goesOn`) survives cancellation of the update.
  */
 export async function startNode(start: Start): Promise<ProcessIdentity> {
   const { files, config, timeout, enough, goesOn, signal } = start;
@@ -101,7 +96,7 @@ export async function startNode(start: Start): Promise<ProcessIdentity> {
   );
 }
 
-/** Stops a node: it is asked to, and killed only when the time is over. Returns what was needed. */
+/** Sends SIGTERM, then SIGKILL after the timeout. Returns how the process ended. */
 export async function stopNode(identity: ProcessIdentity, timeout: number): Promise<"gone" | "stopped" | "killed"> {
   if (!(await signalProcess(identity, "SIGTERM"))) return "gone";
   if (await waitUntilGone(identity, timeout)) return "stopped";
@@ -133,8 +128,8 @@ async function spawnDetached({ runtime, files, config, programs }: Start): Promi
 }
 
 /**
- * What has to be free for a node. The etcd and the engine of one that was killed may still run: the node takes them
- * over, or says itself whose port it is. It has them only where it has been started before.
+ * Returns the ports that must be free. The etcd and engine of a killed node may still run, so their ports are skipped if the
+ * node has started them before. The node adopts them or reports the port's owner.
  */
 export function portsToCheck(config: NodeConfig): Endpoint[] {
   const startedBefore = (directory: string) => existsSync(join(config.storage.dataDir, directory));
@@ -146,7 +141,7 @@ export function portsToCheck(config: NodeConfig): Endpoint[] {
   return listEndpoints(config).filter(({ purpose }) => !left.includes(purpose));
 }
 
-/** Undefined when the node runs this config and is as far as is wanted, else what went wrong. */
+/** Resolves to undefined once the node runs this config in the required state, or else to an error message. */
 async function waitForStart(
   ended: Promise<string>,
   { config, timeout, enough, signal }: Omit<Start, "runtime" | "files" | "programs" | "goesOn">,

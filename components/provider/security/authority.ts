@@ -1,5 +1,5 @@
-/** A certificate authority of one cluster: issues certificates for TLS between its nodes (ECDSA P-256). */
-// The library can't be loaded before this.
+/** A cluster's CA, which issues the certificates for TLS between its nodes (ECDSA P-256). */
+// Must be imported before the x509 library.
 import "reflect-metadata";
 import { randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
@@ -11,22 +11,21 @@ export interface KeyedCertificate {
   key: string;
 }
 
-/** What a certificate is issued for. */
 interface Subject {
-  /** Common name, shown by tools; it decides nothing. */
+  /** The common name. Tools display it, but it has no effect. */
   name: string;
-  /** Host names and IP addresses that it is good for. */
+  /** The host names and IP addresses that the certificate is valid for. */
   hosts: readonly string[];
-  /** `server`: whoever asks its clients for certificates, as etcd does, refuses it. Default: both. */
+  /** With `server`, peers that require client certificates, such as etcd, reject it. Default: server and client. */
   use?: "server" | undefined;
 }
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 
-/** Clocks of nodes may be behind that of the machine that issues. */
+/** Node clocks may lag behind the issuing host's. */
 const leeway = 5 * 60_000;
 
-/** Makes an authority. With `key` it is the same authority with a new end: what it issued before stays good. */
+/** Creates a CA. With `key`, renews the same CA with a new expiry, so that its earlier certificates stay valid. */
 export async function makeAuthority(name: string, now: number, ends: number, key?: string): Promise<KeyedCertificate> {
   const keys = key === undefined ? await makeKeys() : await readKeys(key);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -43,7 +42,7 @@ export async function makeAuthority(name: string, now: number, ends: number, key
   return { certificate: certificate.toString("pem"), key: await keyText(keys.privateKey) };
 }
 
-/** Issues a certificate, as server and, unless it is to be that alone, as client. */
+/** Issues a certificate for server authentication and, unless `use` is `server`, client authentication. */
 export async function issueCertificate(
   authority: KeyedCertificate,
   { name, hosts, use }: Subject,
@@ -79,7 +78,7 @@ function alternativeName(host: string): { type: "ip" | "dns"; value: string } {
   return { type: isIP(host) === 0 ? "dns" : "ip", value: host };
 }
 
-/** Certificates tell time in whole seconds. A serial number is positive: its first bit is 0. */
+/** Certificate times have a resolution of one second. A serial number must be positive, so its first bit is 0. */
 function validity(now: number, ends: number) {
   const serial = randomBytes(16);
   serial[0] = (serial.readUInt8(0) & 0x7f) | 0x01;
@@ -94,7 +93,7 @@ async function keyText(key: webcrypto.CryptoKey): Promise<string> {
   return x509.PemConverter.encode(await webcrypto.subtle.exportKey("pkcs8", key), "PRIVATE KEY");
 }
 
-/** The pair of a private key: its public half is in it. */
+/** Derives the key pair from a private key, which contains the public key. */
 async function readKeys(pem: string): Promise<webcrypto.CryptoKeyPair> {
   const privateKey = await webcrypto.subtle.importKey("pkcs8", x509.PemConverter.decodeFirst(pem), algorithm, true, [
     "sign",

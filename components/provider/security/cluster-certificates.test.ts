@@ -33,7 +33,7 @@ function certificateOf(state: Properties, id: string): KeyedCertificate {
   return found;
 }
 
-/** Both ends show their certificates and verify each other. Throws what went wrong. */
+/** Runs a mutual TLS handshake, and throws if it fails. */
 async function shakeHands(
   server: KeyedCertificate,
   client: KeyedCertificate,
@@ -59,7 +59,7 @@ async function shakeHands(
       ca: authorities.client,
       ...(servername === "127.0.0.1" ? {} : { servername }),
     });
-    // With TLS 1.3 the client is done before the server has judged its certificate.
+    // With TLS 1.3 the client finishes before the server has verified its certificate.
     const accepted = once(listener, "secureConnection") as Promise<[TLSSocket]>;
     const refused = once(listener, "tlsClientError").then(([error]) => {
       throw error as Error;
@@ -81,7 +81,7 @@ async function shakeHands(
 }
 
 describe("certificates", () => {
-  test("let two nodes know each other by every address and name", async () => {
+  test("let two nodes authenticate each other by every address and name", async () => {
     const state = await create(["node-1", "node-2"]);
     const ca = state["caCertificate"] as string;
     for (const name of ["127.0.0.1", "localhost", "node-1"]) {
@@ -94,7 +94,7 @@ describe("certificates", () => {
     assert.equal(certificate.ca, false);
   });
 
-  test("of another cluster, or for another name, are refused", async () => {
+  test("are rejected if issued for another cluster or another name", async () => {
     const [ours, theirs] = [await create(["node-1"]), await create(["node-1"])];
     const ca = ours["caCertificate"] as string;
     const own = certificateOf(ours, "node-1");
@@ -107,18 +107,18 @@ describe("certificates", () => {
   });
 });
 
-describe("an update", () => {
+describe("update", () => {
   const change = async (state: Properties, inputs: Properties) => {
     const { changes, notes } = await handler.diff(context, "id", state, inputs);
     return { changes, notes, state: await handler.update(context, "id", state, inputs) };
   };
 
-  test("of nothing is no change", async () => {
+  test("reports no diff if nothing changed", async () => {
     const state = await create(["node-1"]);
     assert.deepEqual(await handler.diff(context, "id", state, inputsFor(["node-1"])), { changes: [], notes: [] });
   });
 
-  test("with one node more issues one certificate more", async () => {
+  test("issues one certificate for an added node", async () => {
     const before = await create(["node-1", "node-2"]);
     const { notes, state } = await change(before, inputsFor(["node-1", "node-2", "node-3"]));
     assert.deepEqual(notes, ["issues a certificate for node-3"]);
@@ -129,7 +129,7 @@ describe("an update", () => {
     await shakeHands(server, client, { server: ca, client: ca }, "node-3");
   });
 
-  test("with one node less drops its certificate", async () => {
+  test("drops the certificate of a removed node", async () => {
     const before = await create(["node-1", "node-2", "node-3"]);
     const { notes, state } = await change(before, inputsFor(["node-1", "node-2"]));
     assert.deepEqual(notes, ["drops the certificate of node-3"]);
@@ -137,7 +137,7 @@ describe("an update", () => {
     assert.deepEqual(certificateOf(state, "node-1"), certificateOf(before, "node-1"));
   });
 
-  test("with other addresses issues for that node alone", async () => {
+  test("reissues only the certificate of a node whose addresses changed", async () => {
     const before = await create(["node-1", "node-2"]);
     const nodes = [
       { id: "node-1", hosts: [...hosts, "node-1"] },
@@ -149,7 +149,7 @@ describe("an update", () => {
     assert.equal(new X509Certificate(certificateOf(state, "node-2").certificate).checkIP("10.0.0.2"), "10.0.0.2");
   });
 
-  test("within 30 days of its end renews a certificate, before that it doesn't", async () => {
+  test("renews a certificate within 30 days of its expiry, and not earlier", async () => {
     const before = await create(["node-1"]);
     now = start + (365 - 31) * day;
     assert.deepEqual(await handler.diff(context, "id", before, inputsFor(["node-1"])), { changes: [], notes: [] });
@@ -162,7 +162,7 @@ describe("an update", () => {
     assert.deepEqual((await handler.diff(context, "id", state, inputsFor(["node-1"]))).changes, []);
   });
 
-  test("renews the authority before a certificate would end with it; old and new trust each other", async () => {
+  test("renews the CA before it would limit a certificate's validity; old and new trust each other", async () => {
     const before = await create(["node-1", "node-2"]);
     now = start + (3_650 - 300) * day;
     const { notes, state } = await change(before, inputsFor(["node-1", "node-2"]));
@@ -174,7 +174,7 @@ describe("an update", () => {
     now = start;
   });
 
-  test("of the cluster's name makes everything new", async () => {
+  test("replaces everything if the cluster name changes", async () => {
     const { changes } = await handler.diff(context, "id", await create(["node-1"]), {
       ...inputsFor(["node-1"]),
       clusterName: "other",
@@ -182,7 +182,7 @@ describe("an update", () => {
     assert.deepEqual(changes, [{ path: "clusterName", kind: "replace", input: true }]);
   });
 
-  test("is foreseen for the nodes that keep theirs", async () => {
+  test("predicts the outputs of nodes that keep their certificate", async () => {
     const state = await create(["node-1", "node-2"]);
     const seen = handler.foresee?.(state, inputsFor(["node-1", "node-3"])) ?? {};
     assert.deepEqual(seen["certificates"], { "node-1": certificateOf(state, "node-1"), "node-3": unknownValue });
@@ -194,7 +194,7 @@ test("keys are secret", () => {
   assert.deepEqual(handler.secrets, ["caKey", "certificates", "authorityKey"]);
 });
 
-test("host-with-underscore: a certificate may be for one, and TLS takes it", async () => {
+test("host-with-underscore: issues a certificate for such a host, and TLS accepts it", async () => {
   now = Date.now();
   const inputs = inputsFor([], { nodes: [{ id: "a", hosts: ["shop_node_1"] }] });
   assert.deepEqual(await handler.check?.(context, undefined, inputs), []);
@@ -203,7 +203,7 @@ test("host-with-underscore: a certificate may be for one, and TLS takes it", asy
   await shakeHands(own, own, { server: authority, client: authority }, "shop_node_1");
 });
 
-test("bad inputs name the place", async () => {
+test("reports the path of an invalid input", async () => {
   const failures = async (inputs: Properties) =>
     ((await handler.check?.(context, undefined, inputs)) ?? []).map(({ property, reason }) => `${property}: ${reason}`);
   assert.deepEqual(await failures(inputsFor(["node-1"])), []);
@@ -219,7 +219,7 @@ test("bad inputs name the place", async () => {
   );
   assert.equal(nested?.[0]?.reason, "nodes.0.hosts.0: must be a host name or an IP address");
 
-  test("another generation is another authority, known after the update only", async () => {
+  test("a new generation creates a new CA, which is unknown until the update", async () => {
     const state = await create(["n1", "n2"]);
     const news = inputsFor(["n1", "n2"], { generation: 2 });
     const { changes, notes } = await handler.diff(context, "id", state, news);
@@ -233,7 +233,7 @@ test("bad inputs name the place", async () => {
   });
 });
 
-test("authorities that are given one key accept each other's certificates; another key is another authority", async () => {
+test("CAs with the same key accept each other's certificates; a different key is a different CA", async () => {
   now = start;
   const keyed = (id: string, secret: string) =>
     inputsFor([id], { authorityKey: authorityKey({ name: "orders", secret }) });

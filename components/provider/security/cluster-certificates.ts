@@ -1,4 +1,4 @@
-/** `quorumkit:security:ClusterCertificates`: an authority of one cluster, and a certificate for each of its nodes. */
+/** `quorumkit:security:ClusterCertificates`: a cluster's CA, and a certificate for each of its nodes. */
 import { createHash, randomUUID, X509Certificate } from "node:crypto";
 import { canonicalJson, hostPattern, parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
@@ -10,16 +10,16 @@ import type { KeyedCertificate } from "./authority.ts";
 
 const day = 86_400_000;
 
-/** A certificate is renewed when no more than this is left of it; of a short-lived one, a third. In milliseconds. */
+/** A certificate is renewed when this much is left (in milliseconds), or a third of its validity if that is less. */
 const renewalWindow = 30 * day;
 
-/** How long the authority itself is good for. It is renewed with the same key, so that all it issued stays good. */
+/** The CA is renewed with the same key, so that all its certificates stay valid. */
 const authorityValidity = 3_650 * day;
 
 const host = z.string().regex(hostPattern, "must be a host name or an IP address");
 
 const shape = z.object({
-  /** In the names of the certificates. */
+  /** Used in the certificates' names. */
   clusterName: z.string().min(1).max(63),
   nodes: z
     .array(
@@ -27,7 +27,7 @@ const shape = z.object({
     )
     .min(1)
     .refine((nodes) => new Set(nodes.map(({ id }) => id)).size === nodes.length, "must have ids that differ"),
-  /** How long a certificate is good for. A change holds from the next one that is issued. */
+  /** The validity of a certificate. A change applies to the next certificate issued. */
   validity: durationInput
     .refine((text) => {
       const length = parseDuration(text);
@@ -35,7 +35,7 @@ const shape = z.object({
     }, "must be between 1d and 1825d")
     .default("365d"),
   generation: generationInput,
-  /** In PEM; takes the place of a drawn one. */
+  /** In PEM. Used instead of a generated key. */
   authorityKey: z.string().includes("PRIVATE KEY").optional(),
 });
 
@@ -45,19 +45,18 @@ const { standard, inputsOf, changesOf } = kindOf(shape, ["clusterName"]);
 
 const keyed = z.object({ certificate: z.string(), key: z.string() });
 
-/** What is recorded beside the inputs. */
 const outputShape = z.object({
   caCertificate: z.string(),
   caKey: z.string(),
-  /** By node id. */
+  /** Keyed by node ID. */
   certificates: z.record(z.string(), keyed),
-  /** What may be shown of each certificate, by node id. */
+  /** The non-secret details of each certificate, keyed by node ID. */
   issued: z.record(z.string(), z.object({ hosts: z.array(z.string()), ends: z.string(), fingerprint: z.string() })),
 });
 
 type Outputs = z.output<typeof outputShape>;
 
-/** What has to be done so that every node has a good certificate. */
+/** The actions needed so that every node has a valid certificate. */
 interface Work {
   renewAuthority: boolean;
   /** Nodes that get a certificate, and why. */
@@ -66,7 +65,7 @@ interface Work {
   drop: string[];
 }
 
-/** The handler, with a clock (milliseconds since the epoch). */
+/** `now` returns milliseconds since the epoch. */
 export function clusterCertificates(now: () => number): Handler {
   return {
     ...standard,
@@ -129,7 +128,7 @@ function compare({ caCertificate, issued }: Outputs, { nodes, validity }: Inputs
   const ids = new Set(nodes.map(({ id }) => id));
   const authorityLeft = endOf(caCertificate) - now;
   return {
-    // Certificates end with their authority at the latest, so it has to be there for a whole further one.
+    // Certificates cannot outlive their CA, so it must remain valid for a full certificate lifetime.
     renewAuthority: authorityLeft <= Math.max(renewalWindow, parseDuration(validity)),
     issue: nodes.flatMap((node): Work["issue"] => {
       const before = issued[node.id];
@@ -141,7 +140,7 @@ function compare({ caCertificate, issued }: Outputs, { nodes, validity }: Inputs
   };
 }
 
-/** What time alone has made necessary. */
+/** Returns the changes that are due only to approaching expiry. */
 function driftOf({ renewAuthority, issue }: Work): PropertyChange[] {
   const renewed = issue.map(({ node }): PropertyChange => {
     return { path: `issued[${JSON.stringify(node.id)}].ends`, kind: "update", input: false };
@@ -165,7 +164,6 @@ function explain({ renewAuthority, issue, drop }: Work, { caCertificate, issued 
   ];
 }
 
-/** A new authority, and certificates of it for all nodes. */
 async function begin(inputs: Inputs, now: number): Promise<Outputs> {
   const { certificate, key } = await newAuthority(inputs, now, inputs.authorityKey);
   return settle({ caCertificate: certificate, caKey: key, certificates: {}, issued: {} }, inputs, now);
@@ -198,17 +196,17 @@ function without<Value>(map: Readonly<Record<string, Value>>, keys: readonly str
   return Object.fromEntries(Object.entries(map).filter(([key]) => !keys.includes(key)));
 }
 
-/** Its library takes a tenth of a second to load: what issues nothing doesn't pay for it. */
+/** Loaded lazily: the library takes 0.1 s to load, which runs that issue nothing should not pay. */
 function loadAuthority() {
   return import("./authority.ts");
 }
 
-/** When a certificate ends, in milliseconds since the epoch. */
+/** Returns a certificate's expiry in milliseconds since the epoch. */
 function endOf(certificate: string): number {
   return new X509Certificate(certificate).validToDate.getTime();
 }
 
-/** A short name for a certificate that may be shown. */
+/** Returns a non-secret identifier for a certificate. */
 function fingerprint(certificate: string): string {
   return createHash("sha256").update(new X509Certificate(certificate).raw).digest("hex");
 }

@@ -7,7 +7,7 @@ import { randomToken } from "./random-token.ts";
 const context: Context = { urn: "urn", log: () => Promise.resolve(), signal: new AbortController().signal };
 const draw = async (length: number) => (await randomToken.create(context, { length })).state;
 
-test("a token has the length that was asked for, fits a join token, and is drawn anew each time", async () => {
+test("generates a fresh token of the requested length that is a valid join token", async () => {
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 32, max: 512 }), async (length) => {
       const { token } = await draw(length);
@@ -17,7 +17,7 @@ test("a token has the length that was asked for, fits a join token, and is drawn
   );
 });
 
-test("it never changes, but with its length", async () => {
+test("keeps the token unless its length changes", async () => {
   const state = await draw(48);
   assert.deepEqual(await randomToken.diff(context, "id", state, {}), { changes: [], notes: [] });
   assert.deepEqual(await randomToken.update(context, "id", state, {}), state);
@@ -27,12 +27,12 @@ test("it never changes, but with its length", async () => {
   ]);
 });
 
-test("it is secret, and can't be too short", async () => {
+test("marks the token as secret and rejects a short length", async () => {
   assert.deepEqual(randomToken.secrets, ["token", "given"]);
   assert.equal((await randomToken.check?.(context, undefined, { length: 16 }))?.[0]?.property, "length");
 });
 
-test("another generation draws another one, taking the input away doesn't", async () => {
+test("generates a new token for a new generation, but not if the input is removed", async () => {
   const state = await draw(48);
   const difference = await randomToken.diff(context, "id", state, { generation: 2 });
   assert.deepEqual(difference.changes, [{ path: "generation", kind: "add", input: true }]);
@@ -43,7 +43,7 @@ test("another generation draws another one, taking the input away doesn't", asyn
   assert.equal((await randomToken.update(context, "id", next, {}))["token"], next["token"]);
 });
 
-test("one that is given takes the place of a drawn one", async () => {
+test("uses a given token instead of a generated one", async () => {
   const [given, next] = ["a".repeat(64), "b".repeat(64)];
   const { state } = await randomToken.create(context, { given });
   assert.equal(state["token"], given);

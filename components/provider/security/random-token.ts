@@ -1,25 +1,25 @@
-/** `quorumkit:security:RandomToken`: a secret that is drawn once and then kept in the state, until another is asked for. */
+/** `quorumkit:security:RandomToken`: a secret that is generated once and kept in the state until a new one is requested. */
 import { randomInt, randomUUID } from "node:crypto";
 import { z } from "zod";
 import type { Handler, Properties } from "../core/handler.ts";
 import { kindOf } from "../core/inputs.ts";
 
-/** Another number asks for new keys; without one they stay as they are. */
+/** Changing the number requests new keys; omitting it keeps the current ones. */
 export const generationInput = z.int().min(1).optional();
 
-/** Whether an update has to make new keys. */
+/** Returns whether an update must generate new keys. */
 export function isNextGeneration(old: Properties, { generation }: { generation?: number | undefined }): boolean {
   return generation !== undefined && generation !== old["generation"];
 }
 
-/** A character of 62 carries 5.95 bits, so the shortest token has 190 of them. */
+/** Each of 62 characters carries 5.95 bits, so the shortest token has 190 bits. */
 const characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 
 const shape = z.object({
-  /** In characters. Another length is another token. */
+  /** In characters. Changing it generates a new token. */
   length: z.int().min(32).max(512).default(48),
   generation: generationInput,
-  /** Takes the place of a drawn one. */
+  /** Used instead of a generated token. */
   given: z.string().min(32).optional(),
 });
 
@@ -49,7 +49,7 @@ export const randomToken: Handler = {
   },
 
   read(_context, _id, old) {
-    // All inputs may be left out, so that they alone don't tell an import.
+    // All inputs are optional, so only the missing token identifies an import.
     if (typeof old["token"] !== "string") return Promise.resolve(undefined);
     return Promise.resolve({ state: old, inputs: inputsOf(old) });
   },
@@ -67,7 +67,7 @@ function notesOf(old: Properties, inputs: z.output<typeof shape>, replaced: bool
   return replaced || isNextGeneration(old, inputs) ? [`draws ${told}`] : [];
 }
 
-/** Letters and digits, each drawn without bias. */
+/** Generates letters and digits without bias. */
 function drawToken(length: number): string {
   return Array.from({ length }, () => characters[randomInt(characters.length)]).join("");
 }

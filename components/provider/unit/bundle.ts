@@ -1,4 +1,4 @@
-/** Gathers the node program with everything it needs, so that a host needs no npm and no registry. */
+/** Bundles the node program with all its dependencies, so that a host needs neither npm nor a registry. */
 import { createHash } from "node:crypto";
 import { cp, mkdir, mkdtemp, readFile, readdir, rm, symlink } from "node:fs/promises";
 import { realpathSync } from "node:fs";
@@ -12,7 +12,7 @@ export interface Bundle {
   directory: string;
   /** Entry file, relative to the directory. */
   entry: string;
-  /** SHA-256 over paths and contents: equal bundles have equal names on the host. */
+  /** SHA-256 of paths and contents, so that equal bundles get the same name on the host. */
   checksum: string;
   remove: () => Promise<void>;
 }
@@ -22,13 +22,13 @@ interface Manifest {
   dependencies?: Record<string, string>;
 }
 
-/** What a node never runs. */
+/** Files that a node never runs. */
 const leftOut =
   /(?:^|\/)(?:node_modules|test|tests|docs|examples|benchmarks?|\.github)(?:\/|$)|\.test\.[cm]?[jt]s$|\.d\.[cm]?ts$|\.map$|\.md$/;
 
 /**
- * Copies the runtime and its production dependencies. Packages of the kit go to `packages/` and are linked from
- * `node_modules/`: in a checkout they are TypeScript, which Node.js refuses to run below `node_modules/`.
+ * Copies the runtime and its production dependencies. The kit's packages go to `packages/` and are linked from
+ * `node_modules/`, because in a checkout they are TypeScript, which Node.js does not run under `node_modules/`.
  */
 export async function makeBundle(runtime: Runtime): Promise<Bundle> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-bundle-"));
@@ -46,7 +46,7 @@ export async function makeBundle(runtime: Runtime): Promise<Bundle> {
   }
 }
 
-/** Copies a package and, below it, what it depends on. A second version of a package stays with the one that needs it. */
+/** Copies a package and its dependencies. A second version of a package is nested under its dependent. */
 async function copyTree(source: string, directory: string, copied: Map<string, string>, own: boolean): Promise<void> {
   const manifest = JSON.parse(await readFile(join(source, "package.json"), "utf8")) as Manifest;
   const place = own
@@ -97,7 +97,7 @@ function locatePackage(from: string, name: string): string {
     try {
       return dirname(realpathSync(join(path, name, "package.json")));
     } catch {
-      // Not here; the next directory up.
+      // Not found here; try the next directory up.
     }
   }
   throw new Error(`the node program can't be bundled: its dependency ${name} is not installed. Fix: npm install`);

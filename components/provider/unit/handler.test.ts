@@ -1,4 +1,4 @@
-/** Against a host that is a directory: `ssh` runs its scripts here, and systemd is a file that says what it was told. */
+/** The fake host is a directory: `ssh` runs scripts locally, and the fake systemd records its commands in a file. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
@@ -55,7 +55,7 @@ function inputs(more: Properties = {}): Properties {
   return { host: "host.example", serviceUser: "root", nodeBinary: "/bin/false", runtime: root, config, ...more };
 }
 
-/** What an earlier release left on the host. */
+/** Creates the files that an earlier release left on the host. */
 async function unitOfBefore(): Promise<void> {
   const files = { "etc/systemd/system/quorumkit-orders-1.service": "[Unit]", "etc/quorumkit/orders-1/node.yaml": "{}" };
   for (const [name, text] of Object.entries(files)) {
@@ -65,7 +65,7 @@ async function unitOfBefore(): Promise<void> {
   await writeFile(join(root, "active"), "");
 }
 
-test("a unit whose update, or takeover, has failed is stopped by the resource that the state has", async () => {
+test("after a failed update or adoption, the resource in the state still stops the unit", async () => {
   for (const fail of [
     () => handler.update(context(), "id", inputs(), inputs({ memoryMax: "1G" })),
     () => handler.create(context("urn:renamed"), inputs()),
@@ -78,7 +78,7 @@ test("a unit whose update, or takeover, has failed is stopped by the resource th
   }
 });
 
-test("a unit that runs is taken over with its data, or not at all", async () => {
+test("adopts a running unit only together with its data", async () => {
   await unitOfBefore();
   const { config } = inputs();
   await writeFile(join(root, "etc/quorumkit/orders-1/node.yaml"), JSON.stringify(config));
@@ -87,7 +87,7 @@ test("a unit that runs is taken over with its data, or not at all", async () => 
   assert.ok(!existsSync(join(root, "var/lib/empty")));
 });
 
-test("a unit that is starting when the user cancels goes on, with the new config", async () => {
+test("leaves a starting unit running with the new config if the user cancels", async () => {
   await unitOfBefore();
   const cancelled = { ...context(), signal: AbortSignal.abort(new Error("cancelled")) };
   await assert.rejects(handler.update(cancelled, "id", inputs(), inputs()), /orders-1 .* it goes on/);
@@ -95,7 +95,7 @@ test("a unit that is starting when the user cancels goes on, with the new config
   assert.ok(existsSync(join(root, "active")));
 });
 
-test("two components can't have one node of a host", async () => {
+test("rejects two components that claim the same node on a host", async () => {
   const reasons = async (urn: string, more: Properties = {}) =>
     ((await handler.check?.(context(urn), undefined, inputs(more))) ?? []).map(({ reason }) => reason).join();
   for (const urn of ["urn:a", "urn:a"]) assert.equal(await reasons(urn), "");
@@ -103,7 +103,7 @@ test("two components can't have one node of a host", async () => {
   assert.match(await reasons("urn:b"), /^node orders-1 of host.example is that of urn:a too/);
 });
 
-test("a Node.js that doesn't run on the host is told with the option that names another", async (t) => {
+test("reports a Node.js binary that does not run on the host, and the option that selects another", async (t) => {
   const own = process.execPath;
   t.after(() => {
     process.execPath = own;
@@ -115,7 +115,7 @@ test("a Node.js that doesn't run on the host is told with the option that names 
   assert.deepEqual(await readdir(join(root, "opt/quorumkit/bin")), []);
 });
 
-test("paths of ssh files may have spaces and percent signs", async () => {
+test("accepts spaces and percent signs in the paths of ssh files", async () => {
   await writeFile(join(root, "bin", "ssh"), '#!/bin/sh\nprintf "%s\\n" "$@" >&2; exit 1\n');
   const files = { identityFile: "/my keys/100%/id", knownHostsFile: "/my keys/100%/known" };
   const reading = handler.read(context(), "host.example/quorumkit-orders-1.service", inputs(files));

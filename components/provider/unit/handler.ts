@@ -1,4 +1,4 @@
-/** `quorumkit:host:NodeUnit`: a node as a systemd unit of a host that is reached by ssh. Its id is `host/unit`. */
+/** `quorumkit:host:NodeUnit`: a node that runs as a systemd unit on a host reached over SSH. Its ID is `host/unit`. */
 import { basename } from "node:path";
 import { checksumOf, configChecksum, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { Claims, isOwnedBy, newOwner, parseOwner } from "../core/ownership.ts";
@@ -36,7 +36,7 @@ import { mustRun } from "./ssh.ts";
 
 const { standard, byState, inputsOf, changesOf } = kindOf(nodeUnitInputs, ["host"]);
 
-/** The handler for one run of the provider. */
+/** Creates the handler for one provider run. */
 export function nodeUnit(): Handler {
   const claims = new Claims();
   const check: Previews["check"] = ({ urn }, olds, news) => {
@@ -96,7 +96,7 @@ export function nodeUnit(): Handler {
       if (remote.unitText === undefined || config === undefined) return undefined;
       const inputs = inputsOf({ ...base, ...partsOf(config) });
       const state = describe(inputs, config, places, text(old["runtimeChecksum"]), remote.unitText);
-      // An import shares the unit with whoever has it, as one of a process does.
+      // An import shares the unit with its current owner, as the import of a process does.
       const found = remote.ownerText === undefined ? undefined : parseOwner(remote.ownerText);
       const owner = recorded === undefined ? found?.token : old["owner"];
       return { inputs, state: { ...state, owner, status: remote.active ? "running" : "stopped" } };
@@ -120,7 +120,7 @@ export function nodeUnit(): Handler {
   };
 }
 
-/** The runtime that a node would be started from. */
+/** Returns the checksum of the runtime that the node would be started from. */
 async function runtimeOf(news: Properties) {
   const { checksum, remove } = await makeBundle(locateRuntime(inputsOf(news).runtime));
   await remove();
@@ -131,7 +131,7 @@ function holderOf({ ownerText }: RemoteState): string {
   return (ownerText === undefined ? undefined : parseOwner(ownerText)?.urn) ?? "another resource";
 }
 
-/** Refuses a node that another component of the program has. */
+/** Rejects a node that another component of the program has claimed. */
 function refuseTwin(claims: Claims, urn: string, news: Properties): CheckFailure[] {
   const { host } = news;
   if (typeof host !== "string" || !hasConfig(news)) return [];
@@ -139,7 +139,7 @@ function refuseTwin(claims: Claims, urn: string, news: Properties): CheckFailure
   return reason === undefined ? [] : [{ property: "host", reason }];
 }
 
-/** On another host a node starts empty. */
+/** On a different host the node would start empty. */
 function refuseOtherHost(urn: string, olds: Properties | undefined, news: Properties): CheckFailure[] {
   const [before, after] = [olds?.["host"], news["host"]];
   const recorded = recordedConfig(olds);
@@ -167,7 +167,7 @@ async function compare(inputs: NodeUnitInputs, old: Properties, bundle: Bundle) 
     process: remote.active ? "running" : "gone",
     filed,
     answer: answer?.nodeId === wanted.node.id ? answer : undefined,
-    // The unit names the runtime by its checksum, so another unit text is another runtime or other limits.
+    // The unit names the runtime by its checksum, so a different unit file means a different runtime or different limits.
     runtime: remote.unitText === wantedUnit ? "current" : "outdated",
   };
   return { decision: decide(recorded, observed, wanted), observed, places, remote, wantedUnit, answer };
@@ -229,7 +229,7 @@ async function bringUp({ urn, signal }: Context, inputs: NodeUnitInputs, old: Pr
     const state = describe(inputs, wanted, places, bundle.checksum, wantedUnit);
     const owner = text(old["owner"]);
     if (owner !== "" && isOwnedBy(remote.ownerText, owner)) return { ...state, owner };
-    // Last: where anything fails, whoever had the node goes on with it.
+    // Claim last, so that the previous owner keeps the node if anything fails.
     const claim = newOwner(urn);
     await writeRemote(target, places.ownerFile, claim.text, "0600", "root:root");
     return { ...state, owner: claim.token };
@@ -249,7 +249,7 @@ async function startUnit(
   await mustRun(
     target,
     `starting ${places.unit}`,
-    // Earlier starts don't count.
+    // Reset the failed state so that earlier starts do not count.
     `systemctl daemon-reload\nsystemctl enable ${unit} 2>&1\nsystemctl reset-failed ${unit} 2>/dev/null || true\nsystemctl restart ${unit}`,
   );
   const limit = parseDuration(inputs.startTimeout);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { readNodeConfig } from "@quorumkit/schema";
 import { writableDirectories } from "./inputs.ts";
 
-test("a unit may write where its logs go, the audit log too, and gets no directory of a key or a planned option", () => {
+test("lets a unit write to its log and audit log directories, but not to those of keys or planned options", () => {
   const { value: config } = readNodeConfig({
     system: "coordinator",
     node: { id: "node-1" },

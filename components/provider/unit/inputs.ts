@@ -1,4 +1,4 @@
-/** Inputs of `quorumkit:host:NodeUnit`, and the paths that follow from them. */
+/** The inputs of `quorumkit:host:NodeUnit`, and the paths derived from them. */
 import { join } from "node:path";
 import { listPaths, nodeConfigSchema, parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
@@ -17,14 +17,14 @@ export const nodeUnitInputs = z.object({
   identityFile: absolutePathInput.optional(),
   knownHostsFile: absolutePathInput.optional(),
   ...configInputs,
-  /** Contents of files beside the config, by name. */
+  /** Contents of the files next to the config, by name. */
   files: filesInput(["node.yaml"]),
   serviceUser: z
     .string()
     .regex(/^[a-z_][a-z0-9_-]{0,31}$/, "must be an account name")
     .default("quorumkit"),
   installDirectory: absolutePathInput.default("/opt/quorumkit"),
-  /** Node.js on the host; without it the one that runs Pulumi is copied there. */
+  /** The path of Node.js on the host. If unset, the binary that runs Pulumi is copied there. */
   nodeBinary: absolutePathInput.optional(),
   restartDelay: durationInput.default("5s"),
   memoryMax: z.string().default("infinity"),
@@ -36,7 +36,6 @@ export const nodeUnitInputs = z.object({
 
 export type NodeUnitInputs = z.output<typeof nodeUnitInputs>;
 
-/** What is recorded beside the inputs. */
 export const nodeUnitOutputs = [
   "nodeId",
   "unit",
@@ -53,13 +52,12 @@ export interface UnitPlaces {
   unit: string;
   unitFile: string;
   configFile: string;
-  /** Says whose the unit is, see core/ownership.ts. */
+  /** Records the unit's owner; see core/ownership.ts. */
   ownerFile: string;
   nodeBinary: string;
   runtimeDirectory: string;
 }
 
-/** Where things are on the host. */
 export function placesOf(
   inputs: Pick<NodeUnitInputs, "nodeBinary" | "installDirectory">,
   nodeId: string,
@@ -76,7 +74,6 @@ export function placesOf(
   };
 }
 
-/** The unit file of a node. */
 export function unitText(inputs: NodeUnitInputs, config: NodeConfig, places: UnitPlaces, entry: string): string {
   return renderUnit({
     nodeId: config.node.id,
@@ -92,7 +89,7 @@ export function unitText(inputs: NodeUnitInputs, config: NodeConfig, places: Uni
   });
 }
 
-/** What a node writes to, without a file that it may only have to read. What is in /tmp is its own (PrivateTmp). */
+/** Lists the paths that a node writes to, excluding files that it may only need to read. /tmp is private to it (PrivateTmp). */
 export function writtenPlaces(config: NodeConfig): { directories: string[]; files: string[] } {
   const named = listPaths(nodeConfigSchema, config, "writes");
   const ofKind = (wanted: string) => named.filter(({ kind }) => kind === wanted).map(({ path }) => path);
@@ -104,13 +101,12 @@ export function writtenPlaces(config: NodeConfig): { directories: string[]; file
   };
 }
 
-/** The directories of all that. */
+/** Lists the writable directories, including the parents of writable files. */
 export function writableDirectories(config: NodeConfig): string[] {
   const { directories, files } = writtenPlaces(config);
   return [...new Set([...directories, ...files.map((file) => join(file, ".."))])];
 }
 
-/** The part of the inputs that says how the host is reached. */
 export function targetOf({
   host,
   sshPort,

@@ -1,4 +1,4 @@
-/** Looks at, installs and removes a node on a host. Everything goes through ssh. */
+/** Inspects, installs and removes a node on a host, entirely over SSH. */
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
@@ -12,7 +12,6 @@ import type { Bundle } from "./bundle.ts";
 import { type NodeUnitInputs, type UnitPlaces, writtenPlaces } from "./inputs.ts";
 import { mustRun, runRemote, type SshTarget } from "./ssh.ts";
 
-/** What is on the host. */
 export interface RemoteState {
   active: boolean;
   unitText: string | undefined;
@@ -20,7 +19,7 @@ export interface RemoteState {
   ownerText: string | undefined;
 }
 
-/** Looks at the unit and its files, in one connection. */
+/** Reads the unit's status and files over a single connection. */
 export async function lookAt(target: SshTarget, places: UnitPlaces): Promise<RemoteState> {
   const { unit, unitFile, configFile, ownerFile } = places;
   const show = (path: string) =>
@@ -34,12 +33,12 @@ export async function lookAt(target: SshTarget, places: UnitPlaces): Promise<Rem
   return { active: active === "active", unitText, configText, ownerText };
 }
 
-/** Asks the node on its host whether it is ready, with the Node.js that is installed there. */
+/** Queries the node's readiness from its own host, using the Node.js installed there. */
 export function askRemote(target: SshTarget, places: UnitPlaces, config: NodeConfig): Promise<ReadyAnswer | undefined> {
   return askRemoteAt(target, places.nodeBinary, apiAddress(config));
 }
 
-/** The same, by the URL of the API on that host. */
+/** Like `fetchUnitReadiness`, given the API's URL on that host. */
 export async function askRemoteAt(
   target: SshTarget,
   nodeBinary: string,
@@ -62,7 +61,7 @@ export async function askRemoteAt(
   }
 }
 
-/** Puts account, directories, Node.js and runtime in place; what is there already isn't sent again. */
+/** Installs the account, directories, Node.js and runtime. Skips uploads that are already present. */
 export async function install(
   inputs: NodeUnitInputs,
   target: SshTarget,
@@ -74,7 +73,7 @@ export async function install(
   const backups = backupFolder(config);
   const { directories, files } = writtenPlaces(config);
   const own = directories.filter((path) => path !== backups);
-  // One that is there keeps its rights: it may be a mount, or /var/log.
+  // An existing directory keeps its permissions: it may be a mount, or /var/log.
   const shared = [...(backups === undefined ? [] : [backups]), ...files.map(dirnameOf)];
   const forNode = `-o ${user} -g ${user}`;
   await mustRun(
@@ -93,7 +92,7 @@ export async function install(
   await sendBundle(target, bundle, places.runtimeDirectory);
 }
 
-/** Writes a file on the host whole or not at all. */
+/** Writes a file on the host atomically. */
 export async function writeRemote(
   target: SshTarget,
   path: string,
@@ -110,7 +109,7 @@ export async function writeRemote(
   );
 }
 
-/** Stops and removes a unit. Its data stays, unless `data` names it. The runtime goes with the last unit that uses it. */
+/** Stops and removes a unit, and deletes the directory `data` if given. Removes the runtime with the last unit that uses it. */
 export async function removeUnit(
   inputs: NodeUnitInputs,
   places: UnitPlaces,
@@ -137,22 +136,21 @@ export async function removeUnit(
   );
 }
 
-/** Paths of the files beside the config. */
 export function besides({ files = {} }: Pick<NodeUnitInputs, "files">, { configFile }: UnitPlaces): string[] {
   return Object.keys(files).map((name) => `${dirnameOf(configFile)}/${name}`);
 }
 
-/** systemd goes on trying for ever; whoever waits for a new config has seen enough then. */
+/** systemd retries forever, so stop waiting for a new config after this many restarts. */
 const enoughRestarts = 3;
 
-/** True where systemd has given a unit up, or starts it in vain. */
+/** Returns true if the unit has failed or is in a restart loop. */
 export async function hasFailed(target: SshTarget, unit: string): Promise<boolean> {
   const { stdout } = await runRemote(target, `systemctl show --property=ActiveState,NRestarts ${shellQuote(unit)}`);
   const restarts = /^NRestarts=(\d+)$/m.exec(stdout)?.[1];
   return /^ActiveState=failed$/m.test(stdout) || Number(restarts ?? 0) >= enoughRestarts;
 }
 
-/** The last lines that a unit wrote. */
+/** Returns the last lines of a unit's journal. */
 export async function journal(target: SshTarget, unit: string): Promise<string> {
   const { stdout } = await runRemote(target, `journalctl -u ${shellQuote(unit)} -n 25 --no-pager -o cat`);
   return stdout.trim();
@@ -178,7 +176,7 @@ async function sendBundle(target: SshTarget, bundle: Bundle, remote: string): Pr
   if (there.code === 0) return;
   const tar = spawn("tar", ["-C", bundle.directory, "-czf", "-", "."], {
     stdio: ["ignore", "pipe", "inherit"],
-    // That of macOS adds files of its own otherwise.
+    // Otherwise tar on macOS adds its own metadata files.
     env: { ...process.env, COPYFILE_DISABLE: "1" },
   });
   const script = `rm -rf ${path}.new; mkdir ${path}.new; tar -C ${path}.new --no-same-owner -xzf -; chmod -R a+rX ${path}.new; mv ${path}.new ${path}`;

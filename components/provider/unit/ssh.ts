@@ -1,10 +1,9 @@
-/** Runs commands on a host through the system's ssh. An unknown host key is refused, and nothing is ever asked for. */
+/** Runs commands on a host with the system's ssh. It rejects unknown host keys and never prompts. */
 import { spawn } from "node:child_process";
 import { pipeline } from "node:stream/promises";
 import { Readable } from "node:stream";
 import { shellQuote } from "@quorumkit/schema";
 
-/** How a host is reached. */
 export interface SshTarget {
   host: string;
   sshPort: number;
@@ -13,14 +12,13 @@ export interface SshTarget {
   knownHostsFile?: string | undefined;
 }
 
-/** What a command gave back. */
 interface Outcome {
   code: number;
   stdout: string;
   stderr: string;
 }
 
-/** The arguments of ssh for a command that runs as root on the host. */
+/** Returns the ssh arguments that run a script as root on the host. */
 function sshArguments(target: SshTarget, script: string): string[] {
   const { host, sshPort, sshUser, identityFile, knownHostsFile } = target;
   const command = `sh -c ${shellQuote(script)}`;
@@ -47,7 +45,7 @@ function sshArguments(target: SshTarget, script: string): string[] {
   ];
 }
 
-/** A path for ssh_config(5): one word of a list, without its tokens. */
+/** Quotes a path for ssh_config(5) as a single word, with % tokens escaped. */
 function onePath(path: string): string {
   return `"${path.replaceAll("%", "%%").replaceAll(/["\\]/g, "\\$&")}"`;
 }
@@ -75,7 +73,7 @@ export async function runRemote(
       resolve(code ?? 255);
     });
   });
-  // A command that ends without reading all of its input is judged by its exit code.
+  // If a command exits without reading all its input, only its exit code matters.
   const fed = pipeline(
     typeof input === "string" || input === undefined ? Readable.from([input ?? ""]) : input,
     child.stdin,
@@ -85,7 +83,7 @@ export async function runRemote(
   return { code, stdout: Buffer.concat(stdout).toString(), stderr: Buffer.concat(stderr).toString() };
 }
 
-/** Runs a script that has to succeed; the error says what was being done. */
+/** Runs a script and throws if it fails. The error names `action`. */
 export async function mustRun(
   target: SshTarget,
   what: string,

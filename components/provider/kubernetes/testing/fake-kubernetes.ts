@@ -1,11 +1,11 @@
-/** A Kubernetes cluster that exists in a test only. */
+/** An in-memory Kubernetes cluster for tests. */
 import { connect as connectTcp } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Context } from "../../core/handler.ts";
 import type { Kubernetes } from "../connection.ts";
 import { KubernetesError } from "../requests.ts";
 
-/** Objects by path, and what was done to them. */
+/** Stores objects by path and records the requests. */
 export class FakeKubernetes implements Kubernetes {
   readonly context = "test";
   readonly objects = new Map<string, unknown>();
@@ -14,15 +14,15 @@ export class FakeKubernetes implements Kubernetes {
   readonly applies: { path: string; manifest: unknown; fieldManager: string }[] = [];
   onApply: (path: string) => unknown = (path) => this.objects.get(path);
   readonly posts: [string, unknown][] = [];
-  /** Paths of what was deleted, with the uid where one was given. */
+  /** The deleted paths, each with its UID if one was given. */
   readonly removed: string[] = [];
-  /** Called for each of them. */
+  /** Called for each delete. */
   onRemove: (path: string) => void = () => undefined;
   /** Paths that this user may not read. */
   readonly forbidden = new Set<string>();
-  /** What is said to every POST, where it is refused. */
+  /** If set, every POST is rejected with this error. */
   refusal: KubernetesError | undefined;
-  /** Called before each look. */
+  /** Called before each GET. */
   onGet: (path: string) => void = () => undefined;
 
   get = (path: string): Promise<unknown> => {
@@ -40,7 +40,7 @@ export class FakeKubernetes implements Kubernetes {
     this.patches.push([path, part]);
     return Promise.resolve();
   };
-  /** Records the request, and returns what `onApply` does. */
+  /** Records the request and returns the result of `onApply`. */
   apply = (path: string, manifest: unknown, fieldManager: string): Promise<unknown> => {
     this.applies.push({ path, manifest, fieldManager });
     return Promise.resolve(this.onApply(path));
@@ -63,7 +63,6 @@ export class FakeKubernetes implements Kubernetes {
   };
 }
 
-/** What a pod is like. */
 export interface PodParts {
   revision?: string;
   rolls?: string;
@@ -72,7 +71,7 @@ export interface PodParts {
   status?: Record<string, unknown>;
 }
 
-/** A pod as the API has it. */
+/** Returns a pod in the API's format. */
 export function podObject(name: string, { revision = "r1", rolls = "a", ready = true, uid, status }: PodParts = {}) {
   return {
     metadata: {
@@ -86,7 +85,7 @@ export function podObject(name: string, { revision = "r1", rolls = "a", ready = 
   };
 }
 
-/** A context of a handler that keeps its lines. */
+/** Returns a handler context that collects its log lines. */
 export function testContext(): { context: Context; lines: string[] } {
   const lines: string[] = [];
   const log: Context["log"] = (severity, message) => {
