@@ -1,4 +1,4 @@
-/** What a component tells of who gets into its cluster. */
+/** Component outputs that describe access to the cluster. */
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { describeOpenings, type Opening, reachedByOthers } from "../plan/access.ts";
@@ -8,19 +8,19 @@ import type { ClusterCertificates, RandomToken } from "./host/keys.ts";
 
 /** Outputs that every component has. */
 export interface AccessOutputs {
-  /** The admin token of the API where the spec gives none; secret. */
+  /** The generated admin token, if the spec sets none. Secret. */
   adminToken: pulumi.Output<string | undefined>;
-  /** The authority of the certificates that the kit issues, in PEM; undefined where clients see none of them. */
+  /** The kit's CA certificate in PEM format. Undefined if clients see no certificate that the kit issued. */
   caCertificate: pulumi.Output<string | undefined>;
-  /** Who reaches what, what it asks for, and where the admin token is. */
+  /** The exposed ports, their required authentication, and how to get the admin token. */
   access: pulumi.Output<string[]>;
   backupPassword: pulumi.Output<string | undefined>;
 }
 
-/** As it is for a stack that has the outputs of its component. */
+/** Assumes that the stack exports the component's outputs. */
 const whereTokenIs = "admin token: pulumi stack output adminToken --show-secrets";
 
-/** Makes them; says in previews and updates what others than this machine reach. */
+/** Creates the outputs. In previews and updates, logs the ports that other hosts can reach. */
 export function accessOutputs<Plan extends { spec: ClusterSpec }>(
   component: pulumi.ComponentResource,
   plan: pulumi.Output<Plan>,

@@ -21,7 +21,7 @@ interface Target {
   password: RandomToken;
 }
 
-/** @returns what has to exist before the members' volumes do; nothing for a cluster without backups */
+/** @returns the resources that the members' volumes must depend on; empty for a cluster without backups */
 export function checkBootstrap(parent: BackupsParent, { members, paths, password }: Target): pulumi.Resource[] {
   const { name, component, overrides, plan, usesBackups, runtime } = parent;
   if (!usesBackups) return [];

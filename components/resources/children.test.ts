@@ -13,7 +13,7 @@ class Node extends pulumi.CustomResource {
 
 afterEach(() => pulumi.runtime.disconnect());
 
-/** Mocks as others have them: the inputs are the state. */
+/** Typical user mocks, which return the inputs as the state. */
 async function setMocks(id: string | undefined, preview: boolean): Promise<void> {
   const newResource = ({ inputs }: pulumi.runtime.MockResourceArgs) => ({ id, state: inputs as object });
   await pulumi.runtime.setMocks({ newResource, call: () => ({}) }, "project", "stack", preview);

@@ -1,4 +1,4 @@
-/** What the children of all components are made with. */
+/** Helpers for creating the child resources of components. */
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { applyOverride, type Override } from "../plan/args/overrides.ts";
@@ -9,15 +9,14 @@ import type { PlannedNode } from "../plan/plan.ts";
 import { ClusterMembers, type ClusterMembersArgs } from "./host/cluster.ts";
 import { ClusterCertificates, type ClusterCertificatesArgs, RandomToken, type RandomTokenArgs } from "./host/keys.ts";
 
-/** The component whose children are made. */
 export interface Parent<ChildName extends string> {
   component: pulumi.ComponentResource;
-  /** Name of the component. Names of children start with it. */
+  /** The component's name, which prefixes the names of its children. */
   name: string;
   overrides: Partial<Record<ChildName, Override>>;
 }
 
-/** The config of a node as resources carry it, secrets apart. `known` is the node where it is known beforehand. */
+/** Returns a node's config as resource args, with secrets split off. `known` is the node if its plan is already known. */
 export function configArgs(
   known: PlannedNode | undefined,
   node: pulumi.Output<PlannedNode>,
@@ -30,7 +29,7 @@ export function configArgs(
   return { config, secretConfig: pulumi.secret(node.apply(({ content }) => content.secretConfig)) };
 }
 
-/** Applies the user's overrides of a child; warns where they touch what the kit decides by itself. */
+/** Applies the user's overrides to a child's args. Warns if they change a key that the kit manages. */
 export function override<Args extends object, ChildName extends string>(
   { component, name, overrides }: Parent<ChildName>,
   child: ChildName,
@@ -54,7 +53,7 @@ export function override<Args extends object, ChildName extends string>(
   throw problemsError(name, problems, () => path);
 }
 
-/** Draws a secret once for a component; it stays in the state. */
+/** Generates a secret once and keeps it in the state. */
 export function drawToken(
   parent: Parent<"token" | "admin-token" | "backup-password" | "password">,
   child: "token" | "admin-token" | "backup-password" | "password",
@@ -64,7 +63,7 @@ export function drawToken(
   return new RandomToken(`${parent.name}-${child}`, override(parent, child, args, []), options);
 }
 
-/** Issues certificates for the traffic between nodes. */
+/** Issues the node-to-node certificates. */
 export function issueCertificates(
   parent: Parent<"certificates">,
   args: ClusterCertificatesArgs,
@@ -74,7 +73,7 @@ export function issueCertificates(
   return new ClusterCertificates(`${parent.name}-certificates`, override(parent, "certificates", args, owned), options);
 }
 
-/** Waits until members are one cluster. */
+/** Waits until the members have formed one cluster. */
 export function joinMembers(
   parent: Parent<"members">,
   args: ClusterMembersArgs,
@@ -84,7 +83,7 @@ export function joinMembers(
   return new ClusterMembers(`${parent.name}-members`, override(parent, "members", args, owned), options);
 }
 
-/** The password of Grafana's administrator where the spec gives none. */
+/** Returns Grafana's generated admin password, or undefined if the spec sets one. */
 export function drawnGrafanaPassword(
   plan: pulumi.Output<{ spec: Pick<ClusterSpec, "observability"> }>,
   password: RandomToken | undefined,
@@ -93,7 +92,7 @@ export function drawnGrafanaPassword(
   return pulumi.all([chosen, pulumi.output(password?.token)]).apply(([own, drawn]) => (own ? undefined : drawn));
 }
 
-/** The admin token where the kit draws it. */
+/** Returns the admin token if the kit generates it. */
 export function drawnAdminToken(
   plan: pulumi.Output<{ spec: Pick<ClusterSpec, "security"> }>,
   { token }: RandomToken,
@@ -101,7 +100,7 @@ export function drawnAdminToken(
   return plan.apply(({ spec }) => pulumi.output(drawsAdminToken(spec) ? token : undefined));
 }
 
-/** The password of backups where the kit draws it. Where it doesn't, that is known before the token is. */
+/** Returns the backup password if the kit generates it. Otherwise resolves to undefined even while the token is unknown. */
 export function drawnBackupPassword(
   plan: pulumi.Output<{ spec: Pick<ClusterSpec, "backup"> }>,
   { token }: RandomToken,
@@ -109,17 +108,17 @@ export function drawnBackupPassword(
   return plan.apply(({ spec }) => pulumi.output(drawsBackupPassword(spec) ? token : undefined));
 }
 
-/** A resource that is there when what it waits for answers, and then says something of it. */
+/** A resource whose creation waits until its target responds, and that then outputs the target's state. */
 type Waiting = pulumi.CustomResource &
   ({ readonly status: pulumi.Output<string> } | { readonly clusterId: pulumi.Output<string> });
 
 /**
- * A value of the plan as others get it: known when the resource is there that waits for what the value describes, and
- * depending on it. Children are given the value of the plan itself.
+ * Returns a planned value as an Output that depends on a readiness resource and is unknown until that exists. Children
+ * receive the planned value directly.
  */
 export function onceThere<Value>(resource: Waiting, planned: pulumi.Output<Value>): pulumi.Output<Value> {
-  // A preview knows the id of what is there already. An update may leave the resource out (--target), and then what it
-  // says is unknown; the id isn't asked, since mocks of tests may have none.
+  // In a preview, the id of an existing resource is known. An update may skip the resource (--target), which leaves its
+  // outputs unknown. Updates do not use the id, because test mocks may not have one.
   const said = "status" in resource ? resource.status : resource.clusterId;
   const there = pulumi.runtime.isDryRun() ? resource.id : said;
   return there.apply<Value>(() => planned);

@@ -17,7 +17,7 @@ const targets = {
   KubernetesCluster: (args: object) => new KubernetesCluster("a", layer({ ...base, members: 3 }, { ...args }) as never),
 };
 
-/** Ordinary options, each with a secret that has `word` in it. */
+/** Sets ordinary options to secrets that contain `word`. */
 function secretsWith(word: string) {
   const storage = { type: "s3", bucket: hide(`${word}-copies`), endpoint: hide(`https://${word}.internal:9443`) };
   return {
@@ -26,7 +26,7 @@ function secretsWith(word: string) {
   };
 }
 
-/** All that the state would have in plain text. Checksums of configs are there whatever these hold. */
+/** Returns everything that the state would show in plain text. Config checksums are shown regardless of secrets. */
 async function inPlainText(make: (args: object) => pulumi.ComponentResource, args: object) {
   const resources = await recordResources();
   const component = make(args);
@@ -44,7 +44,7 @@ async function inPlainText(make: (args: object) => pulumi.ComponentResource, arg
 }
 
 for (const [name, make] of Object.entries(targets)) {
-  test(`encrypted-option-hides-outputs: ${name} hides what holds a secret, and no output that doesn't`, async () => {
+  test(`encrypted-option-hides-outputs: ${name} hides the values that contain a secret, and no other output`, async () => {
     const [one, other] = [
       await inPlainText(make, secretsWith("walnut")),
       await inPlainText(make, secretsWith("quince")),
@@ -58,12 +58,12 @@ for (const [name, make] of Object.entries(targets)) {
   });
 }
 
-test("an output that holds the secret is hidden", async () => {
+test("hides an output that contains the secret", async () => {
   const { outputs } = await inPlainText(targets.SingleNode, { storage: { dataDir: pulumi.secret("/srv/walnut") } });
   assert.deepEqual([outputs["dataDirectory"], outputs["address"]], ["[secret]", "http://127.0.0.1:8080"]);
 });
 
-test("a secret that would not be found again hides all that follows from the plan", async () => {
+test("hides everything derived from the plan if a secret cannot be tracked", async () => {
   for (const args of [{ api: { port: pulumi.secret(8123) } }, { storage: { dataDir: pulumi.secret("/db") } }]) {
     assert.equal((await inPlainText(targets.SingleNode, args)).outputs["address"], "[secret]");
   }

@@ -1,6 +1,6 @@
 /**
- * What the components of clusters are made on: it keeps a secret that was given for an ordinary option, a bucket or a host, secret
- * wherever it turns up, and nothing else. Pulumi's own way, that all which follows from a secret is one, would hide the whole plan.
+ * Base class of the cluster components. If a secret is passed for an ordinary option, such as a bucket or a host, it marks
+ * only the values that contain the secret. Pulumi's own secret propagation would hide the entire plan.
  */
 import * as pulumi from "@pulumi/pulumi";
 import { clusterSpecSchema, findDetails, schemaAt, typeOf } from "@quorumkit/schema";
@@ -9,15 +9,15 @@ import { mapLeaves } from "../plan/args/leaves.ts";
 import { holdsTrace, tracesOf } from "../plan/args/traces.ts";
 import type { AccessOutputs } from "./access.ts";
 
-/** A cluster. Inputs of its children, and its outputs, are secret where they hold a trace of such a secret. */
+/** A cluster. Its outputs and its children's inputs are secret if they contain a fragment of such a secret. */
 export abstract class ClusterComponent extends pulumi.ComponentResource {
-  /** The admin token of the API where the spec gives none; secret. */
+  /** The generated admin token, if the spec sets none. Secret. */
   declare readonly adminToken: pulumi.Output<string | undefined>;
-  /** The authority of the certificates that the kit issues, in PEM, for clients that speak TLS. */
+  /** The kit's CA certificate in PEM format, for TLS clients. */
   declare readonly caCertificate: pulumi.Output<string | undefined>;
-  /** Who reaches what, what it asks for, and where the admin token is. */
+  /** The exposed ports, their required authentication, and how to get the admin token. */
   declare readonly access: pulumi.Output<string[]>;
-  /** The password of encrypted backups where the kit draws it; secret. Without it they can't be restored: keep a copy. */
+  /** The generated password of encrypted backups. Secret. Keep a copy: backups cannot be restored without it. */
   declare readonly backupPassword: pulumi.Output<string | undefined>;
 
   protected constructor(
@@ -35,7 +35,7 @@ export abstract class ClusterComponent extends pulumi.ComponentResource {
     if (isGuarded) tracesBy.set(this, traces);
   }
 
-  /** Registers the outputs, and sets the properties of the same names to what is registered. */
+  /** Registers the outputs and assigns them to the properties of the same names. */
   protected publishOutputs(outputs: AccessOutputs & pulumi.Inputs): void {
     const traces = tracesBy.get(this);
     const guarded = traces === undefined ? outputs : guard(outputs, traces);
@@ -47,8 +47,8 @@ export abstract class ClusterComponent extends pulumi.ComponentResource {
 const tracesBy = new WeakMap<pulumi.ComponentResource, string[]>();
 
 /**
- * The plan that a component has made of its args, as no secret. It stays one as a whole where a secret would not be found in it
- * again: a number, a duration, a text of three letters.
+ * Removes the secret marker from a component's plan. The entire plan stays secret if a secret cannot be detected in it, such
+ * as a number, a duration or a three-letter string.
  */
 export function openPlan<Plan>(
   component: pulumi.ComponentResource,
@@ -74,7 +74,7 @@ export function openPlan<Plan>(
   return opened as pulumi.Output<Plan>;
 }
 
-/** Secrets in secret options are carried apart by the plan. */
+/** The plan already keeps the values of secret options separate. */
 function ordinaryOutputs(args: object): ReturnType<typeof findOutputs> {
   return findOutputs(args).filter(({ path }) => {
     const schema = schemaAt(clusterSpecSchema, path);
@@ -82,7 +82,7 @@ function ordinaryOutputs(args: object): ReturnType<typeof findOutputs> {
   });
 }
 
-/** Only Outputs can follow from the plan, and they are known later than the traces. */
+/** Only Outputs can derive from the plan, and they resolve after the fragments are collected. */
 function guard(inputs: pulumi.Inputs, traces: readonly string[]): pulumi.Inputs {
   const guardValue = (value: unknown) =>
     traces.length > 0 && holdsTrace(value, traces) ? pulumi.secret(value) : value;

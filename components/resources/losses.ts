@@ -1,10 +1,10 @@
-/** What every preview tells of the losses that a cluster bears. */
+/** Logs in every preview which failures the cluster tolerates. */
 import * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, readClusterArgs } from "@quorumkit/schema";
 import { planLosses } from "../plan/planner/planner.ts";
 import { describeLosses } from "../plan/planner/table.ts";
 
-/** Prints the planner's table, in previews alone. It goes by the args: the plan of a region has only that region's part. */
+/** Logs the failure planner's table, in previews only. It uses the args, because a region's plan covers only that region. */
 export function tellLosses(kind: ClusterSpec["target"]["kind"], args: object, component?: pulumi.Resource): void {
   if (!pulumi.runtime.isDryRun()) return;
   const resolved: pulumi.Output<unknown> = pulumi.output<unknown>(args);

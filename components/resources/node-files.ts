@@ -1,4 +1,4 @@
-/** The secrets of a node that isn't a container of several, as the files that its config names. */
+/** The secret files that a node's config refers to, for targets other than multi-container ones. */
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { backupPasswordFile } from "../plan/backups.ts";
@@ -7,17 +7,19 @@ import { adminToken } from "../plan/credentials.ts";
 import { drawnAdminToken, drawnBackupPassword } from "./children.ts";
 import type { ClusterCertificates, RandomToken } from "./host/keys.ts";
 
-/** What was drawn and issued for a cluster. */
 export interface Keys {
   adminToken: RandomToken;
   backupPassword: RandomToken;
-  /** Undefined for a node that shares none. */
+  /** The join token. Undefined for a node that needs none. */
   token?: RandomToken;
-  /** Undefined where the spec has certificates of its own (`p2p.tls`). */
+  /** Undefined if the spec provides its own certificates (`p2p.tls`). */
   certificates?: ClusterCertificates;
 }
 
-/** Contents by the names of the files; secret. Only what is used: in a preview another key may be unknown, and must not hide these. */
+/**
+ * Returns the file contents by name, as a secret. Unused credentials are excluded, because in a preview an unknown one would
+ * make all the files unknown.
+ */
 export function nodeFiles(
   plan: pulumi.Output<{ spec: ClusterSpec }>,
   id: pulumi.Input<string>,
@@ -28,7 +30,7 @@ export function nodeFiles(
   );
   const ofIssued = <Value>(value: pulumi.Output<Value> | undefined) =>
     plan.apply(({ spec }) => pulumi.output(isIssued(spec, spec.p2p.tls.enabled) ? value : undefined));
-  // Looked up by itself: in a preview a new node's certificate is unknown, and must not hide those of the others.
+  // Looked up individually, so that a new node's unknown certificate does not make the others unknown in a preview.
   const own = pulumi.output(id).apply((node) => pulumi.output(certificates?.certificates[node]));
   const drawn = {
     shared: joinToken,

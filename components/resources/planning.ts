@@ -1,4 +1,4 @@
-/** From the args of a component to its plan: at once where everything is known, else as soon as it is. */
+/** Turns a component's args into its plan: immediately if all args are plain, otherwise once they resolve. */
 import * as pulumi from "@pulumi/pulumi";
 import type { Validation } from "@quorumkit/schema";
 import { openPlan } from "./cluster-component.ts";
@@ -8,16 +8,15 @@ import { findOutputs, problemsError } from "../plan/args/problems.ts";
 import { stateDirectory } from "./state-directory.ts";
 import { argsPath } from "../plan/args/wire.ts";
 
-/** What args mean. */
 interface Planned<Plan> {
-  /** The plan where it is known beforehand. */
+  /** The plan, if all args are plain. */
   known: Plan | undefined;
   plan: pulumi.Output<Plan>;
 }
 
 /**
- * Plans. Throws one `pulumi.InputPropertiesError` with every problem; where args hold Outputs the check runs as soon as
- * they are known. The plan is secret only where a secret can't be told apart in it.
+ * Throws one `pulumi.InputPropertiesError` with all problems. If the args contain Outputs, validation runs once they
+ * resolve. The plan is secret only if it contains a secret that cannot be tracked.
  */
 export function planArgs<Plan>(
   component: pulumi.ComponentResource,
@@ -39,7 +38,7 @@ export function planArgs<Plan>(
   return { known, plan: openPlan(component, args, plan as pulumi.Output<Plan>) };
 }
 
-/** Makes the place of a cluster. `directory` is the one that it gets if it has none. */
+/** Creates a cluster's ClusterPlace. `directory` is used if the cluster has none yet. */
 export function createPlace(
   component: pulumi.ComponentResource,
   name: string,
@@ -51,8 +50,8 @@ export function createPlace(
 }
 
 /**
- * Plans a cluster that has files on this machine, see {@link planArgs}. The args are checked for the place of a new one;
- * where it has another already, the plan is made again for that.
+ * Like {@link planArgs}, for a cluster with local files. Validates with the default directory, and plans again if the
+ * cluster already has a different one.
  */
 export function planInPlace<Plan>(
   { component, name, subject }: { component: pulumi.ComponentResource; name: string; subject: string },
@@ -75,7 +74,7 @@ export function planInPlace<Plan>(
   return { known, plan: placed as pulumi.Output<Plan>, place };
 }
 
-/** Throws where overrides, which may come from a stack file, don't have their form. */
+/** Throws if the overrides, which may come from a stack file, are malformed. */
 export function requireOverrides(subject: string, overrides: unknown, children: readonly string[]): void {
   const problems = checkOverrides(overrides, children).map(({ path, message }) => overrideProblem(path, message));
   if (problems.length > 0) throw problemsError(subject, problems, ({ path }) => path);

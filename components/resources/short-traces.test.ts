@@ -6,13 +6,13 @@ function caller<Result>(work: () => Result): Result {
   return withShortTraces(work);
 }
 
-test("notes have one line, and only there", () => {
+test("limits stack traces to one frame, but only inside the callback", () => {
   const lines = caller(() => new Error("a").stack?.split("\n").length);
   assert.equal(lines, 2);
   assert.ok((new Error("a").stack?.split("\n").length ?? 0) > 2);
 });
 
-test("an error says where it was thrown, and who asked for the work", () => {
+test("an error's stack includes the throw site and the caller", () => {
   const thrower = () => {
     throw new Error("no");
   };

@@ -1,9 +1,9 @@
 /**
- * Pulumi notes where each of its promises was made, thousands for a component with many children, and half of the time that
- * such a component takes goes there. The notes serve only to explain promises that never end (PULUMI_DEBUG_PROMISE_LEAKS).
+ * Pulumi captures a stack trace for each of its promises. A component with many children has thousands, and they take half
+ * of its time. The traces only serve to debug leaked promises (PULUMI_DEBUG_PROMISE_LEAKS).
  */
 
-/** Does work with notes of one line. An error that it throws still says how it came there. */
+/** Runs `work` with a stack trace limit of 1. An error that it throws still gets the caller's stack. */
 export function withShortTraces<Result>(work: () => Result): Result {
   if (process.env["PULUMI_DEBUG_PROMISE_LEAKS"] !== undefined) return work();
   const { stackTraceLimit } = Error;

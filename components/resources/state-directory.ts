@@ -1,10 +1,10 @@
-/** Where nodes that run as processes of this machine keep their files. */
+/** The state directory of nodes that run as local processes. */
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 
 /**
- * The directory of a node: `$XDG_STATE_HOME/quorumkit/<project>/<stack>/<name>`, by default below `~/.local/state`.
- * It is each user's own, and different for every project and stack, so that none gets another's data.
+ * Returns `$XDG_STATE_HOME/quorumkit/<project>/<stack>/<name>`, by default below `~/.local/state`. The path is unique per
+ * user, project and stack, so they never share data.
  */
 export function stateDirectory(project: string, stack: string, name: string): string {
   const configured = process.env["XDG_STATE_HOME"];

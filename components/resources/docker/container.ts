@@ -1,4 +1,4 @@
-/** Containers as @pulumi/docker has them: what all are run with, and that of a service. */
+/** Builds @pulumi/docker args for the containers of services. */
 import { availableParallelism } from "node:os";
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
@@ -12,7 +12,7 @@ import { copiesOf, hostDirectory, hostMounts } from "./files.ts";
 import { dockerNameOf, imageIdOf } from "./host.ts";
 import type { ClusterJob, DockerChildName } from "./job.ts";
 
-/** What every container of the kit is run with, as @pulumi/docker has it: see {@link confinement}. */
+/** Returns the hardening args for every container of the kit. See {@link confinement}. */
 export function hardening(user: PlannedService["user"], temporary: PlannedService["temporary"]) {
   return {
     user: `${user.uid}:${user.gid}`,
@@ -28,9 +28,9 @@ export function hardening(user: PlannedService["user"], temporary: PlannedServic
 }
 
 /**
- * Limits as @pulumi/docker has them. A CPU limit is rounded up to whole cores of this machine, which is the Docker host:
- * the plugin that is built where none can be downloaded knows no fractions of cores. The cores are counted from `first`
- * on, so that containers which may use less than all of them don't share the same ones.
+ * Returns the resource limit args. The CPU limit is rounded up to whole cores of this host (the Docker host), because the
+ * plugin that is built if none can be downloaded does not support fractional cores. The CPU set starts at `first`, so that
+ * containers are spread over the cores.
  */
 export function resourceLimits({ cpu, memory }: PlannedService["limits"], first = 0, machine = availableParallelism()) {
   const megabytes = Math.floor(parseSize(memory) / (1024 * 1024));
@@ -43,7 +43,7 @@ export function resourceLimits({ cpu, memory }: PlannedService["limits"], first 
   };
 }
 
-/** So many cores, the first of them `first`; behind the last comes core 0. */
+/** Returns `count` cores starting at `first`, wrapping around to core 0. */
 function cpuSet(count: number, first: number, machine: number): string {
   if (count === machine) return `0-${machine - 1}`;
   const start = first % machine;
@@ -52,12 +52,11 @@ function cpuSet(count: number, first: number, machine: number): string {
   return `0-${end - machine - 1},${start}-${machine - 1}`;
 }
 
-/** A duration in whole seconds, rounded up. */
 export function toSeconds(duration: string): number {
   return Math.ceil(parseDuration(duration) / 1000);
 }
 
-/** A duration the way Docker answers it (`1m30s`): written another way, each refresh would see a change. */
+/** Formats a duration as Docker does (`1m30s`). Any other format would show a diff on every refresh. */
 export function dockerDuration(duration: string): string {
   const milliseconds = parseDuration(duration);
   const seconds = milliseconds / 1000;
@@ -69,13 +68,13 @@ export function dockerDuration(duration: string): string {
   return minutes > 0 ? `${minutes}m${rest}` : rest;
 }
 
-/** How much a container may use. Each limit is an Output of its own: an override can replace one and leave the others. */
+/** Each limit is a separate Output, so that an override can replace just one. */
 export function limitArgs(limits: pulumi.Output<PlannedService["limits"]>, position = 0) {
   const { cpuShares, cpuSet, memory, memorySwap } = limits.apply((planned) => resourceLimits(planned, position));
   return { cpuShares, cpuSet, memory, memorySwap };
 }
 
-/** How the engine sees that a container is well, and how it stops it. */
+/** Returns the health check and stop args. */
 export function healthArgs(healthCheck: pulumi.Output<PlannedService["healthCheck"]>, timeout: pulumi.Output<string>) {
   const stopTimeout = timeout.apply(toSeconds);
   return {
@@ -92,7 +91,7 @@ export function healthArgs(healthCheck: pulumi.Output<PlannedService["healthChec
   };
 }
 
-/** Keys that the kit decides by itself. */
+/** Args that the kit manages. */
 export const ownedKeys = [
   "name",
   "image",
@@ -105,24 +104,22 @@ export const ownedKeys = [
   "labels",
 ] as const;
 
-/** What a container is made from. */
 interface ContainerParts {
   /** Name of the service. */
   name: string;
   service: pulumi.Output<PlannedService>;
   image: docker.RemoteImage;
   volumes: readonly docker.Volume[];
-  /** Directories of this machine that the service sees, read-only. */
+  /** Host directories that are mounted read-only. */
   directories: { source: pulumi.Input<string>; target: string }[];
-  /** Variables beside those of the plan. */
+  /** Variables in addition to those in the plan. */
   environment?: Readonly<Record<string, string>>;
-  /** What the label `quorumkit.checksum` holds: another value is another container. */
+  /** Value of the label `quorumkit.checksum`. A change replaces the container. */
   checksum: pulumi.Output<string>;
-  /** Its number among those of the cluster: a container that may use fewer cores than there are begins with that one. */
+  /** The container's index in the cluster, used as the first core of a limited CPU set. */
   position: number;
 }
 
-/** The arguments of the container. */
 export function containerArgs(job: ClusterJob, parts: ContainerParts): docker.ContainerArgs {
   const { name, service, image, volumes, directories, environment = {}, checksum, position } = parts;
   const guards = service.apply(({ user, temporary }) => hardening(user, temporary));
@@ -165,7 +162,7 @@ export function containerArgs(job: ClusterJob, parts: ContainerParts): docker.Co
             ? []
             : [{ internal: port, external: publish.port, ip: publish.address, protocol: "tcp" }],
         )
-        // The order in which Docker answers them; another one would be a change for ever.
+        // Docker returns ports in this order. Any other order would show a permanent diff.
         .sort((a, b) => a.internal - b.internal),
     ),
     labels: pulumi.all([service, job.cluster, checksum, job.place.origin]).apply(([planned, cluster, sum, stack]) =>
@@ -184,7 +181,7 @@ export function containerArgs(job: ClusterJob, parts: ContainerParts): docker.Co
   };
 }
 
-/** Volumes of a service; `names` are those that it makes itself, in the order of its plan. */
+/** `names` are the volumes that the service itself creates, in plan order. */
 function mountedVolumes({ volumes }: PlannedService, names: readonly string[], stack: string) {
   const own = volumes.filter(({ shared }) => shared !== true);
   return volumes.map((volume) => ({
@@ -194,23 +191,22 @@ function mountedVolumes({ volumes }: PlannedService, names: readonly string[], s
   }));
 }
 
-/** A device request as `docker run --gpus` has it: a line of CSV. */
+/** Formats a device request as the CSV value of `docker run --gpus`. */
 export function gpuOption({ driver, devices }: ServiceGpus): string {
   const which = "count" in devices ? `count=${devices.count}` : `"device=${devices.ids.join(",")}"`;
   return `driver=${driver},${which}`;
 }
 
-/** What decides whether a container has to be another one. */
 interface ChecksumParts {
   service: pulumi.Output<PlannedService>;
   image: docker.RemoteImage;
-  /** Files by the directory where the service sees them. */
+  /** The file resources and their mount paths. */
   files: readonly { path: string; resource: ServiceFiles }[];
 }
 
 /**
- * The checksum of everything that needs another container: what the plan says does, the image, files that a running
- * container doesn't take over, and overrides.
+ * Returns a checksum of everything that replaces the container: the plan's checksum, the image, files that are not reloaded,
+ * and overrides.
  */
 export function containerChecksum(
   { overrides, host }: Pick<ClusterJob, "overrides" | "host">,
@@ -233,17 +229,16 @@ export function containerChecksum(
       files: cold,
       ...(copies === undefined ? {} : { copies: Object.keys(copies).sort() }),
     });
-    // Whoever knows the rest could try out what a weak secret is.
+    // An attacker with the other inputs could brute-force a weak secret from the checksum.
     return holdsHidden(override) ? pulumi.secret(sum) : pulumi.output(sum);
   });
 }
 
-/** Where a service sees its directories. */
 export function mountedDirectories(job: ClusterJob, service: string, paths: readonly string[]) {
   return paths.map((path) => ({ source: hostDirectory(job, service, path), target: path }));
 }
 
-/** Secret as a whole where one of the variables is. */
+/** The entire list is secret if any variable is. */
 function environmentOf(
   service: pulumi.Output<PlannedService>,
   more: Readonly<Record<string, string>>,

@@ -1,4 +1,4 @@
-/** The files that a service reads, on this machine, and its volumes. */
+/** A service's files on this host, and its volumes. */
 import { basename } from "node:path";
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
@@ -10,23 +10,23 @@ import { ServiceFiles, type ServiceFilesArgs } from "../host/docker.ts";
 import { dockerNameOf, isCopied } from "./host.ts";
 import type { ClusterJob, Provided, ServiceShape } from "./job.ts";
 
-/** The directory of this machine that a service sees under a path. */
+/** Returns the host directory that is mounted into a service at `path`. */
 export function hostDirectory({ place }: Pick<ClusterJob, "place">, service: string, path: string) {
   return pulumi.interpolate`${place.directory}/${service}/${path.replaceAll(/[^A-Za-z0-9._-]+/g, "-").replace(/^-/, "")}`;
 }
 
-/** These files by the names of their copies; undefined where there are none. */
+/** Maps the name of each copy to its source path. Returns undefined if no files are copied. */
 export function copiesOf({ hostPaths }: Pick<PlannedService, "hostPaths">): Record<string, string> | undefined {
   const copied = hostPaths.filter(isCopied).map(({ host }) => [copyName(host), host] as const);
   return copied.length === 0 ? undefined : Object.fromEntries(copied);
 }
 
-/** Two files of one name may lie in different directories. */
+/** The hash distinguishes files of the same name in different directories. */
 function copyName(path: string): string {
   return `${checksumOf(path).slice(0, 8)}-${basename(path).replaceAll(/[^\w.-]/g, "-")}`;
 }
 
-/** What a service sees of its host. `directory` is the one of this machine that copies lie beside. */
+/** Returns a service's bind mounts of host paths. Copies are stored next to `directory`. */
 export function hostMounts({ hostPaths }: Pick<PlannedService, "hostPaths">, directory: string) {
   return hostPaths.map((mounted) => ({
     type: "bind",
@@ -36,7 +36,7 @@ export function hostMounts({ hostPaths }: Pick<PlannedService, "hostPaths">, dir
   }));
 }
 
-/** Makes the files of one directory of a service; beside the first one lie the copies that it has. */
+/** Creates the files of one service directory. The copies are stored next to the first directory. */
 export function createFiles(
   job: ClusterJob,
   {
@@ -47,7 +47,7 @@ export function createFiles(
   }: {
     /** Name of the service. */
     name: string;
-    /** Where the service sees the directory. */
+    /** Mount path of the directory. */
     path: string;
     service: pulumi.Output<PlannedService>;
     provided: Provided;
@@ -81,12 +81,11 @@ export function createFiles(
   );
 }
 
-/** Files are given to the service's account where root writes them; nobody else can give files away. */
+/** Only root can change a file's owner to the service's user. */
 export function ownerOf(service: pulumi.Output<PlannedService>) {
   return process.getuid?.() === 0 ? { owner: service.apply(({ user }) => user) } : {};
 }
 
-/** The contents that may be shown, by name. */
 function openTexts(files: readonly ServiceFile[]): Record<string, string> {
   return Object.fromEntries(
     files.flatMap(({ name, content }) =>
@@ -95,7 +94,7 @@ function openTexts(files: readonly ServiceFile[]): Record<string, string> {
   );
 }
 
-/** The other contents, by name; undefined where there are none. */
+/** Returns the secret contents by name, or undefined if there are none. */
 function secretTexts(
   service: string,
   files: readonly ServiceFile[],
@@ -105,7 +104,7 @@ function secretTexts(
   return secret.length === 0 ? undefined : allTexts(service, secret, provided);
 }
 
-/** The contents of files, by name. Throws where one is from what nobody provides. */
+/** Returns the file contents by name. Throws if a `from` value is not provided. */
 export function allTexts(
   service: string,
   files: readonly ServiceFile[],
@@ -117,15 +116,15 @@ export function allTexts(
       if (!(content.from in provided)) {
         throw new Error(`file ${name} of service ${service} is from what nobody provides`);
       }
-      // Undefined only under mocks of a test that draw nothing.
+      // Undefined only with test mocks that generate no values.
       return [name, provided[content.from] as string];
     }),
   );
 }
 
 /**
- * Makes volumes. They have no labels and nothing else that changes: another label would be another volume, without the
- * data. One that is kept outlives its resource, and is found again by its name.
+ * Creates volumes. They have no labels or other changing args, because a change would replace the volume and lose its data.
+ * A retained volume outlives its resource and is found again by name.
  */
 export function createVolumes(
   job: ClusterJob,
@@ -150,8 +149,8 @@ export function createVolumes(
 }
 
 /**
- * What a container that sees these volumes is replaced with. A network and a volume that isn't kept can't be deleted while
- * it exists, and the engine doesn't see by itself that it has to go first.
+ * Returns the resources whose replacement also replaces the container. The network and non-retained volumes cannot be
+ * deleted while the container exists, and Pulumi does not infer that it must be deleted first.
  */
 export function replacedWith(
   { network }: Pick<ClusterJob, "network">,

@@ -8,30 +8,29 @@ import type { Place } from "../host/cluster.ts";
 import { DockerHost, type DockerHostArgs } from "../host/docker.ts";
 import type { DockerChildName, Host } from "./job.ts";
 
-/** Whether a service gets a copy: of a file that the spec names. Whatever else it sees of its host, it sees elsewhere. */
+/** Files that the spec refers to are copied. All other host paths are mounted at a different path. */
 export function isCopied({ host, path }: PlannedService["hostPaths"][number]): boolean {
   return host === path;
 }
 
-/** Name of a container or network, and the beginning of the names of volumes. */
+/** Returns the name of a container or network, or a volume name prefix. */
 export function dockerNameOf({ origin }: Pick<Place, "origin">, service: pulumi.Input<string>) {
   return pulumi.all([origin, service]).apply((names) => dockerName(...names));
 }
 
-/** What a host is looked at for. */
 export interface HostJob extends Parent<DockerChildName> {
   place: Place;
-  /** Everything that is going to run there. */
+  /** All services that will run on the host. */
   plan: pulumi.Output<ServicePlan>;
-  /** As in DOCKER_HOST; the engine has to be that of this machine, whose files containers read. */
+  /** As in DOCKER_HOST. It must be the local daemon, because containers read local files. */
   dockerHost: pulumi.Input<string>;
-  /** The option that sets it, as in files, for errors: `target.compose.docker_host`. */
+  /** The option (snake_case) that sets it, for error messages: `target.compose.docker_host`. */
   option: string;
 }
 
 /**
- * Looks at the host, in previews too, for all that is known to go wrong, and pulls the images. Makes nothing; what is made
- * there has to be given the host.
+ * Runs preflight checks on the host, also in previews, and pulls the images. Creates nothing else. Every resource on the
+ * host must be given the result.
  */
 export function createHost(job: HostJob): Host {
   const { plan, place, dockerHost, option } = job;
@@ -68,7 +67,7 @@ export function createHost(job: HostJob): Host {
   return lookAtHost(job, args);
 }
 
-/** Looks at a host, with the provider that the program gave to the component or one of the kit. */
+/** Checks a host. Uses the Docker provider that was passed to the component, or else creates one. */
 export function lookAtHost(parent: Parent<"host">, args: DockerHostArgs): Host {
   const { name, component } = parent;
   const { dockerHost } = args;
@@ -78,34 +77,33 @@ export function lookAtHost(parent: Parent<"host">, args: DockerHostArgs): Host {
   const check = new DockerHost(
     `${name}-host`,
     override(parent, "host", { ...args, ...provided }, ["dockerHost", "stack", "ports", "containers", "loneNode"]),
-    // Containers have their images from it: deleted first, it would take all of them along.
+    // Containers get their image ids from this resource, so deleting it first would delete all of them.
     { parent: component, deleteBeforeReplace: false },
   );
-  // The plugin asks the engine when it is configured, and says less than the check does.
+  // The plugin contacts the daemon when it is configured, and its errors are less helpful than the check's.
   const provider =
     given ?? new docker.Provider(`${name}-docker`, { host: dockerHost }, { parent: component, dependsOn: [check] });
   return { check, provider, dockerHost };
 }
 
-/** What a provider was given; undefined for what it wasn't, which a preview calls unknown. */
+/** Returns a provider's input, or undefined if it was not set. A preview reports unset inputs as unknown. */
 function saidOf(value: pulumi.Output<string | undefined>): pulumi.Output<string | undefined> {
   const { isKnown } = value as pulumi.Output<string | undefined> & { isKnown: Promise<boolean> };
   return pulumi.output(isKnown.then((known) => (known ? value : undefined)));
 }
 
-/** The id of an image now. The resource itself has that of its last update, also when the image was built anew since. */
+/** Returns an image's current id. The image resource keeps the id from its last update, even after a rebuild. */
 export function imageIdOf({ check }: Pick<Host, "check">, image: docker.RemoteImage): pulumi.Output<string> {
   return pulumi.all([check.imageIds, image.name]).apply(([ids, name]) => pulumi.output(ids?.[name] ?? image.imageId));
 }
 
-/** What a network is made from. */
 export interface NetworkJob extends Parent<DockerChildName> {
   place: Place;
   host: Host;
   plan: pulumi.Output<Pick<ServicePlan, "cluster" | "subnet">>;
 }
 
-/** Makes the network `<stack>-<cluster>`, on which services reach each other by their names. */
+/** Creates the network `<stack>-<cluster>`, on which services reach each other by name. */
 export function createNetwork(job: NetworkJob): docker.Network {
   const { name, component, host, plan, place } = job;
   const named = pulumi.all([plan, place.origin]);

@@ -1,5 +1,5 @@
 /**
- * Containers of a Docker host from plans of services:
+ * Creates Docker containers from service plans:
  *
  * ```typescript
  * const host = createHost({ component, name, overrides, place, plan, dockerHost, option: "target.compose.docker_host" });

@@ -1,4 +1,4 @@
-/** What the resources of a cluster on a Docker host are made from. Plans use it too, so it loads no SDK. */
+/** Shared types for a cluster's Docker resources. Plans import this file too, so it loads no SDK. */
 import type * as docker from "@pulumi/docker";
 import type * as pulumi from "@pulumi/pulumi";
 import { engines } from "@quorumkit/schema/internal/workloads.ts";
@@ -8,8 +8,8 @@ import type { Place } from "../host/cluster.ts";
 import type { DockerHost } from "../host/docker.ts";
 
 /**
- * Children whose arguments can be overridden. Those named after a kind of service are its container; an override of
- * `node`, `image`, `volume`, `files`, `config` or `ready` holds for each of them.
+ * Children whose args can be overridden. A service kind refers to that service's container. An override of `node`, `image`,
+ * `volume`, `files`, `config` or `ready` applies to every such child.
  */
 export const dockerChildNames = [
   "host",
@@ -30,10 +30,9 @@ export const dockerChildNames = [
   "nginx-exporter",
 ] as const;
 
-/** The name of a child. */
 export type DockerChildName = (typeof dockerChildNames)[number];
 
-/** A Docker host that was looked at: whatever is made on it depends on that. */
+/** A checked Docker host. Every resource on the host depends on the check. */
 export interface Host {
   check: DockerHost;
   provider: docker.Provider;
@@ -41,18 +40,16 @@ export interface Host {
   dockerHost: pulumi.Input<string>;
 }
 
-/** What decides which resources a service has, so that it has to be known beforehand. */
+/** The fields that determine a service's resources, and that therefore cannot be Outputs. */
 export interface ServiceShape {
-  /** As in its plan. */
   name: string;
   kind: PlannedService["kind"];
-  /** Where the service sees its files, a directory each. */
+  /** Mount paths of the service's file directories. */
   directories: readonly string[];
-  /** Those that it makes itself. */
+  /** The volumes that the service itself creates. */
   volumes: readonly { name: string; keep: boolean }[];
 }
 
-/** The shape of a service that is planned. */
 export function shapeOf({ name, kind, files, volumes }: PlannedService): ServiceShape {
   return {
     name,
@@ -64,17 +61,16 @@ export function shapeOf({ name, kind, files, volumes }: PlannedService): Service
   };
 }
 
-/** What the services of a cluster have in common. */
 export interface ClusterJob extends Parent<DockerChildName> {
   host: Host;
   network: docker.Network;
   /** Name of the cluster. */
   cluster: pulumi.Input<string>;
-  /** Its directory has the files that containers read; each service has one of its own below it. */
+  /** Its directory contains the files that containers read, in one subdirectory per service. */
   place: Place;
-  /** How long a container may take to be healthy, or a node to be ready. */
+  /** How long a container may take to become healthy, or a node to become ready. */
   startTimeout: pulumi.Input<string>;
 }
 
-/** Contents of files that exist only when the cluster does, by the name that `from` of a file has. They are secret. */
+/** Secret file contents that are generated at deployment, keyed by a file's `from`. */
 export type Provided = Readonly<Record<string, pulumi.Input<string>>>;

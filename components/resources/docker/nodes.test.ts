@@ -72,7 +72,7 @@ describe("nodes", () => {
     return made;
   }
 
-  test("are made one after the other, behind what moves the leadership", async () => {
+  test("are created in sequence, after the leadership transfer resource", async () => {
     await makeNodes();
     const order = resources
       .map(({ name }) => name)
@@ -83,7 +83,7 @@ describe("nodes", () => {
     ]);
   });
 
-  test("have one image, and a config, volume, container and readiness each", async () => {
+  test("share one image, and each have a config, volume, container and readiness resource", async () => {
     await makeNodes();
     const own = resources.filter(({ name }) => name.startsWith("orders-orders-2"));
     assert.deepEqual(own.map(({ type, name }) => `${type} ${name}`).sort(), [
@@ -95,7 +95,7 @@ describe("nodes", () => {
     assert.equal(resources.filter(({ type }) => type.endsWith(":RemoteImage")).length, 1);
   });
 
-  test("find their files beside their config, and what lets them in again", async () => {
+  test("get their files next to their config, and an admission file for rejoining", async () => {
     await makeNodes();
     const { files, config, owner, ...inputs } = inputsOf(resources, "orders-orders-2-config");
     assert.deepEqual(secretOf(files), { "join-token": "the-token", "node.key": "key of orders-2" });
@@ -120,7 +120,7 @@ describe("nodes", () => {
     ]);
   });
 
-  test("are ready with their config, or wait for the others", async () => {
+  test("wait until they run their config or are waiting for the other members", async () => {
     await makeNodes();
     assert.deepEqual(inputsOf(resources, "orders-orders-2-ready"), {
       container: "stack-orders-2",
@@ -134,7 +134,7 @@ describe("nodes", () => {
     });
   });
 
-  test("roll as their labels say", async () => {
+  test("are rolled out according to their checksum labels", async () => {
     await makeNodes();
     const { joinToken, ...inputs } = inputsOf(resources, "orders-leader");
     assert.equal(secretOf(joinToken), "the-token");

@@ -1,4 +1,4 @@
-/** The nodes of a cluster as containers of a Docker host, replaced one at a time. */
+/** Runs a cluster's nodes as Docker containers and replaces them one at a time. */
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { camelCase } from "@quorumkit/schema";
@@ -16,29 +16,26 @@ import { dockerNameOf } from "./host.ts";
 import type { ClusterJob, Provided, ServiceShape } from "./job.ts";
 import { createService, type ServiceChildren } from "./service.ts";
 
-/** One of the nodes. Its service is named after its id. */
+/** One node. Its service is named after its id. */
 export interface NodeJob {
   shape: ServiceShape;
-  /** Files that it has in {@link configDirectory}, but for `node.yaml`, are written beside its config. */
+  /** Its files in {@link configDirectory}, except `node.yaml`, are written next to its config. */
   service: pulumi.Output<PlannedService>;
-  /** The node where it is known beforehand. */
+  /** The node, if its plan is already known. */
   known: PlannedNode | undefined;
   node: pulumi.Output<PlannedNode>;
-  /** Where its API is reached from this machine. */
+  /** The address of its API from this host. */
   address: pulumi.Output<string>;
-  /** What its files are from, where they aren't in the plan (join token, certificates). */
+  /** File contents that are not in the plan (join token, certificates). */
   provided?: Provided;
-  /** The workload's engine, which shares volumes of the node. */
+  /** The workload's engine, which shares the node's volumes. */
   sidecar?: { shape: ServiceShape; service: pulumi.Output<PlannedService> } | undefined;
 }
 
-/** What the nodes are made from. */
 export interface NodesJob extends ClusterJob {
-  /** In the order in which they are started and replaced. */
+  /** In start and rollout order. */
   nodes: readonly NodeJob[];
-  /** The join token that the nodes share. */
   joinToken: pulumi.Input<string>;
-  /** What has to be there first. */
   dependsOn?: readonly pulumi.Resource[];
 }
 
@@ -46,17 +43,16 @@ type CamelCase<Name extends string> = Name extends `${infer Head}-${infer Tail}`
   ? `${Head}${Capitalize<CamelCase<Tail>>}`
   : Name;
 
-/** The resources of a node. Those of its sidecar are under the engine's kind, in camel case. */
+/** A node's resources. Its sidecar's resources are under the engine's kind, in camel case. */
 export interface NodeChildren extends Partial<Record<CamelCase<EngineKind>, ServiceChildren>> {
   config: NodeConfigFile;
   volumes: docker.Volume[];
-  /** Directories beside that of the config. */
+  /** Directories other than the config directory. */
   files: ServiceFiles[];
   container: docker.Container;
   ready: NodeReady;
 }
 
-/** The resources of the nodes. */
 export interface NodesChildren {
   image: docker.RemoteImage;
   leader: LeaderLast;
@@ -65,9 +61,9 @@ export interface NodesChildren {
 }
 
 /**
- * Makes the containers of nodes. An update replaces one at a time, each when the one before is ready, and moves the
- * leadership first; their sidecars are replaced one at a time too. A node counts as started when it waits for others that
- * come after it, as long as none of them serves. Hot changes of the config, and of the files beside it, are reloaded.
+ * Creates the node containers. An update transfers leadership first, then replaces one node at a time, each after the
+ * previous one is ready. Sidecars are also replaced one at a time. A node that waits for later nodes counts as started as
+ * long as none of them is serving. Hot-reloadable changes to the config and its files are reloaded.
  */
 export function createNodes(job: NodesJob): NodesChildren {
   const { name, component, host, nodes, cluster, joinToken, dependsOn = [] } = job;
@@ -110,7 +106,7 @@ export function createNodes(job: NodesJob): NodesChildren {
       ...job,
       ...sidecar,
       position,
-      // The node's container initializes the volumes that they share.
+      // The node's container initializes the shared volumes.
       dependsOn: [node.container, ...previousSidecar],
       replaceWith: replacedWith(job, shape, part.volumes),
     });
@@ -120,7 +116,7 @@ export function createNodes(job: NodesJob): NodesChildren {
   return { image, leader, nodes: made };
 }
 
-/** What a node has before anything of it is replaced. */
+/** The parts of a node that exist before the rollout replaces anything. */
 interface Parts {
   node: NodeJob;
   volumes: docker.Volume[];
@@ -137,11 +133,10 @@ function partsOf(job: NodesJob, node: NodeJob, image: docker.RemoteImage): Parts
   return { node, volumes: createVolumes(job, shape, job.dependsOn), mounted, checksum };
 }
 
-/** Where a node stands among the others. */
 interface Standing {
   image: docker.RemoteImage;
   position: number;
-  /** Nothing of the node is touched before these are there. */
+  /** The node is not changed until these resources are done. */
   after: readonly pulumi.Resource[];
 }
 

@@ -28,7 +28,7 @@ async function makeService(
 }
 
 describe("a host", () => {
-  test("is asked for everything that is going to be there", async () => {
+  test("is checked for everything that will run on it", async () => {
     await makeService();
     const { hostPaths, images, ports, ...rest } = inputsOf(resources, "orders-host");
     assert.deepEqual(rest, {
@@ -46,7 +46,7 @@ describe("a host", () => {
     assert.deepEqual(hostPaths, [{ path: "/srv/ca.crt", container: "stack-prometheus" }]);
   });
 
-  test("is looked at before the plugin, and so everything else, is", async () => {
+  test("is checked before the provider and all other resources are created", async () => {
     await makeService();
     const order = resources.map(({ name }) => name);
     const first = order.indexOf("orders-host");
@@ -54,7 +54,7 @@ describe("a host", () => {
     for (const name of made) assert.ok(first < order.indexOf(name), name);
   });
 
-  test("has a network of the cluster's, with the subnet that was asked for", async () => {
+  test("gets a cluster network with the requested subnet", async () => {
     const plan = pulumi.output<ServicePlan>({ cluster: "orders", services: [], subnet: "172.20.0.0/16" });
     await valueOf(jobWith(plan).network.urn);
     const { labels, ...inputs } = inputsOf(resources, "orders-network");
@@ -64,7 +64,7 @@ describe("a host", () => {
 });
 
 describe("a service", () => {
-  test("is its image, volumes, files, container and readiness", async () => {
+  test("consists of an image, volumes, files, a container and a readiness resource", async () => {
     await makeService();
     assert.deepEqual(resources.map(({ type, name }) => `${type} ${name}`).sort(), [
       "docker:index/container:Container orders-prometheus",
@@ -80,7 +80,7 @@ describe("a service", () => {
     ]);
   });
 
-  test("has files that may be shown, and files that may not", async () => {
+  test("separates plain files from secret files", async () => {
     await makeService();
     const { files, secretFiles, owner, ...inputs } = inputsOf(resources, "orders-prometheus-files-etc-prometheus");
     assert.deepEqual(files, { "prometheus.yml": "scrape: []", "rules/cluster.yaml": "groups: []" });
@@ -95,7 +95,7 @@ describe("a service", () => {
     assert.equal(inputsOf(resources, "orders-prometheus-files-etc-more")["reload"], undefined);
   });
 
-  test("is a hardened container with limits, on the network of the cluster", async () => {
+  test("is a hardened container with limits, on the cluster's network", async () => {
     await makeService();
     const { labels, cpuSet, ...inputs } = inputsOf(resources, "orders-prometheus");
     assert.match(String(cpuSet), /^\d+-\d+$/);
@@ -142,7 +142,7 @@ describe("a service", () => {
     });
   });
 
-  test("says in its labels whose it is, and what it was made from", async () => {
+  test("has labels with its owner and checksum", async () => {
     await makeService();
     const { "quorumkit.checksum": checksum, ...labels } = labelsOf(resources, "orders-prometheus");
     assert.deepEqual(labels, {
@@ -154,7 +154,7 @@ describe("a service", () => {
     assert.match(checksum ?? "", /^[0-9a-f]{64}$/);
   });
 
-  test("is another container when its checksum or an override is another, not when a reloaded file is", async () => {
+  test("is replaced if its checksum or an override changes, but not if a reloadable file does", async () => {
     const checksumWith = async (planned: PlannedService, overrides?: Partial<Record<DockerChildName, Override>>) => {
       resources = await recordResources();
       await makeService(planned, overrides);
@@ -169,7 +169,7 @@ describe("a service", () => {
     assert.notEqual(await checksumWith(prometheus, { prometheus: { merge: { memory: 1 } } }), before);
   });
 
-  test("has copies of the files that the spec names, which can be renewed while it runs", async () => {
+  test("gets copies of the files in the spec, which can be updated while it runs", async () => {
     const hostPaths = [...prometheus.hostPaths, { host: "/srv/live/ca.pem", path: "/srv/live/ca.pem" }];
     await makeService();
     const before = labelsOf(resources, "orders-prometheus")["quorumkit.checksum"];
@@ -192,12 +192,12 @@ describe("a service", () => {
     ]);
   });
 
-  test("hides its environment where a variable is secret", async () => {
+  test("hides its environment if a variable is secret", async () => {
     await makeService({ ...prometheus, environment: { A: { text: "1" }, P: { text: "hidden", secret: true } } });
     assert.deepEqual(secretOf(inputsOf(resources, "orders-prometheus")["envs"]), ["A=1", "P=hidden"]);
   });
 
-  test("is waited for", async () => {
+  test("has a readiness resource", async () => {
     await makeService();
     assert.deepEqual(inputsOf(resources, "orders-prometheus-ready"), {
       container: "stack-prometheus",
@@ -207,7 +207,7 @@ describe("a service", () => {
     });
   });
 
-  test("can be changed by overrides, by its kind", async () => {
+  test("can be overridden by its kind", async () => {
     await makeService(prometheus, {
       prometheus: { merge: { restart: "no" } },
       ready: { merge: { startTimeout: "5s" } },

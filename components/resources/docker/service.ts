@@ -1,4 +1,4 @@
-/** A service as a container of a Docker host, with what it needs there. */
+/** Runs a service as a Docker container, with its image, volumes and files. */
 import * as docker from "@pulumi/docker";
 import type * as pulumi from "@pulumi/pulumi";
 import { override } from "../children.ts";
@@ -9,35 +9,33 @@ import { createFiles, createVolumes, replacedWith } from "./files.ts";
 import { dockerNameOf } from "./host.ts";
 import type { ClusterJob, Provided, ServiceShape } from "./job.ts";
 
-/** What a service is made from. */
 export interface ServiceJob extends ClusterJob {
   shape: ServiceShape;
   service: pulumi.Output<PlannedService>;
-  /** What its files are from, where they aren't in the plan. */
+  /** File contents that are not in the plan. */
   provided?: Provided;
-  /** What has to be there first: what is ready of the services in `after` of its plan. */
+  /** The readiness resources of the services in the plan's `after`. */
   dependsOn?: readonly pulumi.Resource[];
-  /** What the container is replaced with, beside its own volumes and network. */
+  /** Resources whose replacement replaces the container, in addition to its volumes and network. */
   replaceWith?: pulumi.Resource[];
-  /** Its number in the plan; see `position` of a container. Default: 0. */
+  /** Its index in the plan; see a container's `position`. Default: 0. */
   position?: number;
 }
 
-/** The resources of a service. */
 export interface ServiceChildren {
   image: docker.RemoteImage;
-  /** In the order of the plan. */
+  /** In plan order. */
   volumes: docker.Volume[];
-  /** One for each directory, in the order of the plan. */
+  /** One per directory, in plan order. */
   files: ServiceFiles[];
   container: docker.Container;
-  /** There as soon as the container is healthy: what comes after the service depends on it. */
+  /** Completes once the container is healthy. Later services depend on it. */
   ready: ServiceReady;
 }
 
 /**
- * Makes the container of a service that isn't a node, with its volumes and files, and waits until it is healthy. Changed
- * files are reloaded where the plan says how; another checksum is another container.
+ * Creates the container, volumes and files of a non-node service, and waits until it is healthy. Changed files are reloaded
+ * if the plan specifies how. A changed checksum replaces the container.
  */
 export function createService(job: ServiceJob): ServiceChildren {
   const {

@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { KubernetesConnection } from "./kubernetes.ts";
 import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
 
-/** Where the members keep their data, and how their APIs are reached. */
+/** The members' data locations and API addresses. */
 export interface MemberStorage {
   /** Data directories on this host, or on the one that `ssh` names. */
   directories?: string[];
@@ -27,11 +27,11 @@ export interface MemberStorage {
 
 /** Arguments of {@link BootstrapCheck}. */
 export interface BootstrapCheckArgs {
-  /** The sections of a node config that say where backups are, without secrets. */
+  /** The node config sections that locate the backups, without secrets. */
   config: pulumi.Input<Record<string, unknown>>;
   /** The secret options of those sections. */
   secretConfig?: pulumi.Input<Record<string, unknown> | undefined>;
-  /** The backup password that the kit generates; secret. */
+  /** The generated backup password. Secret. */
   password?: pulumi.Input<string | undefined>;
   /** Whether that password is random, so that a new one cannot open existing backups. */
   randomPassword: pulumi.Input<boolean>;
@@ -43,8 +43,8 @@ export interface BootstrapCheckArgs {
 }
 
 /**
- * Reads the backups in previews. It names the backup that `restore` selects, fails if the restore cannot work, and warns if
- * an empty cluster finds another timeline at its backup location. It exists in the state only.
+ * Reads the backups in previews. It reports the backup that `restore` selects, fails if the restore cannot work, and warns
+ * if an empty cluster finds another timeline at its backup location. It exists only in the state.
  */
 export class BootstrapCheck extends KitResource {
   static readonly __pulumiType = "quorumkit:backup:BootstrapCheck";

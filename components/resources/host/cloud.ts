@@ -1,18 +1,18 @@
-/** Resources that stand before those of a cloud. */
+/** Guard resources that cloud resources depend on. */
 import type * as pulumi from "@pulumi/pulumi";
 import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link FixedOptions}. */
 export interface FixedOptionsArgs {
-  /** The values, by the names that people know the options by. One that comes or goes is no change. */
+  /** The values, keyed by user-facing option name. Adding or removing a key does not count as a change. */
   values: pulumi.Input<Record<string, string>>;
-  /** What to do instead of changing one, as a sentence. */
+  /** A sentence that explains what to do instead of changing a value. */
   way: pulumi.Input<string>;
 }
 
 /**
- * Remembers what something in a cloud was made with, and refuses other values in the preview, before the cloud's provider
- * would replace it or look for it in another region. It is in the state alone.
+ * Records the options that a cloud resource was created with, and rejects changes in the preview, before the cloud provider
+ * would replace the resource or search for it in another region. It exists only in the state.
  */
 export class FixedOptions extends KitResource {
   static readonly __pulumiType = "quorumkit:cloud:FixedOptions";

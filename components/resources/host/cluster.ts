@@ -1,4 +1,4 @@
-/** Resources of a cluster as a whole: its members, where it has its files, and who leads while members are restarted. */
+/** Cluster-level resources: membership, file location, and leadership during a rollout. */
 import * as pulumi from "@pulumi/pulumi";
 import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
 
@@ -6,25 +6,25 @@ import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.t
 export interface ClusterMembersArgs {
   /** Name of the cluster. It identifies the resource. */
   cluster: pulumi.Input<string>;
-  /** The members: their ids, the addresses of their APIs, and checksums of the configs that they have to run. */
+  /** The members: their ids, API addresses and expected config checksums. */
   nodes: pulumi.Input<{ id: string; address: string; checksum: string }[]>;
-  /** The join token that the nodes share; it signs what is asked of them, and is not sent. */
+  /** The shared join token. It signs requests to the nodes and is never sent. */
   joinToken: pulumi.Input<string>;
-  /** How long to wait until the nodes are one cluster. Default: `60s`. */
+  /** How long to wait for the nodes to form a cluster. Default: `60s`. */
   readyTimeout?: pulumi.Input<string>;
 }
 
 /**
- * Waits until nodes are one cluster: ready, all of them voters, with one leader. Where there are fewer nodes than before
- * it removes the others from the cluster first, one after the other; their processes are stopped afterwards, since
- * Pulumi deletes at the end of an update. Refuses where the quorum would be lost. Deleting it changes nothing.
+ * Waits until the nodes form one cluster: all ready, all voters, and one leader. On scale-down, it first removes the surplus
+ * members one at a time. Their processes stop afterwards, because Pulumi deletes resources at the end of an update. It
+ * rejects a change that would lose the quorum. Deleting it has no effect.
  */
 export class ClusterMembers extends KitResource {
   static readonly __pulumiType = "quorumkit:cluster:ClusterMembers";
   static readonly get: Get<ClusterMembers, ClusterMembersArgs> = getterOf(ClusterMembers);
   static override readonly isInstance = instancesOf<ClusterMembers>(ClusterMembers.__pulumiType);
 
-  /** Id of the cluster; empty for a lone node. */
+  /** Id of the cluster. Empty for a single node. */
   declare readonly clusterId: pulumi.Output<string>;
 
   constructor(name: string, args: ClusterMembersArgs, opts?: pulumi.CustomResourceOptions) {
@@ -39,19 +39,19 @@ export class ClusterMembers extends KitResource {
 
 /** Arguments of {@link ClusterPlace}. */
 export interface ClusterPlaceArgs {
-  /** Name of the cluster. A new resource finds the place of a cluster that has one already. */
+  /** Name of the cluster. A new resource uses it to find the cluster's existing directory. */
   cluster: pulumi.Input<string>;
-  /** Where it is made if it has none. */
+  /** The directory to use if the cluster has none yet. */
   directory: pulumi.Input<string>;
-  /** The stack that it is in, `<project>/<stack>`. */
+  /** The current stack: `<project>/<stack>`. */
   stack: pulumi.Input<string>;
-  /** The stack that it is made in, if it isn't there already. */
+  /** The stack to record as the origin if the cluster does not exist yet. */
   origin: pulumi.Input<string>;
 }
 
 /**
- * Decides once where a cluster has its files, and with which stack's name its containers are called. Both stay when the
- * component, the stack, the project or the account that runs Pulumi gets another name.
+ * Chooses once the directory of a cluster's files and the stack name in its container names. Both are kept if the component,
+ * the stack, the project or the account that runs Pulumi is renamed.
  */
 export class ClusterPlace extends KitResource {
   static readonly __pulumiType = "quorumkit:host:ClusterPlace";
@@ -59,9 +59,9 @@ export class ClusterPlace extends KitResource {
   static override readonly isInstance = instancesOf<ClusterPlace>(ClusterPlace.__pulumiType);
 
   declare readonly cluster: pulumi.Output<string>;
-  /** Absolute path on this machine. */
+  /** Absolute path on this host. */
   declare readonly directory: pulumi.Output<string>;
-  /** `<project>/<stack>` of the time when it was made, with a number where another cluster has kept the names with that. */
+  /** `<project>/<stack>` at creation, with a numeric suffix if another cluster still uses those names. */
   declare readonly origin: pulumi.Output<string>;
 
   constructor(name: string, args: ClusterPlaceArgs, opts?: pulumi.CustomResourceOptions) {
@@ -69,7 +69,6 @@ export class ClusterPlace extends KitResource {
   }
 }
 
-/** What is needed of it. */
 export type Place = Pick<ClusterPlace, "directory" | "origin">;
 
 /** Arguments of {@link LeaderLast}. */
@@ -77,21 +76,21 @@ export interface LeaderLastArgs {
   /** Name of the cluster. It identifies the resource. */
   cluster: pulumi.Input<string>;
   /**
-   * The members in the order in which they roll: where their APIs are, their containers, and what the label
-   * `quorumkit.checksum` of those is to be. Another value means that the container is replaced. For processes of this
-   * machine: their config files, and the checksums of what a reload can't change.
+   * The members in rollout order: their API addresses, containers, and desired `quorumkit.checksum` labels. A changed value
+   * means that the container is replaced. For local processes: their config files, and the checksums of the options that
+   * cannot be reloaded.
    */
   nodes: pulumi.Input<{ id: string; address: string; container: string; rolls: string }[]>;
-  /** Docker endpoint, as in DOCKER_HOST. Without it the members are processes of this machine. */
+  /** Docker endpoint, as in DOCKER_HOST. If unset, the members are local processes. */
   dockerHost?: pulumi.Input<string>;
-  /** The join token that the nodes share; it signs what is asked of them, and is not sent. */
+  /** The shared join token. It signs requests to the nodes and is never sent. */
   joinToken: pulumi.Input<string>;
 }
 
 /**
- * Stands before the first member that is stopped. It refuses where the cluster can't do without one member now, and
- * moves the leadership to a member that isn't replaced, or is replaced last. Where no member is ready it only warns: an
- * update has to be able to bring a cluster back. Making and deleting it changes nothing.
+ * Runs before the first member is stopped. It fails if the cluster cannot currently tolerate losing a member, and transfers
+ * leadership to a member that is replaced last or not at all. If no member is ready, it only warns, so that an update can
+ * recover the cluster. Creating or deleting it has no effect.
  */
 export class LeaderLast extends KitResource {
   static readonly __pulumiType = "quorumkit:cluster:LeaderLast";

@@ -1,21 +1,21 @@
-/** Keys that are made once and stay in the state: certificates for TLS between nodes, and tokens. */
+/** Credentials that are generated once and kept in the state: node-to-node TLS certificates and tokens. */
 import * as pulumi from "@pulumi/pulumi";
 import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link ClusterCertificates}. */
 export interface ClusterCertificatesArgs {
-  /** In the names of the certificates. Another name is another authority. */
+  /** Used in the certificate names. Changing it creates a new CA. */
   clusterName: pulumi.Input<string>;
-  /**
-   * The nodes, and the host names and IP addresses by which they are reached. One that is for a `server` alone opens nothing
-   * that asks for certificates.
-   */
+  /** The nodes with their host names and IP addresses. A `server` certificate is not valid for client authentication. */
   nodes: pulumi.Input<{ id: string; hosts: string[]; use?: "server" }[]>;
-  /** How long a certificate is good for, 1d to 1825d; a change holds from the next one that is issued. Default: `365d`. */
+  /** Certificate lifetime, from 1d to 1825d. A change applies to certificates issued afterwards. Default: `365d`. */
   validity?: pulumi.Input<string>;
-  /** Another number makes another authority, and certificates of it for all nodes. Default: none. */
+  /** Change this number to create a new CA and reissue all certificates. Default: none. */
   generation?: pulumi.Input<number>;
-  /** Key of the authority (ECDSA P-256, PEM); secret. Authorities of one name and key accept each other's. Default: drawn. */
+  /**
+   * The CA key (ECDSA P-256, PEM). Secret. CAs with the same name and key trust each other's certificates. Default:
+   * generated.
+   */
   authorityKey?: pulumi.Input<string>;
 }
 
@@ -25,18 +25,18 @@ export interface NodeCertificate {
   key: string;
 }
 
-/** What may be shown of a certificate. */
+/** The non-secret details of a certificate. */
 export interface IssuedCertificate {
   hosts: string[];
-  /** When it ends, in ISO 8601. */
+  /** Expiry time in ISO 8601. */
   ends: string;
   /** SHA-256 of the certificate. */
   fingerprint: string;
 }
 
 /**
- * Makes an authority and issues a certificate (ECDSA P-256, server and client) for each node. A certificate within 30
- * days of its end is renewed by the next update; nodes that come and go leave those of the others alone. Keys are secret.
+ * Creates a CA and issues a certificate (ECDSA P-256, server and client) for each node. The next update renews a certificate
+ * that expires within 30 days. Adding or removing nodes does not affect the other certificates. Keys are secret.
  */
 export class ClusterCertificates extends KitResource {
   static readonly __pulumiType = "quorumkit:security:ClusterCertificates";
@@ -62,15 +62,15 @@ export class ClusterCertificates extends KitResource {
 
 /** Arguments of {@link RandomToken}. */
 export interface RandomTokenArgs {
-  /** In letters and digits, 32 to 512. Another length is another token. Default: 48. */
+  /** Number of letters and digits, from 32 to 512. Changing it generates a new token. Default: 48. */
   length?: pulumi.Input<number>;
-  /** Another number draws another token in its place. Default: none. */
+  /** Change this number to generate a new token. Default: none. */
   generation?: pulumi.Input<number>;
-  /** The token, where others have to have the same: then none is drawn. Secret. Default: none. */
+  /** A token to use instead of generating one, if it must match another's. Secret. Default: none. */
   given?: pulumi.Input<string>;
 }
 
-/** Draws a token, which then stays in the (encrypted) state until another is asked for. */
+/** Generates a token and keeps it in the encrypted state until a new one is requested. */
 export class RandomToken extends KitResource {
   static readonly __pulumiType = "quorumkit:security:RandomToken";
   static readonly get: Get<RandomToken, RandomTokenArgs> = getterOf(RandomToken);

@@ -1,8 +1,8 @@
-/** Resources around a cluster on Kubernetes: before anything is made, before its members change, and after them. */
+/** Kubernetes lifecycle resources: the preflight check, and the steps before and after members change. */
 import * as pulumi from "@pulumi/pulumi";
 import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
 
-/** As `target.kubernetes` has it. */
+/** As in `target.kubernetes`. */
 export interface KubernetesConnection {
   /** Kubeconfig file, or its content. Default: KUBECONFIG, then `~/.kube/config`. */
   kubeconfig?: string;
@@ -10,13 +10,13 @@ export interface KubernetesConnection {
   context?: string;
 }
 
-/** A member of a cluster, as the StatefulSet makes it. */
+/** A member of the StatefulSet. */
 interface KubernetesMember {
-  /** The node's id: also the name of its pod. */
+  /** The node id, which is also the pod name. */
   id: string;
   /** Port of its API in the pod. */
   port: number;
-  /** Whether its API speaks TLS. */
+  /** Whether its API uses TLS. */
   secure: boolean;
 }
 
@@ -24,11 +24,11 @@ interface KubernetesMember {
 export interface MemberElsewhere {
   id: string;
   host: string;
-  /** Those that members here need of it. */
+  /** The ports that local members connect to. */
   ports: number[];
 }
 
-/** An object that has to be there already. */
+/** An object that must already exist. */
 export interface WantedObject {
   kind:
     | "StorageClass"
@@ -43,29 +43,29 @@ export interface WantedObject {
     | "Secret"
     | "ConfigMap";
   name: string;
-  /** Default: that of the cluster. */
+  /** Default: the cluster's namespace. */
   namespace?: string;
-  /** Keys that a Secret or ConfigMap needs. Default: none. */
+  /** Keys that the Secret or ConfigMap must have. Default: none. */
   keys?: string[];
-  /** The option that wants it, as in files: `target.kubernetes.storage_class`. */
+  /** The option (snake_case) that requires it: `target.kubernetes.storage_class`. */
   option: string;
-  /** What to do where it isn't there. Default: make it, or set the option to one that is there. */
+  /** What to do if it is missing. Default: create it, or set the option to an existing one. */
   remedy?: string;
 }
 
-/** A resource definition that has to be there. */
+/** A CRD that must be installed. */
 export interface WantedDefinition {
   /** Plural and group, as `kubectl get crd` shows it: `certificates.cert-manager.io`. */
   name: string;
-  /** Version that is used: `v1`. */
+  /** The required version: `v1`. */
   version: string;
-  /** The option that wants it, as in files. */
+  /** The option (snake_case) that requires it. */
   option: string;
   /** The value of the option. */
   value: string;
-  /** What to do where it isn't there: `install cert-manager, or set it to kit`. */
+  /** What to do if it is missing: `install cert-manager, or set it to kit`. */
   remedy: string;
-  /** What doesn't work without it, where that is worth a warning only. Default: the cluster can't be made. */
+  /** The feature that is lost without it. If set, a missing CRD is only a warning. */
   loss?: string;
 }
 
@@ -75,38 +75,40 @@ export interface KubernetesPreflightArgs {
   /** The cluster's namespace. */
   namespace: pulumi.Input<string>;
   /**
-   * Name of the cluster and of its StatefulSet. One that is there already has to be in the state, and a namespace that is
-   * there already has to be the cluster's. Default: neither is looked for.
+   * Name of the cluster and its StatefulSet. An existing StatefulSet must be in the state, and an existing namespace must
+   * belong to the cluster. Default: neither is checked.
    */
   statefulSet?: pulumi.Input<string>;
-  /** Whether the namespace is made by the kit. Otherwise it has to be there. */
+  /** Whether the kit creates the namespace. Otherwise it must exist. */
   createNamespace: pulumi.Input<boolean>;
-  /** Whether volumes, and the namespace where it is made, outlive the cluster. Turning it off is warned of. Default: yes. */
+  /**
+   * Whether volumes, and the namespace if the kit creates it, outlive the cluster. Disabling it logs a warning. Default:
+   * true.
+   */
   keepData?: pulumi.Input<boolean>;
-  /** Whether volumes are claimed without a storage class, so that there has to be a default one. Default: no. */
+  /** Whether volumes are claimed without a storage class, which requires a default class. Default: false. */
   defaultStorageClass?: pulumi.Input<boolean>;
-  /** Objects that have to be there. Default: none. */
+  /** Objects that must exist. Default: none. */
   objects?: pulumi.Input<WantedObject[]>;
-  /** Resource definitions that have to be there. Default: none. */
+  /** CRDs that must be installed. Default: none. */
   definitions?: pulumi.Input<WantedDefinition[]>;
   /**
-   * Pods as they are going to be made, with `metadata` (name, labels, annotations) and `spec`. The Kubernetes cluster is
-   * asked whether it would take them (pod security, quotas, limits, other admission) where the namespace is there already
-   * and isn't made by the kit. Default: none.
+   * The planned pods, with `metadata` (name, labels, annotations) and `spec`. They are checked against admission control
+   * (pod security, quotas, limits and others) if the namespace exists and the kit does not create it. Default: none.
    */
   pods?: pulumi.Input<Record<string, unknown>[]>;
   /**
-   * Objects that are going to be made in the namespace. In one that isn't made by the kit, names that others have taken are
-   * refused. Default: none.
+   * Objects that will be created in the namespace. If the kit does not create the namespace, names that others use are
+   * rejected. Default: none.
    */
   made?: pulumi.Input<{ apiVersion: string; kind: string; name: string }[]>;
 }
 
 /**
- * Finds out, in previews and before an update makes anything, whether a cluster can be made: the Kubernetes cluster
- * answers, is new enough, has what the options want, and is the one of the last update. All problems are told at once. Whatever is made has to depend on
- * it. An object that the same program makes has to be named by an Output that isn't known in previews (its uid will do),
- * or a first preview doesn't find it.
+ * Preflight check that runs in previews and before an update creates anything. It verifies that the Kubernetes cluster
+ * responds, is recent enough, has what the options require, and is the same as in the last update, and reports all problems
+ * at once. Every other resource must depend on it. Refer to an object that the same program creates through an Output that
+ * is unknown in previews (such as its uid), or the first preview reports it as missing.
  */
 export class KubernetesPreflight extends KitResource {
   static readonly __pulumiType = "quorumkit:kubernetes:ClusterPreflight";
@@ -115,9 +117,9 @@ export class KubernetesPreflight extends KitResource {
 
   /** Version of Kubernetes: `1.33.3`. */
   declare readonly kubernetesVersion: pulumi.Output<string>;
-  /** Whether cert-manager is there. */
+  /** Whether cert-manager is installed. */
   declare readonly certManager: pulumi.Output<boolean>;
-  /** Whether the Prometheus operator is there. */
+  /** Whether the Prometheus operator is installed. */
   declare readonly operator: pulumi.Output<boolean>;
 
   constructor(name: string, args: KubernetesPreflightArgs, opts?: pulumi.CustomResourceOptions) {
@@ -134,36 +136,35 @@ export class KubernetesPreflight extends KitResource {
 interface KubernetesMembersBeforeArgs {
   connection: pulumi.Input<KubernetesConnection>;
   namespace: pulumi.Input<string>;
-  /** Name of the StatefulSet. It identifies the resource, with the namespace and the cluster's name. */
+  /** Name of the StatefulSet. With the namespace and the cluster name, it identifies the resource. */
   statefulSet: pulumi.Input<string>;
-  /** Name of the cluster. */
   cluster: pulumi.Input<string>;
-  /** The members by their numbers, lowest first. */
+  /** The members in ascending order. */
   nodes: pulumi.Input<KubernetesMember[]>;
-  /** Members in other regions: they count for the quorum. Default: none. */
+  /** Members in other regions, which count towards the quorum. Default: none. */
   elsewhere?: pulumi.Input<MemberElsewhere[]>;
-  /** What the annotation `quorumkit.io/checksum` of the pods is to be. Another value means that they are replaced. */
+  /** Desired value of the pod annotation `quorumkit.io/checksum`. A change means that the pods are replaced. */
   rolls: pulumi.Input<string>;
-  /** The join token that the nodes share; it signs what is asked of them, and is not sent. */
+  /** The shared join token. It signs requests to the nodes and is never sent. */
   joinToken: pulumi.Input<string>;
-  /** How long members may take to be ready, and a new leader to lead. Default: `10s`. */
+  /** How long to wait for members to be ready and for a leadership transfer. Default: `10s`. */
   patience?: pulumi.Input<string>;
-  /** The config of a member as a file has it, without secrets. With it a preview says what each changed option does. */
+  /** A member's config in file format, without secrets. If set, a preview explains the effect of each changed option. */
   config?: pulumi.Input<Record<string, unknown>>;
 }
 
 /**
- * Stands before the StatefulSet of the members. Members that are no longer planned leave the cluster, the youngest first.
- * Where pods are going to be replaced it refuses if the cluster can't do without one of them; where no member is ready it
- * only warns: an update has to be able to bring a cluster back. Nothing is done where anything is refused. Deleting it
- * deletes the ConfigMaps and Secrets that the members started with.
+ * Runs before the members' StatefulSet is updated. It removes members that are no longer planned, newest first. If pods will
+ * be replaced, it fails unless the cluster can tolerate losing one. If no member is ready, it only warns, so that an update
+ * can recover the cluster. If any check fails, it changes nothing. Deleting it deletes the ConfigMaps and Secrets that the
+ * members started with.
  */
 export class KubernetesMembersBefore extends KitResource {
   static readonly __pulumiType = "quorumkit:kubernetes:MembersBefore";
   static readonly get: Get<KubernetesMembersBefore, KubernetesMembersBeforeArgs> = getterOf(KubernetesMembersBefore);
   static override readonly isInstance = instancesOf<KubernetesMembersBefore>(KubernetesMembersBefore.__pulumiType);
 
-  /** When nodes were let in (ISO time), by id: those that an update added, or that had been removed from the cluster. */
+  /** Admission times (ISO) by node id, for nodes that an update added or that had been removed from the cluster. */
   declare readonly admissions: pulumi.Output<Record<string, string>>;
 
   constructor(name: string, args: KubernetesMembersBeforeArgs, opts?: pulumi.CustomResourceOptions) {
@@ -184,15 +185,15 @@ interface KubernetesDriftRepairArgs {
 }
 
 /**
- * Compares live objects with what Pulumi applied, in every preview and update. It applies changed fields again. If an object was
- * deleted, it fails and names `pulumi up --refresh`. Deleting it changes nothing.
+ * Compares live objects with what Pulumi applied, in every preview and update, and reapplies changed fields. If an object
+ * was deleted, it fails and suggests `pulumi up --refresh`. Deleting it has no effect.
  */
 export class KubernetesDriftRepair extends KitResource {
   static readonly __pulumiType = "quorumkit:kubernetes:DriftRepair";
   static readonly get: Get<KubernetesDriftRepair, KubernetesDriftRepairArgs> = getterOf(KubernetesDriftRepair);
   static override readonly isInstance = instancesOf<KubernetesDriftRepair>(KubernetesDriftRepair.__pulumiType);
 
-  /** The objects that were repaired or refreshed since Pulumi applied them, as they should be; secret. */
+  /** The desired state of objects that were repaired or refreshed since Pulumi applied them. Secret. */
   declare readonly baselines: pulumi.Output<string[]>;
 
   constructor(name: string, args: KubernetesDriftRepairArgs, opts?: pulumi.CustomResourceOptions) {
@@ -207,13 +208,13 @@ export class KubernetesDriftRepair extends KitResource {
 
 /** A volume that every member has. */
 interface KubernetesVolume {
-  /** Its name in the pods: the claim of a member is `<name>-<id>`. */
+  /** Its name in the pods. A member's claim is `<name>-<id>`. */
   name: string;
-  /** As Kubernetes writes it: `10Gi`. */
+  /** A Kubernetes quantity: `10Gi`. */
   size: string;
-  /** The option that says it, as in files. */
+  /** The option (snake_case) that sets the size. */
   option: string;
-  /** Default: whatever class the volumes have. */
+  /** Default: the volumes' current class. */
   storageClass?: string;
 }
 
@@ -221,38 +222,37 @@ interface KubernetesVolume {
 interface KubernetesMembersReadyArgs {
   connection: pulumi.Input<KubernetesConnection>;
   namespace: pulumi.Input<string>;
-  /** Name of the StatefulSet. It identifies the resource, with the namespace and the cluster's name. */
+  /** Name of the StatefulSet. With the namespace and the cluster name, it identifies the resource. */
   statefulSet: pulumi.Input<string>;
-  /** Its uid, to notice that the connection leads to another Kubernetes cluster than the provider. Default: any. */
+  /** Its uid, to detect that the connection and the provider point to different Kubernetes clusters. Default: any. */
   statefulSetUid?: pulumi.Input<string>;
-  /** Name of the cluster. */
   cluster: pulumi.Input<string>;
-  /** The members, and checksums of the configs that they have to run. */
+  /** The members and their expected config checksums. */
   nodes: pulumi.Input<(KubernetesMember & { checksum: string })[]>;
-  /** Members in other regions: they count for the quorum, and aren't waited for. Default: none. */
+  /** Members in other regions. They count towards the quorum but are not waited for. Default: none. */
   elsewhere?: pulumi.Input<MemberElsewhere[]>;
-  /** What the pods are made from. Another value means that they are replaced, and waited for. Default: not looked at. */
+  /** Checksum of the pod definition. If it changes, the pods are replaced and waited for. Default: not checked. */
   rolls?: pulumi.Input<string>;
-  /** The volumes of each member. Those that are there grow to the size that is given. Default: they aren't looked at. */
+  /** The volumes of each member. Existing ones are expanded to the given size. Default: not checked. */
   volumes?: pulumi.Input<KubernetesVolume[]>;
-  /** The join token that the nodes share; it signs what is asked of them, and is not sent. */
+  /** The shared join token. It signs requests to the nodes and is never sent. */
   joinToken: pulumi.Input<string>;
-  /** How long each member that is replaced may take, and the cluster as a whole. Default: `5m`. */
+  /** Timeout for each replaced member, and for the cluster as a whole. Default: `5m`. */
   readyTimeout?: pulumi.Input<string>;
 }
 
 /**
- * Replaces the pods of members that aren't of the newest revision, where the StatefulSet leaves that to others (`OnDelete`):
- * those that are down first, then followers one at a time, and the leader last, each only when all others are ready. Waits
- * until every pod is new and ready, every node runs its planned config, and all are one cluster. While it waits it says what keeps a pod; what can't become well by itself ends the wait early. Deleting it changes
- * nothing.
+ * Rolls out outdated member pods if the StatefulSet uses `OnDelete`: pods that are down first, then followers one at a time,
+ * and the leader last, each only once all others are ready. Waits until every pod is updated and ready, every node runs its
+ * planned config, and all form one cluster. Meanwhile it reports what blocks a pod, and fails early on problems that cannot
+ * resolve automatically. Deleting it has no effect.
  */
 export class KubernetesMembersReady extends KitResource {
   static readonly __pulumiType = "quorumkit:kubernetes:MembersReady";
   static readonly get: Get<KubernetesMembersReady, KubernetesMembersReadyArgs> = getterOf(KubernetesMembersReady);
   static override readonly isInstance = instancesOf<KubernetesMembersReady>(KubernetesMembersReady.__pulumiType);
 
-  /** Id of the cluster; empty for a lone node. */
+  /** Id of the cluster. Empty for a single node. */
   declare readonly clusterId: pulumi.Output<string>;
 
   constructor(name: string, args: KubernetesMembersReadyArgs, opts?: pulumi.CustomResourceOptions) {
@@ -271,20 +271,20 @@ interface KubernetesAddressArgs {
   namespace: pulumi.Input<string>;
   /** Name of a Service of type LoadBalancer. */
   service: pulumi.Input<string>;
-  /** How long it may take until it has an address. Default: `2m`. */
+  /** How long to wait for an address. Default: `2m`. */
   patience?: pulumi.Input<string>;
 }
 
 /**
- * The address of a Service that something outside of Kubernetes gives out. Where nothing does, it warns after a while, and
- * looks again with every update. Deleting it changes nothing.
+ * Waits for the external address of a Service. If none is assigned in time, it warns and checks again in every update.
+ * Deleting it has no effect.
  */
 export class KubernetesAddress extends KitResource {
   static readonly __pulumiType = "quorumkit:kubernetes:ServiceAddress";
   static readonly get: Get<KubernetesAddress, KubernetesAddressArgs> = getterOf(KubernetesAddress);
   static override readonly isInstance = instancesOf<KubernetesAddress>(KubernetesAddress.__pulumiType);
 
-  /** Host name or IP address; empty where there is none. */
+  /** Host name or IP address. Empty if there is none. */
   declare readonly host: pulumi.Output<string>;
 
   constructor(name: string, args: KubernetesAddressArgs, opts?: pulumi.CustomResourceOptions) {

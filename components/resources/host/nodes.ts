@@ -1,23 +1,23 @@
-/** Nodes as resources: a process of this machine, a systemd unit of another, and what a container needs beside itself. */
+/** Node resources: a local process, a systemd unit on a remote host, and a container's config file and readiness. */
 import * as pulumi from "@pulumi/pulumi";
 import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link NodeProcess}. */
 export interface NodeProcessArgs {
-  /** Absolute path of the config file that is written; logs stand beside it. It identifies the node. */
+  /** Absolute path of the config file to write. It identifies the node. Logs are written next to it. */
   configFile: pulumi.Input<string>;
-  /** The node config without its secrets, as a file has it (snake_case). */
+  /** The node config in file format (snake_case), without secrets. */
   config: pulumi.Input<Record<string, unknown>>;
-  /** The secrets of the node config, in the same form. */
+  /** The secret options of the node config, in the same format. */
   secretConfig?: pulumi.Input<Record<string, unknown> | undefined>;
   /**
-   * Secret contents of files that are written beside the config before the node starts (join token, certificates), by
-   * name. A change of them alone is reloaded without a restart.
+   * Secret files (join token, certificates) by name, written next to the config before the node starts. A change to only
+   * these files is reloaded without a restart.
    */
   files?: pulumi.Input<Record<string, pulumi.Input<string>> | undefined>;
-  /** How long to wait until the node is ready, or waits for other members. Default: `60s`. */
+  /** How long to wait until the node is ready or is waiting for other members. Default: `60s`. */
   startTimeout?: pulumi.Input<string>;
-  /** How long the node may take to stop before it is killed. Default: `30s`. */
+  /** Grace period before the node is killed. Default: `30s`. */
   stopTimeout?: pulumi.Input<string>;
   /** Keeps the data directory on destroy. Default: true. */
   keepData?: pulumi.Input<boolean>;
@@ -26,9 +26,9 @@ export interface NodeProcessArgs {
 }
 
 /**
- * Writes a node's config file, starts the node apart from Pulumi and waits until it is ready. A change of hot options
- * is reloaded, any other restarts the node, and one that needs data to be moved is refused. A node that was killed is
- * started again by the next update. Import by the path of its config file.
+ * Writes a node's config file, starts the node as a detached process and waits until it is ready. Changes to hot-reloadable
+ * options are reloaded, and other changes restart the node. Changes that require a data migration are rejected. The next
+ * update restarts a node that was killed. The import id is the path of the config file.
  */
 export class NodeProcess extends KitResource {
   static readonly __pulumiType = "quorumkit:host:NodeProcess";
@@ -37,17 +37,17 @@ export class NodeProcess extends KitResource {
 
   declare readonly configFile: pulumi.Output<string>;
   declare readonly nodeId: pulumi.Output<string>;
-  /** `running`, or `stopped` when a refresh found no process. */
+  /** `running`, or `stopped` if a refresh found no process. */
   declare readonly status: pulumi.Output<"running" | "stopped">;
   declare readonly pid: pulumi.Output<number>;
-  /** Boot id and start time of the process: with the pid it can't be mistaken for another. */
+  /** Boot id and start time. With the pid, they identify the process uniquely. */
   declare readonly processStartTime: pulumi.Output<string>;
   declare readonly address: pulumi.Output<string>;
   declare readonly dataDirectory: pulumi.Output<string>;
   declare readonly configChecksum: pulumi.Output<string>;
   declare readonly logFile: pulumi.Output<string>;
   declare readonly runtimeVersion: pulumi.Output<string>;
-  /** Says that the node is this resource's; a deletion of another one leaves it alone. */
+  /** Ownership token. Deleting any other resource leaves the node running. */
   declare readonly owner: pulumi.Output<string>;
 
   constructor(name: string, args: NodeProcessArgs, opts?: pulumi.CustomResourceOptions) {
@@ -78,23 +78,23 @@ export interface NodeUnitArgs {
   host: pulumi.Input<string>;
   /** Default: 22. */
   sshPort?: pulumi.Input<number>;
-  /** root, or an account that may use sudo without a password. Default: `root`. */
+  /** root, or a user with passwordless sudo. Default: `root`. */
   sshUser?: pulumi.Input<string>;
-  /** Private key. Default: what ssh decides. */
+  /** Private key file. Default: ssh's default. */
   identityFile?: pulumi.Input<string | undefined>;
-  /** Known hosts; an unknown host key is always refused. Default: what ssh decides. */
+  /** Known hosts file. Unknown host keys are always rejected. Default: ssh's default. */
   knownHostsFile?: pulumi.Input<string | undefined>;
-  /** The node config without its secrets, as a file has it (snake_case). */
+  /** The node config in file format (snake_case), without secrets. */
   config: pulumi.Input<Record<string, unknown>>;
-  /** The secrets of the node config, in the same form. */
+  /** The secret options of the node config, in the same format. */
   secretConfig?: pulumi.Input<Record<string, unknown> | undefined>;
-  /** Contents of files beside the config, by name; secret. */
+  /** Contents of the files next to the config, by name. Secret. */
   files?: pulumi.Input<Record<string, string> | undefined>;
-  /** Account that the node runs as; made where it is missing. Default: `quorumkit`. */
+  /** The user that the node runs as, created if missing. Default: `quorumkit`. */
   serviceUser?: pulumi.Input<string>;
-  /** Where Node.js and the node program are installed. Default: `/opt/quorumkit`. */
+  /** Install directory for Node.js and the node runtime. Default: `/opt/quorumkit`. */
   installDirectory?: pulumi.Input<string>;
-  /** Node.js 24 on the host. Default: the one that runs Pulumi is copied there. */
+  /** Path of Node.js 24 on the host. Default: a copy of the Node.js that runs Pulumi. */
   nodeBinary?: pulumi.Input<string | undefined>;
   /** RestartSec. Default: `5s`. */
   restartDelay?: pulumi.Input<string>;
@@ -106,13 +106,14 @@ export interface NodeUnitArgs {
   stopTimeout?: pulumi.Input<string>;
   /** Keeps the data directory on destroy. Default: true. */
   keepData?: pulumi.Input<boolean>;
-  /** Directory of the package @quorumkit/node-runtime on this machine. Default: the one that the project has installed. */
+  /** Local directory of the package @quorumkit/node-runtime. Default: the one that the project has installed. */
   runtime?: pulumi.Input<string | undefined>;
 }
 
 /**
- * Installs Node.js, the node program, a config file and a hardened unit on a host, and waits until the node is ready.
- * A change of hot options is reloaded, any other restarts the unit. Import by `HOST/quorumkit-NODE.service`.
+ * Installs Node.js, the node runtime, a config file and a hardened unit on a host, and waits until the node is ready.
+ * Changes to hot-reloadable options are reloaded, and other changes restart the unit. The import id is
+ * `HOST/quorumkit-NODE.service`.
  */
 export class NodeUnit extends KitResource {
   static readonly __pulumiType = "quorumkit:host:NodeUnit";
@@ -128,7 +129,7 @@ export class NodeUnit extends KitResource {
   declare readonly runtimeChecksum: pulumi.Output<string>;
   declare readonly unitChecksum: pulumi.Output<string>;
   declare readonly configChecksum: pulumi.Output<string>;
-  /** Says that the unit is this resource's; a deletion of another one leaves it alone. */
+  /** Ownership token. Deleting any other resource leaves the unit running. */
   declare readonly owner: pulumi.Output<string>;
 
   constructor(name: string, args: NodeUnitArgs, opts?: pulumi.CustomResourceOptions) {
@@ -153,39 +154,39 @@ export class NodeUnit extends KitResource {
 
 /** Arguments of {@link NodeConfigFile}. */
 export interface NodeConfigFileArgs {
-  /** Absolute path on this machine; its directory is mounted into the container. It identifies the resource. */
+  /** Absolute host path, whose directory is mounted into the container. It identifies the resource. */
   path: pulumi.Input<string>;
-  /** The node config without its secrets, as a file has it (snake_case). */
+  /** The node config in file format (snake_case), without secrets. */
   config: pulumi.Input<Record<string, unknown>>;
-  /** The secrets of the node config, in the same form. */
+  /** The secret options of the node config, in the same format. */
   secretConfig?: pulumi.Input<Record<string, unknown> | undefined>;
   /**
-   * Secret contents of files that are written beside the config (join token, certificates), by name. A change of them
-   * alone is reloaded without a restart.
+   * Secret files (join token, certificates) by name, written next to the config. A change to only these files is reloaded
+   * without a restart.
    */
   files?: pulumi.Input<Record<string, string> | undefined>;
   /**
-   * Files of this machine that the node reads, by the names of their copies, which lie beside the directory of the config
-   * (`….copies`). The next update after a file has changed writes its copy in place, and tells the node.
+   * Host files that the node reads, keyed by the names of their copies in `<config directory>.copies`. If a file changes,
+   * the next update rewrites its copy in place and notifies the node.
    */
   copies?: pulumi.Input<Record<string, string> | undefined>;
   /**
-   * The account in the container that reads them, where root writes them. Without it that account can read them all the
-   * same, and the directory around them is closed to others on this machine.
+   * The container user that owns the files, if root writes them. If unset, that user can still read them, and the parent
+   * directory is closed to other users of this host.
    */
   owner?: pulumi.Input<{ uid: number; gid: number }>;
-  /** Name of the container that is told to reload them. */
+  /** Name of the container that is signalled to reload. */
   container: pulumi.Input<string>;
   /** Docker endpoint, as in DOCKER_HOST. */
   dockerHost: pulumi.Input<string>;
-  /** Where the node's API is reached from this machine. */
+  /** Address of the node's API from this host. */
   address: pulumi.Input<string>;
 }
 
 /**
- * Writes a node's config file. A change of hot options is reloaded by the running node, others wait for its next start.
- * When it is made, a file `admission` beside the config says so: a node whose QUORUMKIT_ADMISSION_FILE names that file, and
- * that was removed from its cluster before, may join it again with the data directory that it had.
+ * Writes a node's config file. The running node reloads hot-reloadable options; other changes apply at its next start.
+ * Creating the resource also writes an `admission` file next to the config. If QUORUMKIT_ADMISSION_FILE points to that file,
+ * a node that was removed from its cluster may rejoin with its old data directory.
  */
 export class NodeConfigFile extends KitResource {
   static readonly __pulumiType = "quorumkit:host:NodeConfigFile";
@@ -209,33 +210,33 @@ export class NodeConfigFile extends KitResource {
 export interface NodeReadyArgs {
   /** Name of the container. It identifies the resource. */
   container: pulumi.Input<string>;
-  /** Id of the container: another one has to become ready again. */
+  /** Id of the container. A new id triggers a new wait. */
   containerId: pulumi.Input<string>;
   /** Docker endpoint, as in DOCKER_HOST. */
   dockerHost: pulumi.Input<string>;
-  /** Where the node's API is reached from this machine. */
+  /** Address of the node's API from this host. */
   address: pulumi.Input<string>;
   nodeId: pulumi.Input<string>;
-  /** Checksum of the config that the node has to run. */
+  /** Checksum of the config that the node must run. */
   configChecksum: pulumi.Input<string>;
   /**
-   * Where the APIs of the other members are reached. While none of them is ready a node counts as started when it waits for
-   * them; otherwise it has to be ready. Default: none, a lone node.
+   * API addresses of the other members. If none of them is ready, a node that waits for them counts as started. Otherwise it
+   * must be ready. Default: none (a single node).
    */
   members?: pulumi.Input<string[]>;
   /** How long to wait. Default: `60s`. */
   startTimeout?: pulumi.Input<string>;
 }
 
-/** Waits until a node in a container is ready. A container that was stopped is started by the next update. */
+/** Waits until a node in a container is ready. The next update starts a stopped container. */
 export class NodeReady extends KitResource {
   static readonly __pulumiType = "quorumkit:host:NodeReady";
   static readonly get: Get<NodeReady, NodeReadyArgs> = getterOf(NodeReady);
   static override readonly isInstance = instancesOf<NodeReady>(NodeReady.__pulumiType);
 
-  /** Of the config that the node runs. */
+  /** Checksum of the running config. */
   declare readonly configChecksum: pulumi.Output<string>;
-  /** `ready`; `waiting` where it was left waiting for other members; `unready` when a refresh found it so. */
+  /** `ready`, `waiting` if the node was still waiting for other members, or `unready` if a refresh detected a failure. */
   declare readonly status: pulumi.Output<"ready" | "waiting" | "unready">;
 
   constructor(name: string, args: NodeReadyArgs, opts?: pulumi.CustomResourceOptions) {

@@ -19,13 +19,13 @@ function writeProgram(file: string, says: string): string {
   return file;
 }
 
-test("a program looks in the home of its own Pulumi, and in those of the ones that it started", () => {
+test("finds the Pulumi homes of the program and of its child processes", () => {
   const started = () => ["A=1\0PULUMI_HOME=/given\0B=2\0", "PULUMI_HOME=\0", "OTHER_PULUMI_HOME=/no\0"];
   assert.deepEqual([...pulumiHomes({ PULUMI_HOME: "/own" }, started)], ["/own", "/given"]);
   assert.deepEqual([...pulumiHomes({}, () => [])], [join(userInfo().homedir, ".pulumi")]);
 });
 
-test("Pulumi starts the provider of the project that it works in, else that of the last program", () => {
+test("the launcher starts the current project's provider, or else that of the last program", () => {
   const last = writeProgram(join(folder, "it's elsewhere", program), "last");
   const project = join(folder, "project");
   const kit = join(project, "node_modules/quorumkit/dist/kit/components/provider");
@@ -44,7 +44,7 @@ test("Pulumi starts the provider of the project that it works in, else that of t
   assert.deepEqual(readdirSync(dirname(launcher)), [program]);
 });
 
-test("a new home of Pulumi gets the provider", () => {
+test("installs the provider in a new Pulumi home", () => {
   const home = join(folder, "new");
   assert.equal(placeProvider(home), undefined);
   assert.deepEqual(readdirSync(join(home, "plugins")), ["resource-quorumkit-v0.1.0"]);

@@ -1,4 +1,4 @@
-/** A program tells the Pulumi that runs it where the kit's provider is. */
+/** Installs a launcher for the kit's provider, so that the Pulumi CLI that runs this program finds it. */
 import { spawnSync } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
@@ -8,18 +8,17 @@ import { shellQuote } from "@quorumkit/schema";
 import { findProject, type Project } from "../../plan/stack-file/project.ts";
 import { version } from "../../version.ts";
 
-// How Pulumi finds the kit's provider. It looks for providers in its own folder, and nobody has published this one there:
-// so a few lines of shell are put in that place, which start the provider of the package that put them there.
+// Pulumi searches its plugin directory for providers, and this one is not published. A small shell script is therefore
+// installed there, which starts the provider of the package that installed it.
 
 const program = "pulumi-resource-quorumkit";
 
-/** In this package. */
+/** Path of the provider in this package. */
 export const provider = join(import.meta.dirname, "../..", "provider", program);
 
 /**
- * Puts the provider into a folder of Pulumi.
- *
- * @returns what to do, where it can't and Pulumi doesn't find it elsewhere either
+ * Installs the launcher in a Pulumi home.
+ * @returns an error message if that fails and Pulumi cannot find the provider elsewhere
  */
 export function placeProvider(home: string): string | undefined {
   try {
@@ -32,13 +31,13 @@ export function placeProvider(home: string): string | undefined {
   }
 }
 
-/** Makes the plugin in a folder of Pulumi, or leaves it where it is what it has to be. */
+/** Writes the launcher to a Pulumi home, unless it is up to date. */
 export function writeLauncher(home: string, target: string): void {
   const file = launcherIn(home);
   const text = launcher(target);
   if (readIfThere(file) === text) return;
   mkdirSync(dirname(file), { recursive: true });
-  // Another program may start it at this moment.
+  // Write atomically, because another program may be starting it.
   const draft = `${file}.${process.pid}`;
   writeFileSync(draft, text);
   chmodSync(draft, 0o755);
@@ -49,7 +48,7 @@ function launcherIn(home: string): string {
   return join(home, "plugins", `resource-quorumkit-v${version}`, program);
 }
 
-/** Several projects share the folder: each gets its own provider, as far as Pulumi is started in the project. */
+/** Projects share the Pulumi home, so the script prefers the provider of the project in which Pulumi was started. */
 function launcher(target: string): string {
   return `#!/bin/sh
 # Written by quorumkit. Starts the provider of the project in which Pulumi works, else that of the last program.
@@ -74,7 +73,7 @@ export function readIfThere(file: string): string | undefined {
   }
 }
 
-/** Whether Pulumi finds the provider elsewhere: by the file of the project, on the PATH, or where somebody debugs it. */
+/** Whether Pulumi finds the provider through the project file, the PATH or PULUMI_DEBUG_PROVIDERS. */
 function isElsewhere(project: Project | undefined): boolean {
   if (/\bquorumkit:/.test(process.env["PULUMI_DEBUG_PROVIDERS"] ?? "")) return true;
   const folders = (process.env["PATH"] ?? "").split(delimiter);
@@ -90,25 +89,24 @@ function explain(home: string, reason: string, project: Project | undefined): st
   );
 }
 
-/** Folders of Pulumi in which it was offered. */
 const offered = new Set<string>();
 
 /**
- * Puts the provider where the Pulumi that runs this program finds it.
- * @throws pulumi.RunError where it can't, or where the machine has no Node.js that is new enough for the provider
+ * Installs the provider for the Pulumi CLI that runs this program.
+ * @throws pulumi.RunError if that fails, or if the host's Node.js is too old for the provider
  */
 export function offerProvider(): void {
   if (offered.size === 0) requireNode();
   const homes = [...pulumiHomes(process.env, startedPrograms)].filter((home) => !offered.has(home));
   const problems = homes.flatMap((home) => placeProvider(home) ?? []);
-  // With several homes nobody knows which one matters.
+  // It is unknown which home is in use, so fail only if all of them fail.
   const [problem] = problems;
   if (problem !== undefined && problems.length === homes.length && offered.size === 0)
     throw new pulumi.RunError(problem);
   for (const home of homes) offered.add(home);
 }
 
-/** Pulumi would call it a fault of the provider that it doesn't start. */
+/** Otherwise Pulumi would report the failed start as a bug in the provider. */
 function requireNode(): void {
   if (Number(process.versions.node.split(".")[0]) >= 24) return;
   const { status, stderr, error } = spawnSync(provider, ["--check-node"], { encoding: "utf8" });
@@ -116,8 +114,8 @@ function requireNode(): void {
 }
 
 /**
- * Folders in which Pulumi may look: that of the CLI that runs this program, and of those that this program runs, as the
- * Automation API does, which can be given another one.
+ * Returns the candidate Pulumi homes: that of the CLI that runs this program, and those of its child processes, because the
+ * Automation API can set a different one.
  */
 export function pulumiHomes(
   environment: Readonly<Record<string, string | undefined>>,
@@ -128,12 +126,12 @@ export function pulumiHomes(
   return new Set([own === undefined || own === "" ? join(userInfo().homedir, ".pulumi") : own, ...given]);
 }
 
-/** The variables of the programs that this one has started, where the system tells. */
+/** Returns the environments of this process's children, if the OS exposes them. */
 function startedPrograms(): string[] {
   try {
     const threads = readdirSync("/proc/self/task").map((thread) => `/proc/self/task/${thread}/children`);
     const children = threads.flatMap((file) => readFileSync(file, "utf8").split(" ").filter(Boolean));
-    // One that has ended meanwhile says nothing of the others.
+    // A child that has exited must not affect the others.
     return children.map((pid) => readIfThere(`/proc/${pid}/environ`) ?? "");
   } catch {
     return [];

@@ -1,4 +1,4 @@
-/** What resource classes have beside their constructors, on Pulumi's mocks. */
+/** Tests the static methods of the resource classes with Pulumi's mocks. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
@@ -6,7 +6,7 @@ import { valueOf } from "../../../test/engine/mocks.ts";
 import { NodeProcess } from "./nodes.ts";
 import { RandomToken } from "./keys.ts";
 
-/** What the engine was asked for, by the names of the resources. */
+/** The registered resources, by name. */
 const asked = new Map<string, pulumi.runtime.MockResourceArgs>();
 
 before(() =>
@@ -19,7 +19,7 @@ before(() =>
   }),
 );
 
-test("get reads a resource by its id, with the outputs that are known", async () => {
+test("get reads a resource by id, with the known outputs", async () => {
   const token = RandomToken.get("known", "the-id", { token: "t0ken" });
   assert.equal(await valueOf(token.id), "the-id");
   assert.equal(await valueOf(token.token), "t0ken");
@@ -27,8 +27,8 @@ test("get reads a resource by its id, with the outputs that are known", async ()
   assert.equal(asked.get("known")?.type, "quorumkit:security:RandomToken");
 });
 
-test("isInstance knows instances of its class, and of another copy of it", async () => {
-  // Another URL is another module for Node.js.
+test("isInstance recognizes instances of its class, also from another copy of the module", async () => {
+  // Node.js treats a different URL as a different module.
   const url = "./keys.ts?copy";
   const copy = (await import(url)) as typeof import("./keys.ts");
   assert.notEqual(copy.RandomToken, RandomToken);

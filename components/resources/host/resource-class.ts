@@ -1,27 +1,24 @@
-/** What the resource classes of the kit have in common. */
+/** Shared base of the kit's resource classes. */
 import * as pulumi from "@pulumi/pulumi";
 import { offerProvider } from "./provider-plugin.ts";
 
-/** A resource that the kit's provider makes. */
+/** A resource of the kit's provider. */
 export class KitResource extends pulumi.CustomResource {
   constructor(type: string, name: string, props: pulumi.Inputs, opts?: pulumi.CustomResourceOptions) {
-    // Without an engine, as in unit tests, nothing is to be made.
+    // Without an engine, as in unit tests, no provider is needed.
     if (pulumi.runtime.getEngine() !== undefined) offerProvider();
     super(type, name, props, opts);
   }
 }
 
-/** The outputs that a resource class declares, as values that may be given. */
+/** The declared outputs of a resource class, as optional inputs. */
 type Outputs<Resource> = {
   [Name in Exclude<keyof Resource, keyof pulumi.CustomResource>]?: Resource[Name] extends pulumi.Output<infer Value>
     ? pulumi.Input<Value>
     : never;
 };
 
-/**
- * Looks up a resource that exists, without managing it: by its id, which is what `pulumi import` takes, and by what is known
- * of its state.
- */
+/** Looks up an existing resource without managing it, by its import id and any known state. */
 export type Get<Resource, Args> = (
   name: string,
   id: pulumi.Input<pulumi.ID>,
@@ -29,15 +26,15 @@ export type Get<Resource, Args> = (
   opts?: pulumi.CustomResourceOptions,
 ) => Resource;
 
-/** The static method `get` of a class. */
+/** Creates the static method `get` of a class. */
 export function getterOf<Resource extends pulumi.CustomResource, Args>(
   type: new (name: string, args: Args, opts?: pulumi.CustomResourceOptions) => Resource,
 ): Get<Resource, Args> {
-  // With an id a resource is read, and nothing of what its args require is asked for.
+  // A resource with an id is read, so its required args are not needed.
   return (name, id, state, opts) => new type(name, (state ?? {}) as Args, { ...opts, id });
 }
 
-/** The static method `isInstance` of the class with this type token. It knows instances of another copy of the package. */
+/** Creates the static `isInstance` for a type token. It also recognizes instances from another copy of the package. */
 // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- the token doesn't say which class it is
 export function instancesOf<Resource extends pulumi.Resource>(type: string): (value: unknown) => value is Resource {
   return (value): value is Resource =>

@@ -1,4 +1,4 @@
-/** What the tests of these components have in common. */
+/** Fixtures for the tests of the Docker resources. */
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
 import type { Registered } from "../../../../test/engine/mocks.ts";
@@ -6,7 +6,7 @@ import type { Override } from "../../../plan/args/overrides.ts";
 import type { PlannedService, ServicePlan } from "../../../plan/service.ts";
 import { createHost, createNetwork, type ClusterJob, type DockerChildName } from "../index.ts";
 
-/** Pulumi's mark of a secret among serialized inputs. */
+/** Pulumi's signature of a secret in serialized inputs. */
 const secretMark = "4dabf18193072939515e22adb298388d";
 export const dockerHost = "unix:///run/docker.sock";
 export const isRoot = process.getuid?.() === 0;
@@ -17,7 +17,7 @@ class Parent extends pulumi.ComponentResource {
   }
 }
 
-/** A service with something of everything. */
+/** A service that exercises most fields. */
 export const prometheus: PlannedService = {
   name: "prometheus",
   kind: "prometheus",
@@ -56,12 +56,10 @@ export const prometheus: PlannedService = {
   labels: { team: "orders" },
 };
 
-/** A plan of these services. */
 export function planOf(...services: PlannedService[]): pulumi.Output<ServicePlan> {
   return pulumi.output({ cluster: "orders", services });
 }
 
-/** What the services of a plan are made from. */
 export function jobWith(
   plan: pulumi.Output<ServicePlan>,
   overrides: Partial<Record<DockerChildName, Override>> = {},
@@ -73,20 +71,18 @@ export function jobWith(
   return { ...parent, host, network, cluster: "orders", startTimeout: "90s" };
 }
 
-/** The inputs of a resource. */
 export function inputsOf(resources: readonly Registered[], name: string): Record<string, unknown> {
   const found = resources.filter((resource) => resource.name === name);
   assert.equal(found.length, 1, name);
   return found[0]?.inputs ?? {};
 }
 
-/** The value of a secret among inputs; fails where it is none. */
+/** Fails if the value is not a secret. */
 export function secretOf(value: unknown): unknown {
   assert.ok(typeof value === "object" && value !== null && secretMark in value && "value" in value);
   return value.value;
 }
 
-/** The labels of a container. */
 export function labelsOf(resources: readonly Registered[], name: string): Record<string, string> {
   const list = inputsOf(resources, name)["labels"] as { label: string; value: string }[];
   return Object.fromEntries(list.map(({ label, value }) => [label, value]));
