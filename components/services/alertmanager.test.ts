@@ -4,7 +4,7 @@ import { readClusterSpec } from "@quorumkit/schema";
 import { parse } from "yaml";
 import { alertmanagerConfig } from "./alertmanager.ts";
 
-test("slack-channel-braces: a channel and a routing key open no action of a template", () => {
+test("slack-channel-braces: escapes template actions in a channel and a routing key", () => {
   const receivers = [
     { name: "team", type: "slack", url: "https://example.com/a", channel: "#ops {{ .Name }} 50% O'Brien" },
     { name: "on-call", type: "pagerduty", key: "a{{{b" },

@@ -1,4 +1,4 @@
-/** Alertmanager, one without peers: its config, by which alerts go to receivers or are kept back, and the service. Pure. */
+/** Plans a standalone Alertmanager: its routing and inhibition config, and the service. Pure. */
 import { inhibitions, promDuration } from "@quorumkit/alerts";
 import { type ClusterSpec, parseDuration, writeYaml } from "@quorumkit/schema";
 import { goTemplateText } from "../plan/go-template.ts";
@@ -6,23 +6,22 @@ import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts, publishedAt, type WatcherPlace } from "./prometheus/service.ts";
 import { externalAddress, httpHealthCheck, type Published, publishedUrl, watcherService } from "./watcher.ts";
 
-/** What the config is made from. */
 interface AlertmanagerSpec {
   observability: Pick<ClusterSpec["observability"], "alertmanager">;
 }
 
 type Receiver = ClusterSpec["observability"]["alertmanager"]["receivers"][number];
 
-/** Names that no receiver of a spec can have: those are DNS labels. */
+/** These cannot collide with receivers in a spec, whose names are DNS labels. */
 export const ownReceivers = { nobody: "quorumkit/nobody", watchdog: "quorumkit/watchdog" } as const;
 
-/** How often the dead man's switch is called while all is well. */
+/** How often the dead man's switch is called while alerting works. */
 const watchdogInterval = "1m";
-/** Shorter: what was said a moment less than the interval ago counts as said, and each second call would be left out. */
+/** Must be shorter than the interval, or timing jitter would suppress every second notification. */
 const watchdogRepeat = "30s";
 
 /**
- * Writes the config. It is secret as soon as it names an address or a key.
+ * Generates the Alertmanager config. It is secret if it contains a URL or a key.
  *
  * @example Without Pulumi:
  * const { text } = alertmanagerConfig(spec);
@@ -34,7 +33,7 @@ export function alertmanagerConfig({ observability }: AlertmanagerSpec): { text:
   const config = {
     route: {
       receiver: ownReceivers.nobody,
-      // A message has one severity: that of a group with others would wake nobody. No label may be named twice.
+      // Group by severity, because a notification with mixed severities would not page. Labels must be unique.
       group_by: [...new Set([...groupBy, "severity"])],
       group_wait: rewrite(groupWait),
       group_interval: rewrite(groupInterval),
@@ -62,12 +61,12 @@ export function alertmanagerConfig({ observability }: AlertmanagerSpec): { text:
   };
 }
 
-/** Alertmanager takes no fractions (`1.5h`), and each unit once. */
+/** Alertmanager accepts no fractions (`1.5h`), and each unit only once. */
 function rewrite(duration: string): string {
   return promDuration(parseDuration(duration));
 }
 
-/** The watchdog goes to the switch alone, and to nobody where there is none. */
+/** Routes the Watchdog alert only to the dead man's switch, or discards it if there is none. */
 function watchdogRoute(hasSwitch: boolean): Record<string, unknown> {
   return {
     receiver: hasSwitch ? ownReceivers.watchdog : ownReceivers.nobody,
@@ -78,7 +77,7 @@ function watchdogRoute(hasSwitch: boolean): Record<string, unknown> {
   };
 }
 
-/** Several receivers may want the same alert, so each route lets it go on to the next. */
+/** Several receivers may match the same alert, so every route continues to the next. */
 function routeOf({ name, severities }: Receiver): Record<string, unknown> {
   return { receiver: name, matchers: [`severity=~"${[...new Set(severities)].join("|")}"`], continue: true };
 }
@@ -89,7 +88,7 @@ const title =
 const details =
   "{{ range .Alerts }}{{ .Annotations.summary }}\n{{ .Annotations.description }}\n{{ .Annotations.runbook_url }}\n\n{{ end }}";
 
-/** The rules of a spec say what each type needs; what is missing here was refused there. */
+/** Spec validation has already rejected receivers that lack a field required by their type. */
 function receiverOf(receiver: Receiver): Record<string, unknown> {
   const { name, type, url, key, channel, sendResolved } = receiver;
   const common = { send_resolved: sendResolved };
@@ -132,24 +131,24 @@ function needed(value: string | undefined, { name, type }: Receiver, what: strin
   return value;
 }
 
-/** The text of alertmanager.yml, and whether it holds anything that only its receivers may know. */
+/** The content of alertmanager.yml, and whether it contains receiver secrets. */
 interface AlertmanagerConfig {
   text: string;
   secret: boolean;
 }
 
-/** An Alertmanager. */
+/** Options for an Alertmanager service. */
 export interface AlertmanagerOptions {
   /** Name of the service. Default `alertmanager`. */
   name?: string;
   image: PlannedService["image"];
   config: AlertmanagerConfig;
   publish?: Published;
-  /** Where people open its pages, for links in messages. Default: the published address. */
+  /** URL of the web UI, for links in notifications. Defaults to the published address. */
   externalUrl?: string;
-  /** Longest `repeat_interval` of the config, as `7d`: for as long it has to know what it has told. Default `4h`. */
+  /** The longest `repeat_interval` in the config, such as `7d`. The notification log must be kept that long. Default `4h`. */
   repeatInterval?: string;
-  /** Keeps silences, and what has been told of, when the service is destroyed. */
+  /** Keeps silences and the notification log when the service is destroyed. */
   keepData: boolean;
   limits?: PlannedService["limits"];
 }
@@ -167,7 +166,7 @@ export function alertmanagerService(options: AlertmanagerOptions): PlannedServic
       "--config.file=/etc/alertmanager/alertmanager.yml",
       "--storage.path=/alertmanager",
       `--web.listen-address=0.0.0.0:${port}`,
-      // It looks for no peers, and so needs no address that others could reach.
+      // Disables clustering, so it needs no address that peers could reach.
       "--cluster.listen-address=",
       ...retention(options.repeatInterval),
       ...externalAddress(externalUrl),
@@ -187,13 +186,13 @@ export function alertmanagerService(options: AlertmanagerOptions): PlannedServic
   });
 }
 
-/** It forgets after five days what it has told, and tells it again. */
+/** By default Alertmanager drops its notification log after five days and then notifies again. */
 function retention(repeatInterval = "4h"): string[] {
   const needed = Math.ceil((2 * parseDuration(repeatInterval)) / 3_600_000);
   return needed <= 120 ? [] : [`--data.retention=${needed}h`];
 }
 
-/** A cluster's Alertmanager, with the config that the alert rules' package makes of the spec. */
+/** Plans a cluster's Alertmanager with the config generated from its spec. */
 export function planAlertmanager(
   { observability }: Pick<ClusterSpec, "observability">,
   config: AlertmanagerConfig,

@@ -1,4 +1,4 @@
-/** The exporters beside a cluster: of the machine, and of the load balancer's nginx. Pure. */
+/** Plans the node exporter and the exporter for the load balancer's nginx. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts } from "./prometheus/service.ts";
@@ -6,15 +6,15 @@ import { httpHealthCheck, watcherService } from "./watcher.ts";
 
 type ExporterSpec = Pick<ClusterSpec, "observability">;
 
-/** Where the load balancer's nginx says how it is, to its own network (stub_status). */
+/** The stub_status endpoint of the load balancer's nginx on the internal network. */
 export const stubStatusUrl = "http://load-balancer:8088/stub_status";
 
-/** Where the exporter sees the machine. */
+/** Paths at which the host's file systems are mounted in the exporter's container. */
 const seen = { proc: "/host/proc", sys: "/host/sys", root: "/host/root" } as const;
 
 /**
- * What it reads of /proc, by what its own names for them are. `net` and the mounts are those of process 1: by the links
- * that /proc has for whoever reads, they would be those of the exporter's container.
+ * The /proc files that the exporter reads, mapped to the names it expects. `net` and the mounts come from process 1, because
+ * the /proc/self links would resolve to the exporter's container.
  */
 const processFiles = {
   "/proc/cpuinfo": "cpuinfo",
@@ -28,7 +28,7 @@ const processFiles = {
   "/proc/1/net": "net",
 } as const;
 
-/** The collectors that these are enough for. */
+/** The collectors that need only these files. */
 const collectors = [
   "cpu",
   "diskstats",
@@ -42,10 +42,10 @@ const collectors = [
   "vmstat",
 ];
 
-/** Where nothing of the machine's own is mounted: the kernel's, and that of containers. */
+/** Kernel and container mount points, which hold no host file systems. */
 const mountPoints = "^/(dev|proc|run|sys|var/lib/(docker|containerd|containers|kubelet)/.+)($|/)";
 
-/** Plans a node exporter; flags are those of its versions 1.5 to 1.9. */
+/** Plans a node exporter. The flags work with versions 1.5 to 1.9. */
 export function planNodeExporter({ observability }: ExporterSpec): PlannedService {
   const port = metricsPorts.nodeExporter;
   return watcherService({
@@ -59,7 +59,7 @@ export function planNodeExporter({ observability }: ExporterSpec): PlannedServic
       `--path.udev.data=${seen.root}/run/udev/data`,
       "--collector.disable-defaults",
       ...collectors.map((name) => `--collector.${name}`),
-      // By netlink it would see the network of its container.
+      // With netlink it would report its container's network.
       "--no-collector.netdev.netlink",
       `--collector.filesystem.mount-points-exclude=${mountPoints}`,
       `--web.listen-address=0.0.0.0:${port}`,
@@ -77,8 +77,8 @@ export function planNodeExporter({ observability }: ExporterSpec): PlannedServic
 }
 
 /**
- * Plans an exporter of the load balancer's nginx; flags are those of its versions 0.11 to 1.4. Its image holds nothing
- * but the exporter, so there is no command for a health check; Prometheus sees whether it answers.
+ * Plans the nginx exporter. The flags work with versions 0.11 to 1.4. The image has no command for a health check, so only
+ * Prometheus monitors it.
  */
 export function planNginxExporter({ observability }: ExporterSpec): PlannedService {
   const port = metricsPorts.nginx;

@@ -9,7 +9,7 @@ import { startFile } from "./grafana.ts";
 
 const password = "correct horse battery";
 
-/** Runs the file with a `grafana` that writes down its arguments and what it reads. */
+/** Runs the script with a fake `grafana` that records its arguments and standard input. */
 async function start(t: TestContext, hasDatabase: boolean, code = 0) {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-grafana-"));
   t.after(() => rm(directory, { recursive: true, force: true }));
@@ -34,14 +34,14 @@ async function start(t: TestContext, hasDatabase: boolean, code = 0) {
   return { stdout, stderr, called: await text("called"), read: await text("read") };
 }
 
-test("a kept database gets the password of now, which is in no argument", async (t) => {
+test("sets the current password on an existing database without passing it as an argument", async (t) => {
   const { stdout, called, read } = await start(t, true);
   assert.equal(called, "cli admin reset-admin-password --password-from-stdin\n");
   assert.equal(read, password);
   assert.equal(stdout, "serves\n");
 });
 
-test("a new one takes it from the config, and a Grafana that can't set it starts all the same", async (t) => {
+test("skips the reset for a new database, and starts even if the reset fails", async (t) => {
   assert.equal((await start(t, false)).called, undefined);
   const { stdout, stderr } = await start(t, true, 1);
   assert.match(stderr, /could not be set/);

@@ -21,7 +21,7 @@ function planOf(spec: ClusterSpec, alertmanagerUrl?: string): PlannedService {
   return planGrafana(spec, sources, grafanaPassword(spec), place);
 }
 
-/** The text of a file by the end of its path. */
+/** Returns the content of the file whose path has this suffix. */
 function fileOf({ files }: PlannedService, end: string): string {
   const all = files.flatMap(({ directory, files: held }) =>
     held.map(({ name, content }) => ({ path: `${directory}/${name}`, content })),
@@ -31,8 +31,8 @@ function fileOf({ files }: PlannedService, end: string): string {
   return found.text;
 }
 
-describe("the Grafana of a cluster", () => {
-  test("runs as the image's account, writes to its volume and memory alone, and is asked for its health", () => {
+describe("a cluster's Grafana", () => {
+  test("runs as the image's user, writes only to its volume and tmpfs, and has a health check", () => {
     const grafana = planOf(specOf());
     assert.deepEqual(grafana.user, { uid: 472, gid: 0 });
     assert.deepEqual(grafana.volumes, [{ name: "grafana-data", path: "/var/lib/grafana", keep: true }]);
@@ -42,7 +42,7 @@ describe("the Grafana of a cluster", () => {
     assert.deepEqual(grafana.image, { name: "grafana/grafana:12.0.2", option: "observability.grafana.image" });
   });
 
-  test("is published on its own port, and knows where people open it", () => {
+  test("is published on its own port and has a root URL", () => {
     const grafana = planOf(specOf({ observability: { grafana: { port: 3300 } } }));
     assert.deepEqual(grafana.ports, [
       {
@@ -77,7 +77,7 @@ describe("the Grafana of a cluster", () => {
     assert.deepEqual(made.find(({ name }) => name === "admin-password")?.content, { from: "grafana-password" });
   });
 
-  test("lets nobody sign up, and calls nobody", () => {
+  test("disables sign-up and outbound calls", () => {
     const { environment } = planOf(specOf());
     for (const name of [
       "GF_USERS_ALLOW_SIGN_UP",
@@ -92,7 +92,7 @@ describe("the Grafana of a cluster", () => {
     assert.equal(environment["GF_PLUGINS_PREINSTALL_DISABLED"]?.text, "true");
   });
 
-  test("has Prometheus and Alertmanager as sources, by uids that stay", () => {
+  test("has Prometheus and Alertmanager as data sources with stable uids", () => {
     const spec = specOf({ monitoring: { scrape_interval: "5s" } });
     const both = parse(fileOf(planOf(spec, "http://alertmanager:9093"), "/datasources/quorumkit.yaml")) as {
       datasources: { uid: string; url: string; jsonData: Record<string, unknown> }[];
@@ -110,7 +110,7 @@ describe("the Grafana of a cluster", () => {
     assert.equal(one.datasources.length, 1);
   });
 
-  test("finds the system's dashboards in a directory that it watches, and opens the overview first", () => {
+  test("loads the system's dashboards from a watched directory, with the overview as home", () => {
     const spec = specOf({ load_balancer: { enabled: false } });
     const grafana = planOf(spec);
     const watched = grafana.files.find(({ reload }) => reload?.kind === "watches");
@@ -131,7 +131,7 @@ describe("the Grafana of a cluster", () => {
     assert.equal(cluster.title, "Coordinator / Cluster");
   });
 
-  test("rolls for what it reads at its start alone", () => {
+  test("restarts only for settings that it reads at startup", () => {
     const checksum = (more: Record<string, unknown>, url?: string): string => planOf(specOf(more), url).checksum;
     const before = checksum({});
     assert.equal(checksum({ observability: { alerts: { thresholds: { fsync: "37ms" } } } }), before);
@@ -142,7 +142,7 @@ describe("the Grafana of a cluster", () => {
   });
 });
 
-describe("a Grafana for something else", () => {
+describe("a standalone Grafana", () => {
   const [dashboard] = dashboardsFor({
     system: "coordinator",
     alerts: specOf().observability.alerts,
@@ -160,7 +160,7 @@ describe("a Grafana for something else", () => {
     keepData: false,
   };
 
-  test("takes no $ of a folder or an address for a variable, and refuses an account in which it would", () => {
+  test("escapes $ in folders and URLs, and rejects credentials that would be expanded", () => {
     const service = grafanaService({
       ...options,
       folder: "$HOME",
@@ -187,7 +187,7 @@ describe("a Grafana for something else", () => {
     assert.deepEqual(grafanaService(options), service);
   });
 
-  test("is refused with dashboards that can't be told apart", () => {
+  test("rejects dashboards with missing or duplicate uids", () => {
     const refused = (uids: (string | undefined)[]): void => {
       grafanaService({
         ...options,

@@ -1,4 +1,4 @@
-/** Grafana as a service, for a cluster or for anything else that a Prometheus watches. Pure. */
+/** Plans Grafana as a service, for a cluster or anything else that Prometheus monitors. Pure. */
 import { runbookBase } from "@quorumkit/alerts";
 import { type Dashboard, dashboardsFor, datasourceUid } from "@quorumkit/dashboards";
 import { type ClusterSpec, usesP2p, writeYaml } from "@quorumkit/schema";
@@ -7,8 +7,8 @@ import { publishedAt, type WatcherPlace } from "./prometheus/service.ts";
 import { httpHealthCheck, type Published, publishedUrl } from "./watcher.ts";
 
 /**
- * Grafana takes the password from its config when it makes its database, and never again. The command that sets it reads it
- * from standard input since Grafana 9.2; an older one starts with the password that it has, and says so.
+ * Grafana reads the password from its config only when it creates its database, so this script resets it. The command reads
+ * standard input since Grafana 9.2; older versions keep their password and log a warning.
  */
 export const startFile: ServiceFile = {
   name: "start.sh",
@@ -22,20 +22,19 @@ exec "$@"
   },
 };
 
-/** Uid of the Alertmanager in Grafana. */
 const alertmanagerUid = "quorumkit-alertmanager";
 
-/** Where the data comes from. */
+/** Grafana's data sources. */
 interface GrafanaSources {
-  /** Address of the Prometheus, as the Grafana reaches it: `http://prometheus:9090`. */
+  /** URL at which Grafana reaches Prometheus: `http://prometheus:9090`. */
   prometheusUrl: string;
-  /** Address of its Alertmanager, for silences and what was told of. */
+  /** URL of the Alertmanager, for silences and notified alerts. */
   alertmanagerUrl?: string;
-  /** How often Prometheus collects the metrics, as `15s`: windows of rates depend on it. */
+  /** The Prometheus scrape interval, such as `15s`. Rate windows depend on it. */
   scrapeInterval: string;
 }
 
-/** The sources. Those that an earlier version of the files had are removed. */
+/** Provisions the data sources and prunes those of earlier versions of the file. */
 function datasourcesFile({ prometheusUrl, alertmanagerUrl, scrapeInterval }: GrafanaSources): ServiceFile {
   const prometheus = {
     name: "Prometheus",
@@ -69,7 +68,7 @@ function datasourcesFile({ prometheusUrl, alertmanagerUrl, scrapeInterval }: Gra
   });
 }
 
-/** Has Grafana read dashboards from a directory, and look again whether they have changed. */
+/** Configures Grafana to load dashboards from a directory and poll it for changes. */
 function providersFile(directory: string, folder: string): ServiceFile {
   return yamlFile("dashboards/quorumkit.yaml", {
     apiVersion: 1,
@@ -79,7 +78,7 @@ function providersFile(directory: string, folder: string): ServiceFile {
         type: "file",
         folder: provisioned(folder),
         disableDeletion: false,
-        // They come from code: what people would change in the browser would be lost.
+        // Dashboards are generated from code, so edits in the browser would be lost.
         allowUiUpdates: false,
         updateIntervalSeconds: 10,
         options: { path: directory },
@@ -88,18 +87,18 @@ function providersFile(directory: string, folder: string): ServiceFile {
   });
 }
 
-/** Grafana looks for these as well, and logs an error for each that is not there. */
+/** Grafana logs an error for each of these provisioning directories that is missing. */
 const emptyFiles: readonly ServiceFile[] = [
   yamlFile("plugins/none.yaml", { apiVersion: 1, apps: [] }),
   yamlFile("alerting/none.yaml", { apiVersion: 1 }),
 ];
 
-/** In these files Grafana puts variables in the place of `$NAME`. */
+/** Grafana expands `$NAME` in provisioning files. */
 function provisioned(text: string): string {
   return text.replaceAll("$", "$$$$");
 }
 
-/** In its settings it does so with `${NAME}` and `$__env{NAME}`, and nothing keeps it from that. */
+/** Grafana expands `${NAME}` and `$__env{NAME}` in its settings, and there is no way to escape them. */
 function requireSetting(option: string, text: string | undefined): void {
   if (text === undefined || !/\$(?:__\w+)?\{[^}]+\}/.test(text)) return;
   throw new RangeError(`${option}: Grafana would take its \${…} for a variable; choose one without that`);
@@ -109,10 +108,10 @@ function yamlFile(name: string, content: unknown): ServiceFile {
   return { name, content: { text: writeYaml(content) } };
 }
 
-/** The port of its pages within the cluster's network. */
+/** The port of the web UI on the cluster's network. */
 export const grafanaPort = 3000;
 
-/** The program that the official image starts, and its account. */
+/** The entry point and user of the official image. */
 const imageEntryPoint = "/run.sh";
 const account = { uid: 472, gid: 0 };
 
@@ -121,42 +120,39 @@ const dashboardDirectory = "/etc/quorumkit/grafana/dashboards";
 const secretDirectory = "/etc/quorumkit/grafana/secrets";
 const passwordFile = "admin-password";
 
-/** A Grafana with dashboards. */
+/** Options for a Grafana service with dashboards. */
 export interface GrafanaOptions extends GrafanaSources {
   /** Name of the service. Default `grafana`. */
   name?: string;
   image: PlannedService["image"];
-  /** Account of the administrator. Default `admin`. */
+  /** The admin user name. Default `admin`. */
   adminUser?: string;
-  /** Its password, or where the target finds it. It is set at each start, also where a volume was kept. */
+  /** The admin password, or a reference that the target resolves. It is reset at every start, even on a kept volume. */
   password: ServiceFile["content"];
-  /** In the order in which people shall see them; the first is shown first. */
+  /** In display order. The first is the home dashboard. */
   dashboards: readonly Dashboard[];
   /** Folder of the dashboards in Grafana. Default `quorumkit`. */
   folder?: string;
   publish?: Published;
-  /** Where people open its pages, for links. Default: the published address. */
+  /** URL of the web UI, for links. Defaults to the published address. */
   externalUrl?: string;
   /** Keeps accounts and preferences when the service is destroyed. */
   keepData: boolean;
-  /** Services that have to be there before it starts. */
+  /** Services that must start first. */
   after?: readonly string[];
   limits?: PlannedService["limits"];
 }
 
 /**
- * Plans a Grafana.
+ * Plans a Grafana service.
  *
- * @throws RangeError for dashboards without a uid, or with the same; for an account that Grafana would read as another
+ * @throws RangeError if a dashboard uid is missing or duplicated, or if Grafana would expand a variable in the admin
+ * credentials
  * @example
- * grafanaService({
- *   image: { name: "grafana/grafana:12.0.2", option: "grafana.image" },
- *   prometheusUrl: "http://prometheus:9090",
- *   scrapeInterval: "15s",
- *   password: { from: "grafana-password" },
- *   dashboards: [myDashboard],
- *   keepData: true,
- * });
+ * const image = { name: "grafana/grafana:12.0.2", option: "grafana.image" };
+ * const sources = { prometheusUrl: "http://prometheus:9090", scrapeInterval: "15s" };
+ * const password = { from: "grafana-password" };
+ * grafanaService({ ...sources, image, password, dashboards: [myDashboard], keepData: true });
  */
 export function grafanaService(options: GrafanaOptions): PlannedService {
   const { name = "grafana", image, password, folder = "quorumkit", publish, keepData, after = [] } = options;
@@ -183,7 +179,7 @@ export function grafanaService(options: GrafanaOptions): PlannedService {
     volumes: [{ name: `${name}-data`, path: "/var/lib/grafana", keep: keepData }],
     temporary: [{ path: "/tmp", size: "64m" }],
     ports: [{ name: "ui", port: grafanaPort, ...(publish === undefined ? {} : { publish }) }],
-    // Its first start makes its database.
+    // The first start creates the database.
     healthCheck: httpHealthCheck(grafanaPort, "/api/health", "60s"),
     limits: options.limits ?? { cpu: "500m", memory: "512Mi" },
     stopTimeout: "30s",
@@ -194,17 +190,16 @@ export function grafanaService(options: GrafanaOptions): PlannedService {
   return { ...service, checksum: fixedChecksum(service) };
 }
 
-/** The password of a spec, or the name of the one that the target makes. */
+/** Returns the password from the spec, or a reference to the one that the target generates. */
 export function grafanaPassword({ observability }: Pick<ClusterSpec, "observability">): ServiceFile["content"] {
   const { adminPassword } = observability.grafana;
   return adminPassword === undefined ? { from: "grafana-password" } : { text: adminPassword, secret: true };
 }
 
-/** What of a spec decides about its Grafana. */
 type GrafanaSpec = Pick<ClusterSpec, "system" | "observability" | "monitoring" | "loadBalancer"> &
   Partial<Pick<ClusterSpec, "p2p" | "regions">>;
 
-/** A cluster's Grafana: the dashboards of its system, and their links to the runbooks. */
+/** Plans a cluster's Grafana with its system's dashboards and their runbook links. */
 export function planGrafana(
   spec: GrafanaSpec,
   sources: Omit<GrafanaSources, "scrapeInterval"> & { after?: readonly string[]; runbooks?: string },
@@ -252,7 +247,7 @@ function environmentOf(options: GrafanaOptions, first: ServiceFile | undefined):
     GF_USERS_ALLOW_SIGN_UP: "false",
     GF_USERS_ALLOW_ORG_CREATE: "false",
     GF_AUTH_ANONYMOUS_ENABLED: "false",
-    // Nothing leaves the network, and nothing is fetched from outside of it.
+    // Disables all outbound calls.
     GF_ANALYTICS_REPORTING_ENABLED: "false",
     GF_ANALYTICS_CHECK_FOR_UPDATES: "false",
     GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: "false",

@@ -1,16 +1,13 @@
-/**
- * How much one client may ask for, by its address and, where it shows one, by its credential, which is never logged; and the
- * cache of searches.
- */
+/** Rate and connection limits per client address and per credential (which is never logged), and the search cache. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { block, bytes, quotePath, seconds } from "./text.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
 
-/** The highest limit that nginx takes. */
+/** The highest limit that nginx accepts. */
 const mostConnections = 65_535;
 
-/** Lines of the http section. */
+/** Returns directives for the http block. */
 export function limitZones({ loadBalancer }: Spec): string[] {
   const { rateLimits, connections } = loadBalancer;
   const size = bytes(rateLimits.zoneSize);
@@ -19,7 +16,7 @@ export function limitZones({ loadBalancer }: Spec): string[] {
   return [
     ...(rateLimits.enabled
       ? [
-          // One client of IPv6 has a whole /64 of addresses: half of their 16 bytes.
+          // An IPv6 client has a whole /64, so the key is the first 8 of the 16 bytes.
           ...block("map $binary_remote_addr $client_network", [
             `"~(?s)^(?<first_half>.{8}).{8}$" $first_half;`,
             "default $binary_remote_addr;",
@@ -28,7 +25,7 @@ export function limitZones({ loadBalancer }: Spec): string[] {
           zone("search", "$client_network"),
           zone("credential", "$credential_hash"),
           "limit_req_status 429;",
-          // It is no error, and the access log says it too.
+          // A limited request is not an error, and the access log also records it.
           "limit_req_log_level info;",
         ]
       : []),
@@ -43,7 +40,7 @@ export function limitZones({ loadBalancer }: Spec): string[] {
   ];
 }
 
-/** Lines of a location. */
+/** Returns directives for a location block. */
 export function limitLines({ loadBalancer }: Spec, route: string): string[] {
   const { rateLimits } = loadBalancer;
   if (!rateLimits.enabled) return [];
@@ -54,24 +51,24 @@ export function limitLines({ loadBalancer }: Spec, route: string): string[] {
   return [limit(route === "search" ? "search" : "api"), limit("credential")];
 }
 
-/** Digits of the hash, each of 16 values. */
+/** One name for each hex digit of the hash. */
 const digits = ["a", "b", "c", "d", "e", "f", "g", "h"];
 
-/** Headers that hold a credential, as nginx's variables; the nodes read the same ones. */
+/** Returns the nginx variables of the credential headers. The nodes read the same headers. */
 export function credentialVariables({ security }: Pick<ClusterSpec, "security">): string[] {
   const named = security.auth.providers.flatMap((provider) => (provider.type === "api_key" ? [provider.header] : []));
   const names = ["authorization", "x-api-key", ...named].map((name) => name.toLowerCase().replaceAll("-", "_"));
   return [...new Set(names)].map((name) => `$http_${name}`);
 }
 
-/** Defines `$credential`, empty where there is none, and `$credential_hash`, a short hash of it, empty where it is. */
+/** Defines `$credential` and its short hash `$credential_hash`. Both are empty if the request has no credential. */
 export function credentialMaps(spec: Pick<ClusterSpec, "security">): string[] {
-  // No header can hold a line break, so two different pairs of headers never become one text.
+  // Headers cannot contain a line break, so different header values never produce the same string.
   const source = credentialVariables(spec).join("\\n");
   return [
     ...block(`map "${source}" $credential`, [`"~^\\n*$" "";`, `default "${source}";`]),
-    // nginx has no hash function for configurations, but it hashes to split clients: eight digits, each salted. So a zone
-    // holds no credential, and a long one takes no more room in it than a short one.
+    // nginx has no hash function in its config language, but split_clients hashes: this takes eight digits, each salted. A
+    // zone therefore stores no credentials, and its entries have a fixed size.
     ...digits.flatMap((digit) =>
       block(
         `split_clients "${digit}$credential" $credential_hash_${digit}`,
@@ -85,17 +82,17 @@ export function credentialMaps(spec: Pick<ClusterSpec, "security">): string[] {
   ];
 }
 
-/** Bodies up to this are part of the key; larger searches are not cached. */
+/** Bodies up to this size are part of the cache key. Larger searches are not cached. */
 const bodyBytes = "64k";
 
-/** Lines of the http section. */
+/** Returns directives for the http block. */
 export function cacheZone({ loadBalancer: { cache } }: Spec): string[] {
   if (!cache.enabled) return [];
   const { path, zoneSize, maxSize, inactive } = cache;
   return [
     `proxy_cache_path ${quotePath("load_balancer.cache.path", path)} levels=1:2 keys_zone=searches:${bytes(zoneSize)} ` +
       `max_size=${bytes(maxSize)} inactive=${seconds(inactive)} use_temp_path=off;`,
-    // nginx has a body only while it fits into its buffer. Without it, different searches would have one key.
+    // $request_body is empty if the body exceeds the buffer. Different searches would then share a key.
     "map $request_body $search_uncached {",
     '    "" 1;',
     "    default 0;",
@@ -103,13 +100,13 @@ export function cacheZone({ loadBalancer: { cache } }: Spec): string[] {
   ];
 }
 
-/** Lines of the location of searches. */
+/** Returns directives for the search location. */
 export function cacheLines({ loadBalancer: { cache } }: Spec): string[] {
   if (!cache.enabled) return [];
   return [
     "proxy_cache searches;",
     "proxy_cache_methods POST;",
-    // Neither a URL nor a header can hold a line break, so no two searches have the same key.
+    // URLs and headers cannot contain a line break, so different searches never share a key.
     `proxy_cache_key "$request_method $request_uri\\n$http_accept\\n$credential\\n$request_body";`,
     `proxy_cache_valid 200 ${seconds(cache.ttl)};`,
     "proxy_cache_bypass $search_uncached;",

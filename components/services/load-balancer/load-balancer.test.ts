@@ -24,7 +24,7 @@ const nodes: BalancedNode[] = [1, 2, 3].map((number) => ({
 
 const tls = { enabled: true, cert_file: "/srv/tls/a.crt", key_file: "/srv/tls/a.key" };
 
-test("the service of a load balancer", () => {
+test("plans the load balancer service", () => {
   const service = planLoadBalancer(specOf({ tls }), nodes, { publishAddress: "127.0.0.1" });
   assert.deepEqual(service.command, ["balance", "--config", "/etc/quorumkit/balancer.yaml"]);
   assert.deepEqual(service.user, { uid: 10_001, gid: 10_001 });
@@ -53,13 +53,13 @@ test("the service of a load balancer", () => {
   );
 });
 
-test("memory holds what is in memory", () => {
+test("the memory limit covers the in-memory directories", () => {
   const service = planLoadBalancer(specOf({ cache: { enabled: true, max_size: "1Gi" }, max_body_size: "1Mi" }), nodes);
   assert.deepEqual(service.temporary.at(-1), { path: "/var/cache/nginx", size: "1040m" });
   assert.equal(service.limits.memory, `${256 + 8 + 64 + 1_040}Mi`);
 });
 
-test("what a running one takes over changes no checksum, everything else does", () => {
+test("the checksum changes only for settings that cannot be reloaded", () => {
   const before = planLoadBalancer(specOf(), nodes).checksum;
   assert.equal(planLoadBalancer(specOf({ strategy: "round_robin" }), nodes).checksum, before);
   assert.equal(planLoadBalancer(specOf({ rate_limits: { enabled: false } }), nodes).checksum, before);
@@ -69,7 +69,7 @@ test("what a running one takes over changes no checksum, everything else does", 
   }
 });
 
-test("the balancer gets the nodes and the health check, never longer idle connections than nodes keep", () => {
+test("the balancer config has the nodes, the health check and a keep-alive shorter than the nodes'", () => {
   const spec = specOf({ health_check: { interval: "1s" } }, { api: { keep_alive_timeout: "10s" } });
   const [file] = planLoadBalancer(spec, nodes).files;
   const [config] = file?.files ?? [];
@@ -80,12 +80,12 @@ test("the balancer gets the nodes and the health check, never longer idle connec
   assert.equal(wire["upstreams"]?.["keep_alive_timeout"], "8000ms");
 });
 
-test("a path that nginx would misread is refused, with its option", () => {
+test("rejects a path that nginx would misread and names its option", () => {
   const spec = specOf({ access: { admin_password_file: "/etc/$name" } });
   assert.throws(() => planLoadBalancer(spec, nodes), /load_balancer\.access\.admin_password_file: nginx can't use/);
 });
 
-test("the system's own paths decide what is an admin call", () => {
+test("derives admin routes from the system's paths", () => {
   for (const system of systemNames) {
     const text = nginxConfig(specOf({}, { system }), nodes);
     assert.match(text, /admin;/);
@@ -93,13 +93,13 @@ test("the system's own paths decide what is an admin call", () => {
   }
 });
 
-test("writes are never sent again where nothing says that they may be", () => {
+test("never retries writes that are unsafe to retry", () => {
   const text = nginxConfig(specOf(), nodes);
   assert.ok(!text.includes("non_idempotent"));
   assert.match(text, /location @once \{[^]*?proxy_next_upstream off;[^]*?error_page 502 504 = @unsent;/);
 });
 
-test("weights of the roles", () => {
+test("weights nodes by role", () => {
   const spec = specOf({ member_weight: 3, gateway_weight: 7 });
   assert.deepEqual([weightOf(spec, "member"), weightOf(spec, "gateway")], [3, 7]);
 });

@@ -1,4 +1,4 @@
-/** The load balancer of a cluster as a service: nginx and the balancer beside it, in one container. Pure. */
+/** Plans a cluster's load balancer as a service: nginx and the balancer process in one container. Pure. */
 import { checksumOf, type ClusterSpec, parseDuration, parseSize, writeYaml } from "@quorumkit/schema";
 import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
@@ -9,20 +9,19 @@ import { type BalancedNode, type BalancerPlace, placeOf } from "./topology.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
 
-/** The weights of the roles. */
 export function weightOf({ loadBalancer }: Spec, role: BalancedNode["role"]): number {
   return role === "member" ? loadBalancer.memberWeight : loadBalancer.gatewayWeight;
 }
 
 type ConfigSpec = Pick<ClusterSpec, "name" | "system" | "loadBalancer" | "monitoring" | "api">;
 
-/** Names of the issued certificate and its key there. */
+/** File names of the issued certificate and its key. */
 const issuedFiles = { certFile: "server.crt", keyFile: "server.key" };
 
-/** How long requests in flight may take when the load balancer stops. */
+/** How long in-flight requests may take when the load balancer stops. */
 const stopTimeout = "30s";
 
-/** The YAML of `quorumkit-node balance --config FILE` (node-runtime/balancer/config.ts has its schema). */
+/** Returns the YAML for `quorumkit-node balance --config FILE`. Its schema is in node-runtime/balancer/config.ts. */
 export function balancerConfig(
   spec: ConfigSpec,
   nodes: readonly BalancedNode[],
@@ -47,7 +46,7 @@ export function balancerConfig(
     upstreams: {
       strategy,
       keep_alive: connections.keepAlive,
-      // A node closes what has been idle for its own keep_alive_timeout; a request then must not be on its way.
+      // Shorter than the node's keep_alive_timeout, so that no request is sent on a connection that the node is closing.
       keep_alive_timeout: `${Math.round(Math.min(60_000, parseDuration(spec.api.keepAliveTimeout) * 0.8))}ms`,
       connections_per_node: connections.perNode,
     },
@@ -63,26 +62,26 @@ export function balancerConfig(
   });
 }
 
-/** Memory of the programs themselves. */
+/** Memory for the processes themselves. */
 const programMebibytes = 256;
 
-/** More than this no Linux gives a process, unless it is told to (fs.nr_open). */
+/** The default per-process limit on Linux (fs.nr_open). */
 const mostOpenFiles = 1_048_576;
 
-/** Room for bodies on their way to a node, in memory, however large one may be. */
+/** Bounds of the in-memory space for buffered request bodies, regardless of the body size limit. */
 const bodyMebibytes = { least: 64, most: 1_024 };
 
-/** What the target decides for the service. */
+/** The target-specific settings of the service. */
 export interface LoadBalancerPlace extends Partial<BalancerPlace> {
-  /** Address of the host on which HTTP and HTTPS are published; without it only other services reach them. */
+  /** Host address on which HTTP and HTTPS are published. If omitted, only other services can reach them. */
   publishAddress?: string;
-  /** Whether it looks for changed files by itself, where nobody could send it a signal. Default: no. */
+  /** Whether it watches its files for changes, for targets that cannot send it a signal. Default: false. */
   watches?: boolean;
 }
 
 /**
- * Plans the load balancer in front of these nodes.
- * @throws Error that names the option where nginx couldn't read what it holds
+ * Plans the load balancer for these nodes.
+ * @throws Error that names the option if its value cannot be written in nginx's syntax
  */
 export function planLoadBalancer(
   given: ClusterSpec,
@@ -117,9 +116,9 @@ export function planLoadBalancer(
       cpu: String(workers),
       memory: `${temporary.reduce((sum, { mebibytes }) => sum + mebibytes, programMebibytes)}Mi`,
     },
-    // A request takes two connections, one to each side.
+    // A request uses two connections: one to the client and one to the node.
     openFiles: Math.min(mostOpenFiles, Math.max(16_384, 2 * loadBalancer.connections.perWorker)),
-    // A little longer than the balancer itself waits for requests in flight.
+    // Slightly longer than the balancer waits for in-flight requests.
     stopTimeout: "35s",
     aliases: [],
     labels: {},
@@ -148,12 +147,12 @@ export function planLoadBalancer(
         reload,
       },
     ],
-    // Both files are taken over while it runs, and so are nodes that come and go.
+    // Excludes both config files and the node list, which are reloaded at runtime.
     checksum: checksumOf(made),
   };
 }
 
-/** Whether the kit issues the certificate that clients see. */
+/** Whether quorumkit issues the client-facing certificate. */
 function isIssued({ loadBalancer: { tls } }: Pick<ClusterSpec, "loadBalancer">, pages: readonly Page[]): boolean {
   return (tls.enabled || pages.length > 0) && tls.certFile === undefined;
 }
@@ -165,14 +164,14 @@ function withIssued(spec: ClusterSpec, { nginxDirectory }: BalancerPlace): Clust
   return { ...spec, loadBalancer: { ...loadBalancer, tls: { ...loadBalancer.tls, certFile, keyFile } } };
 }
 
-/** Files of the host that the spec names. */
+/** Returns the host files that the spec refers to. */
 function userFiles({ loadBalancer: { tls, access } }: ClusterSpec): string[] {
   const certificates = tls.enabled || tls.certFile !== undefined ? [tls.certFile, tls.keyFile, tls.caFile] : [];
   const named = [...certificates, access.adminPasswordFile].filter((path) => path !== undefined);
   return [...new Set(named)];
 }
 
-/** Everything else is read-only. The cache is in memory, too: it is gone with the container, and costs no volume. */
+/** Everything else is read-only. The cache is also in memory, so it needs no volume and is lost with the container. */
 function temporaryDirectories(spec: ClusterSpec, place: BalancerPlace): { path: string; mebibytes: number }[] {
   const { loadBalancer } = spec;
   const mebibytes = (size: string) => Math.ceil(parseSize(size) / 2 ** 20);
@@ -203,7 +202,7 @@ function ports({ loadBalancer }: ClusterSpec, place: BalancerPlace, address: str
   ];
 }
 
-/** Whether nginx answers. That no node does is no reason to start the load balancer again; alerts say it. */
+/** Checks only nginx. Unreachable nodes are no reason to restart the load balancer; alerts report them. */
 function healthCheck({ status }: BalancerPlace): PlannedService["healthCheck"] {
   const url = `http://127.0.0.1:${status.port}/stub_status`;
   const program =

@@ -1,4 +1,4 @@
-/** What becomes of requests: a location for each route. */
+/** The nginx locations, one per route. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { getRouteClasses, getRouteTable, type RouteClass } from "@quorumkit/schema/internal/workloads.ts";
 import { cacheLines, limitLines } from "./limits.ts";
@@ -18,21 +18,20 @@ import {
 import { isStandby } from "./regions.ts";
 import { block, bytes, milliseconds, quotePath } from "./text.ts";
 
-/** How long a stream may be silent. */
 const streamSilence = "1h";
 
-/** Goes on to the location of the route. */
+/** Forwards the request to its route's named location. */
 const toRoute = [
-  // The balancer sets it, in the same file as the nodes.
+  // The balancer sets this variable in the upstreams file.
   "if ($ready_nodes = 0) {",
   "    return 503;",
   "}",
-  // Nothing is there, so that nginx goes on.
+  // The file does not exist, so nginx falls through to the named location.
   "root /var/empty;",
   "try_files /nothing @$request_route;",
 ];
 
-/** The locations of a server that answers requests. */
+/** Returns the locations of a server that serves the API. */
 export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
   const readers = passTo("readers", nodes);
   const leader = passTo("leader", nodes);
@@ -62,7 +61,7 @@ export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], pla
   ];
 }
 
-/** Asks a node, as long as one is ready (ruling ollamamax.lb_health_static). It is never limited: monitors ask often. */
+/** Proxies to a node if one is ready (ruling ollamamax.lb_health_static). Not rate-limited, because monitors poll often. */
 export function healthLocation(spec: ClusterSpec, readers: string): string[] {
   return block("location = /health", [
     "if ($ready_nodes = 0) {",
@@ -84,14 +83,17 @@ function route(spec: ClusterSpec, name: string, lines: readonly string[]): strin
   ]);
 }
 
-/** Neither asks for a network or a password: checkers of DNS have none, and the node asks regions for the admin token. */
+/**
+ * Neither location checks networks or a password. DNS health checkers have none, and the node requires the admin token from
+ * other regions.
+ */
 function regionLocations(spec: ClusterSpec, readers: string, leader: string): string[] {
   if (!isStandby(spec)) return [];
   const silence = milliseconds(streamSilence);
   return [
-    // Never limited, as /health; and 503 is the answer of a node that is well.
+    // Not rate-limited, like /health. Here a healthy node may respond with 503.
     ...block("location @check", [...hiddenHeaders(spec), ...answerHeaders(spec), ...repeatUnsent(spec), readers]),
-    // A switch is done once, and says for minutes how it goes; the stream never ends.
+    // A switchover must not be retried and streams its progress for minutes. The replication stream never ends.
     ...route(spec, "regions", [
       ...neverRepeat(),
       "proxy_buffering off;",
@@ -132,7 +134,7 @@ function classLines(spec: ClusterSpec, { retry, maxBody, streaming, timeout }: R
   ];
 }
 
-/** Counts what a body without a length has while it comes. */
+/** For a body without Content-Length, nginx enforces the limit while it receives the body. */
 function bodyLimit(size: string): string {
   return `client_max_body_size ${bytes(size)};`;
 }
@@ -141,7 +143,7 @@ function onceLines(): string[] {
   return [...neverRepeat(), ...errorPages([502, 504]), "error_page 502 504 = @unsent;"];
 }
 
-/** Whoever is in the networks, and knows the password, may ask; the node then asks for its own credential. */
+/** Requires an allowed network and the password. The node then checks its own credential. */
 function adminLines(spec: ClusterSpec): string[] {
   const { adminNetworks, adminPasswordFile } = spec.loadBalancer.access;
   return [
@@ -156,7 +158,7 @@ function adminLines(spec: ClusterSpec): string[] {
   ];
 }
 
-/** Where a write that must not be repeated goes when no node has got any of it. */
+/** Handles a non-retryable write of which no node has received any bytes. */
 function unsentLocation(spec: ClusterSpec, nodes: readonly BalancedNode[]): string[] {
   return block("location @unsent", [
     "if ($outcome = unknown) {",
@@ -169,7 +171,7 @@ function unsentLocation(spec: ClusterSpec, nodes: readonly BalancedNode[]): stri
   ]);
 }
 
-/** The load balancer's own metrics: a node's would be another node's at the next request. */
+/** Serves the load balancer's own metrics. Proxied node metrics would come from a different node on each request. */
 function metricsLocation({ loadBalancer: { access } }: ClusterSpec, place: BalancerPlace): string[] {
   const { metricsNetworks } = access;
   if (metricsNetworks.length === 0) return block("location = /metrics", ["return 404;"]);

@@ -1,4 +1,4 @@
-/** nginx's configuration, as far as it doesn't change while the nodes come and go. Pure. */
+/** Generates the part of the nginx config that does not change when nodes join or leave. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { cacheZone, credentialMaps, limitZones } from "./limits.ts";
 import { type BalancedNode, type BalancerPlace, placeOf } from "./topology.ts";
@@ -10,9 +10,9 @@ import { routeMaps } from "./routes.ts";
 import { servers } from "./servers.ts";
 import { block, bytes, milliseconds, quotePath } from "./text.ts";
 
-// The access log, for people, and what the balancer counts. Neither holds a credential or a query.
+// There are two logs: the access log, and one for the balancer's metrics. Neither contains credentials or query strings.
 
-/** Fields of a line of the access log; numbers stand without quotes. */
+/** Numbers are unquoted. */
 const fields: Readonly<Record<string, string>> = {
   time: `"$time_iso8601"`,
   level: `"info"`,
@@ -37,17 +37,17 @@ const fields: Readonly<Record<string, string>> = {
   user_agent: `"$http_user_agent"`,
 };
 
-/** What the balancer is told of each request, by words: kind, route, status, seconds, limits, and each node's status. */
+/** The space-separated record for the balancer: kind, route, status, seconds, limits, and each node's status. */
 const requestsFormat = "$request_kind $request_route $status $request_time $limit_req_status,$limit_conn_status";
 
-/** Stands before it. */
+/** The syslog tag that precedes the record. */
 const requestsTag = "quorumkit_request";
 
-/** Lines of the http section. */
+/** Returns directives for the http block. */
 function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, place: BalancerPlace): string[] {
   const line = Object.entries(fields).map(([name, value]) => `"${name}":${value}`);
   return [
-    // A query may hold what is nobody's business: it is left out of every log.
+    // Query strings may contain sensitive data, so no log includes them.
     `log_format access escape=json '{${line.join(",")}}';`,
     `log_format requests '${requestsFormat} $upstream_status';`,
     ...block("map $request_kind $logged", [
@@ -59,13 +59,13 @@ function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, place: Ba
   ];
 }
 
-/** Worker processes: as many as a container of ours may use cores, which nginx can't see. */
+/** The number of worker processes. It equals the container's CPU limit, which nginx cannot detect. */
 export const workers = 2;
 
-/** How long streams go on in a worker that has been replaced; each reload leaves one until its streams have ended. */
+/** How long a replaced worker keeps serving streams. Each reload leaves old workers running until their streams end. */
 const oldWorkerSeconds = 300;
 
-/** The text of nginx.conf. It includes the file of the upstreams, which the balancer writes. */
+/** Returns the content of nginx.conf. It includes the upstreams file, which the balancer writes. */
 export function nginxConfig(
   spec: ClusterSpec,
   nodes: readonly BalancedNode[],
@@ -100,7 +100,7 @@ function httpLines(spec: ClusterSpec, nodes: readonly BalancedNode[], place: Bal
     ...limitZones(spec),
     ...cacheZone(spec),
     ...proxyDefaults(spec, nodes, place),
-    // A location that sends on what failed may fail too, and is told so in the same way.
+    // A location that retries a failed request may fail too, and must produce the same error documents.
     "recursive_error_pages on;",
     ...errorPages(),
     `include ${quotePath("the run directory", `${place.runDirectory}/upstreams.conf`)};`,
@@ -126,7 +126,7 @@ function basics({ loadBalancer }: ClusterSpec, place: BalancerPlace): string[] {
     "proxy_headers_hash_max_size 1024;",
     ...["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${temporary(name)};`),
     `client_max_body_size ${bytes(loadBalancer.maxBodySize)};`,
-    // Slow senders don't keep a connection for long.
+    // Prevents slow clients from holding a connection.
     "client_header_timeout 15s;",
     `client_body_timeout ${milliseconds(loadBalancer.timeouts.send)};`,
     `send_timeout ${milliseconds(loadBalancer.timeouts.send)};`,
@@ -137,7 +137,7 @@ function basics({ loadBalancer }: ClusterSpec, place: BalancerPlace): string[] {
   ];
 }
 
-/** Behind proxies that are trusted the client is the last address that none of them has: limits, networks and logs go by it. */
+/** Behind trusted proxies, the client is the last untrusted address. Limits, network checks and logs use it. */
 function clientAddress({ loadBalancer: { trustedProxies } }: ClusterSpec): string[] {
   if (trustedProxies.length === 0) return [];
   return [
@@ -147,7 +147,7 @@ function clientAddress({ loadBalancer: { trustedProxies } }: ClusterSpec): strin
   ];
 }
 
-/** The client's id where it is sane, so that logs of several services can be joined; the nodes have the same rule. */
+/** Keeps a valid client request ID so that logs of several services can be correlated. The nodes use the same rule. */
 function requestIdMap(): string[] {
   return block("map $http_x_request_id $answer_request_id", [
     `"~^[A-Za-z0-9][A-Za-z0-9._:@/+=-]{0,127}$" $http_x_request_id;`,
@@ -155,7 +155,7 @@ function requestIdMap(): string[] {
   ]);
 }
 
-/** What `consistent_hash` goes by. Whoever shows no credential is told apart by the address. */
+/** Defines the key for `consistent_hash`. Requests without a credential fall back to the client address. */
 function balanceKey({ loadBalancer }: ClusterSpec): string[] {
   const keys = { path: "$request_path", client: "$remote_addr", credential: "$credential_hash" } as const;
   return block(`map ${keys[loadBalancer.hashKey]} $balance_key`, [

@@ -1,6 +1,6 @@
 /**
- * Pages of Prometheus, Alertmanager and Grafana for other machines. The first two ask for nothing, and none speaks TLS by
- * itself: the load balancer does both in front of them.
+ * Exposes the web UIs of Prometheus, Alertmanager and Grafana to other hosts. The first two are unauthenticated and none
+ * uses TLS, so the load balancer provides both.
  */
 import { createHash } from "node:crypto";
 import type { ClusterSpec } from "@quorumkit/schema";
@@ -9,47 +9,46 @@ import { problemLocations } from "./problems.ts";
 import { tlsLines } from "./servers.ts";
 import { block, quotePath } from "./text.ts";
 
-/** A page. */
+/** A proxied web UI. */
 export interface Page {
-  /** The service that has it. */
+  /** The service that serves it. */
   name: "prometheus" | "alertmanager" | "grafana";
-  /** Where it listens, as the load balancer reaches it. */
+  /** The address at which the load balancer reaches the service. */
   host: string;
   port: number;
-  /** The port of the load balancer for it. */
+  /** The load balancer's port for this UI. */
   listen: number;
   publish: NonNullable<ServicePort["publish"]>;
 }
 
-/** Name of the file with who may open them, and of its content in plans and among materials. */
+/** Name of the basic auth file, and of its content in plans and materials. */
 export const pageUsers = "page-users";
 
-/** Its text, in the form that nginx reads: Grafana's administrator, with the password of the spec or the one that is drawn. */
+/** Returns the basic auth file for nginx: Grafana's admin user with the spec's password or the generated one. */
 export function pageUsersText({ observability }: Pick<ClusterSpec, "observability">, drawn: string): string {
   const { adminUser, adminPassword } = observability.grafana;
   const password = adminPassword ?? drawn;
-  // nginx reads a password up to the first of these.
+  // nginx ends a plain password at the first of these characters.
   const written = /[:\r\n]/.test(password)
     ? `{SHA}${createHash("sha1").update(password).digest("base64")}`
     : `{PLAIN}${password}`;
   return `${adminUser}:${written}\n`;
 }
 
-/** The ports on which the load balancer publishes them. */
 export function pagePorts(pages: readonly Page[]): ServicePort[] {
   return pages.map(({ name, listen, publish }) => ({ name, port: listen, publish }));
 }
 
 type Spec = Pick<ClusterSpec, "loadBalancer" | "security">;
 
-/** Their servers. `usersFile` is the one with who may open them; `spec` has a certificate. */
+/** Returns their server blocks. `usersFile` is the basic auth file; `spec` must have a certificate. */
 export function pageServers(spec: Spec, pages: readonly Page[], listenAddress: string, usersFile: string): string[] {
   return pages.flatMap(({ name, host, port, listen }) =>
     block("server", [
       `listen ${listenAddress}:${listen} ssl;`,
       ...tlsLines(spec),
       "server_name _;",
-      // They may start after the load balancer, and get another address: nginx looks a name in a variable up each time.
+      // The services may start later or change their address. nginx resolves a name in a variable on each request.
       "resolver 127.0.0.11 valid=5s;",
       `set $page http://${host}:${port};`,
       ...(name === "grafana"
@@ -69,7 +68,7 @@ export function pageServers(spec: Spec, pages: readonly Page[], listenAddress: s
   );
 }
 
-/** Lines of the http section: Grafana's live pages are web sockets. */
+/** Returns directives for the http block. Grafana Live uses WebSockets. */
 export function pageMaps(pages: readonly Page[]): string[] {
   return pages.length === 0 ? [] : block("map $http_upgrade $page_connection", [`"" "";`, "default upgrade;"]);
 }

@@ -1,4 +1,4 @@
-/** Errors that nginx itself makes, as problem documents (RFC 9457) like those of the nodes. */
+/** Returns errors that nginx itself generates as problem documents (RFC 9457), like those of the nodes. */
 import type { ClusterSpec, SystemName } from "@quorumkit/schema";
 import { getRouteClasses, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { block } from "./text.ts";
@@ -8,13 +8,13 @@ interface Problem {
   code: string;
   title: string;
   detail: string;
-  /** Seconds after which the request may be sent again. */
+  /** Seconds after which the request may be retried. */
   retryAfter?: number;
-  /** What nginx calls it, where that isn't the status; all these come before nginx knows the path. */
+  /** nginx's internal codes for this status. All of them occur before nginx has read the path. */
   internal?: readonly number[];
-  /** Whether the problem can come up before nginx has read the path. */
+  /** Whether the problem can occur before nginx has read the path. */
   early?: boolean;
-  /** Whether a node may have got the request. */
+  /** Whether a node may have received the request. */
   outcome?: boolean;
 }
 
@@ -108,9 +108,12 @@ const problems: readonly Problem[] = [
   },
 ];
 
-/** Defines `$outcome`: whether what failed can have been done, in the nodes' words (guide: only a read can tell). */
+/**
+ * Defines `$outcome`: whether the failed request may have been applied, with the same values as the nodes use. If it is
+ * unknown, only a read can determine it.
+ */
 export function problemMaps(spec: Pick<ClusterSpec, "system">): string[] {
-  // One number for each node that was tried, the bytes that it was sent; `-` where there was no connection.
+  // The bytes sent to each node that was tried, or `-` if there was no connection.
   const outcome = block("map $upstream_bytes_sent $outcome", [`"~[1-9]" unknown;`, "default not-applied;"]);
   const field = getWorkload(spec.system).routes?.errorField;
   if (field === undefined) return outcome;
@@ -119,7 +122,7 @@ export function problemMaps(spec: Pick<ClusterSpec, "system">): string[] {
   return [...outcome, ...wrapper("open"), ...wrapper("close")];
 }
 
-/** Which problem each error becomes. `except` are handled by the location itself. */
+/** Maps each error to its problem location. The location itself handles the statuses in `except`. */
 export function errorPages(except: readonly number[] = []): string[] {
   return problems
     .filter(({ status }) => !except.includes(status))
@@ -129,7 +132,10 @@ export function errorPages(except: readonly number[] = []): string[] {
     ]);
 }
 
-/** The locations that answer them. `headers` are those of every answer; `spec` is that of the API, where there is one. */
+/**
+ * Returns the locations that serve the problem documents. `headers` are added to every response; `spec` is set only for the
+ * API.
+ */
 export function problemLocations(headers: readonly string[], spec?: Pick<ClusterSpec, "system">): string[] {
   return problems.flatMap((problem) => {
     const { status, retryAfter, early } = problem;
@@ -143,7 +149,7 @@ export function problemLocations(headers: readonly string[], spec?: Pick<Cluster
   });
 }
 
-/** nginx can't go to a named location before it has read a path, so those that come early have a path of their own. */
+/** nginx cannot use a named location before it has read the path, so early problems have an internal path. */
 function placeOf(status: number, early: boolean): string {
   return early ? `/.load-balancer/problem/${status}` : `@problem_${status}`;
 }

@@ -1,4 +1,4 @@
-/** How a request is given to a node. */
+/** Directives for proxying a request to a node. */
 import { parseDuration, type ClusterSpec } from "@quorumkit/schema";
 import { credentialVariables } from "./limits.ts";
 import type { BalancedNode, BalancerPlace } from "./topology.ts";
@@ -6,15 +6,14 @@ import { milliseconds, quotePath } from "./text.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer" | "security">;
 
-/** Groups of nodes; the balancer writes them while it runs. */
+/** The upstream groups, which the balancer rewrites at runtime. */
 type Upstream = "readers" | "leader" | "followers";
 
-/** What a location needs to give requests to nodes of a group. */
 export function passTo(upstream: Upstream, nodes: readonly BalancedNode[]): string {
   return `proxy_pass ${nodes.some(({ secure }) => secure) ? "https" : "http"}://${upstream};`;
 }
 
-/** Lines of the http section: what is the same for every request. */
+/** Returns the directives of the http block that apply to every request. */
 export function proxyDefaults(spec: Spec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
   const { timeouts, requestBuffering } = spec.loadBalancer;
   return [
@@ -28,7 +27,7 @@ export function proxyDefaults(spec: Spec, nodes: readonly BalancedNode[], place:
     "proxy_buffer_size 16k;",
     "proxy_buffers 16 16k;",
     "proxy_busy_buffers_size 64k;",
-    // What doesn't fit waits at the node, not on a disk that a container hardly has.
+    // Larger responses apply backpressure to the node instead of spilling to the container's scarce disk.
     "proxy_max_temp_file_size 0;",
     "proxy_redirect off;",
     ...(nodes.some(({ secure }) => secure) ? nodeTls(place) : []),
@@ -36,8 +35,8 @@ export function proxyDefaults(spec: Spec, nodes: readonly BalancedNode[], place:
 }
 
 /**
- * Headers for the node. The load balancer is the outermost proxy: what a client says about others is not believed, so
- * that nobody can claim the address of an allowed network. A location with headers of its own has to repeat them.
+ * Returns the headers sent to the node. The load balancer is the outermost proxy, so it overwrites a client's forwarding
+ * headers to prevent address spoofing. A location that sets its own headers must repeat these.
  */
 export function requestHeaders(further: readonly string[] = []): string[] {
   return [
@@ -49,13 +48,13 @@ export function requestHeaders(further: readonly string[] = []): string[] {
     "proxy_set_header X-Forwarded-Port $server_port;",
     `proxy_set_header Forwarded "";`,
     "proxy_set_header X-Request-Id $answer_request_id;",
-    // Kept open for the next request.
+    // Keeps the upstream connection alive.
     `proxy_set_header Connection "";`,
     ...further,
   ];
 }
 
-/** Headers of every answer; those of the node with the same names are left out. */
+/** Returns the headers added to every response. They replace the node's headers of the same name. */
 export function answerHeaders({ loadBalancer }: Pick<Spec, "loadBalancer">): string[] {
   return [
     "add_header X-Request-Id $answer_request_id always;",
@@ -65,7 +64,7 @@ export function answerHeaders({ loadBalancer }: Pick<Spec, "loadBalancer">): str
   ];
 }
 
-/** Headers of the node's answer that {@link answerHeaders} sets. */
+/** Hides the node's response headers that {@link responseHeaders} sets. */
 export function hiddenHeaders({ loadBalancer }: Pick<Spec, "loadBalancer">): string[] {
   return [
     "proxy_hide_header X-Request-Id;",
@@ -75,7 +74,7 @@ export function hiddenHeaders({ loadBalancer }: Pick<Spec, "loadBalancer">): str
   ];
 }
 
-/** A request that only reads goes to another node wherever one fails, and also where one says that it can't. */
+/** Retries a read on another node after any failure, including a 502, 503 or 504 response. */
 export function repeatReads({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalancer">): string[] {
   const limit = parseDuration(timeouts.connect) + parseDuration(timeouts.read);
   return [
@@ -85,14 +84,16 @@ export function repeatReads({ loadBalancer: { timeouts } }: Pick<Spec, "loadBala
 }
 
 /**
- * POST and PATCH go to another node only while no byte of them was sent: nginx does so by itself unless it is told
- * `non_idempotent`, which it never is here.
+ * Retries POST and PATCH on another node only if nothing was sent yet. That is nginx's default without `non_idempotent`,
+ * which is never set here.
  *
- * PUT and DELETE without a condition are repeated, as HTTP allows (RFC 9110, 9.2.2), also where the node says
- * `outcome: unknown`: whoever sends them wants the key to have that value, and twice is the same as once. A DELETE that was
- * done twice is answered with 404. What a repetition can't rule out is that a try that was held up in the network is done
- * after the next one, and so over what somebody else wrote in between; a client that minds sends If-Match or
- * compare_revision, and is never repeated. The time limit lets a connection be waited for twice, but not an answer.
+ * Unconditional PUT and DELETE are idempotent and are retried as HTTP allows (RFC 9110, 9.2.2), even if the node reports
+ * `outcome: unknown`. A DELETE that is applied twice returns 404.
+ *
+ * An attempt that was delayed in the network can still be applied after its retry and overwrite another client's write. To
+ * prevent that, a client sends If-Match or compare_revision; such requests are never retried.
+ *
+ * The time limit allows a second wait for a connection, but not for a response.
  */
 export function repeatWrites(spec: Pick<Spec, "loadBalancer">): string[] {
   return ["proxy_next_upstream error timeout http_502 http_503 http_504;", connectingTime(spec)];
@@ -105,7 +106,7 @@ function connectingTime({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalancer
 }
 
 /**
- * Tries another node only if there was no connection; every response is passed on. nginx also repeats an idempotent
+ * Retries on another node only if the connection failed; every response is passed through. nginx also retries an idempotent
  * request if its connection broke, which is harmless.
  */
 export function repeatUnsent(spec: Pick<Spec, "loadBalancer">): string[] {
@@ -113,15 +114,14 @@ export function repeatUnsent(spec: Pick<Spec, "loadBalancer">): string[] {
 }
 
 /**
- * A conditional write must not be done twice: the second time its own first change fails the condition, and the client
- * is told that somebody else was faster. nginx would repeat PUT and DELETE, so it is told not to; whether the node has
- * got anything shows in the bytes sent, and only if it has not, another node is asked (`@unsent`).
+ * A conditional write must not be retried: its own first change would fail the condition, and the client would see a false
+ * conflict. nginx would retry PUT and DELETE, so retries are off. `@unsent` tries another node only if no bytes were sent.
  */
 export function neverRepeat(): string[] {
   return ["proxy_next_upstream off;"];
 }
 
-/** Takes the credentials for the load balancer itself out of what the node gets. */
+/** Strips the load balancer's own credentials from the request to the node. */
 export function withoutBasicAuth(spec: Spec): string[] {
   const others = credentialVariables(spec).length;
   return others > 0 ? [`proxy_set_header Authorization "";`] : [];

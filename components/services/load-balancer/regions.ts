@@ -1,14 +1,14 @@
-/** What a region in mode standby needs of its load balancer: other regions and health checks come through it. */
+/** Load balancer config for standby mode, in which other regions and health checks connect through it. */
 import { type ClusterSpec, regionChecks } from "@quorumkit/schema";
 
 type Spec = Pick<ClusterSpec, "regions">;
 
-/** Whether the cluster is one of several, of which one takes writes. */
+/** Whether the cluster is one of several regions of which only the primary accepts writes. */
 export function isStandby({ regions }: Spec): boolean {
   return regions.mode === "standby";
 }
 
-/** Lines of the map of routes; they stand before all others. */
+/** Returns entries for the route map. They must precede all others. */
 export function regionRoutes(spec: Spec): string[] {
   if (!isStandby(spec)) return [];
   return [
@@ -17,7 +17,7 @@ export function regionRoutes(spec: Spec): string[] {
   ];
 }
 
-/** Lines of the http section. A client that keeps its connection would never ask DNS again after a switch. */
+/** Returns directives for the http block. A client that keeps its connection would never query DNS again after a switchover. */
 export function keptConnections(spec: Spec): string[] {
   return isStandby(spec) ? ["keepalive_time 30s;"] : [];
 }

@@ -1,13 +1,13 @@
-/** Which way a request goes, by its method and path. */
+/** Classifies requests into routes by method and path. */
 import { type ClusterSpec, systems } from "@quorumkit/schema";
 import { getRouteTable, globalRouteTables, type RouteTable } from "@quorumkit/schema/internal/workloads.ts";
 import { isStandby, regionRoutes } from "./regions.ts";
 import { block } from "./text.ts";
 
-/** Paths that only administrators use, whatever the method. */
+/** Paths that are admin-only for every method. */
 const adminPaths = ["/admin", "/api/debug", "/api/maintenance", "/api/v1/maintenance"];
 
-/** Paths that everybody may read, and only administrators change. */
+/** Paths that any client may read but only admins may change. */
 const adminChangePaths = ["/api/v1/cluster", "/api/v1/config"];
 
 const healthPaths = ["/health", "/api/health", "/api/v1/health", "/api/v1/ready", "/api/v1/startup"];
@@ -16,8 +16,8 @@ const healthPaths = ["/health", "/api/health", "/api/v1/health", "/api/v1/ready"
 const conditions = "$http_if_match$http_if_none_match$http_if_unmodified_since$arg_compare_revision";
 
 /**
- * Defines `$request_path` (as it came, without the query), `$request_route` and `$request_kind` (the metric's label).
- * Paths are compared as nginx reads them: decoded, and without dots and double slashes.
+ * Defines `$request_path` (raw, without the query), `$request_route` and `$request_kind` (the metric label). Routes match
+ * the normalized path: decoded, without dot segments and double slashes.
  */
 export function routeMaps(spec: Pick<ClusterSpec, "system" | "regions">): string[] {
   const { paths } = systems[spec.system];

@@ -1,4 +1,4 @@
-/** What listens: HTTP, HTTPS, and nginx's figures. */
+/** The nginx server blocks: HTTP, HTTPS and stub_status. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { regionHosts } from "../../plan/regions/hosts.ts";
 import type { BalancedNode, BalancerPlace } from "./topology.ts";
@@ -7,7 +7,7 @@ import { problemLocations } from "./problems.ts";
 import { answerHeaders, passTo } from "./proxying.ts";
 import { block, quotePath } from "./text.ts";
 
-/** For TLS 1.2: forward secrecy and authenticated encryption only. TLS 1.3 has nothing else. */
+/** TLS 1.2 ciphers with forward secrecy and authenticated encryption. All TLS 1.3 ciphers have both. */
 const modernCiphers = [
   "ECDHE-ECDSA-AES128-GCM-SHA256",
   "ECDHE-RSA-AES128-GCM-SHA256",
@@ -17,10 +17,10 @@ const modernCiphers = [
   "ECDHE-RSA-CHACHA20-POLY1305",
 ];
 
-/** Authorities of the system, in Debian's and nginx's own image. */
+/** The system CA bundle in the Debian and nginx images. */
 const systemAuthorities = "/etc/ssl/certs/ca-certificates.crt";
 
-/** Lines of the server that speaks HTTPS; `tls` has a certificate and its key (rule load-balancer-tls-needs-certificate). */
+/** Returns the TLS directives. The rule load-balancer-tls-needs-certificate ensures that `tls` has a certificate and key. */
 export function tlsLines({
   loadBalancer: { tls },
   security,
@@ -29,7 +29,7 @@ export function tlsLines({
   if (certFile === undefined || keyFile === undefined) {
     throw new Error("load_balancer.tls: HTTPS needs cert_file and key_file");
   }
-  // OpenSSL keeps the ciphers of TLS 1.3 in a list of their own.
+  // OpenSSL configures TLS 1.3 ciphers in a separate list.
   const newer = security.tls.ciphers.filter((name) => name.startsWith("TLS_"));
   const older = security.tls.ciphers.filter((name) => !name.startsWith("TLS_"));
   return [
@@ -41,7 +41,7 @@ export function tlsLines({
     `ssl_prefer_server_ciphers ${security.tls.preferServerCiphers ? "on" : "off"};`,
     "ssl_session_cache shared:tls:10m;",
     "ssl_session_timeout 1d;",
-    // A ticket's key would have to be changed often to keep forward secrecy.
+    // The ticket key would need frequent rotation to preserve forward secrecy.
     "ssl_session_tickets off;",
     ...(verifyPeer
       ? [
@@ -53,7 +53,6 @@ export function tlsLines({
   ];
 }
 
-/** All servers. */
 export function servers(spec: ClusterSpec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
   const { tls, redirectHttp } = spec.loadBalancer;
   const answering = locations(spec, nodes, place);
@@ -73,7 +72,7 @@ interface Listener {
   locations: readonly string[];
 }
 
-/** With a server name, whatever is sent to another host is refused; only /health is there for everybody. */
+/** If a server name is set, requests for other hosts are rejected, except for /health. */
 function hostServers(
   spec: ClusterSpec,
   nodes: readonly BalancedNode[],
@@ -102,7 +101,7 @@ function hostServers(
   ];
 }
 
-/** 308 keeps the method; 301 would make a GET of every write. */
+/** 308 preserves the method; 301 would turn every write into a GET. */
 function redirectLocations(spec: ClusterSpec, nodes: readonly BalancedNode[]): string[] {
   const { serverName, httpsPort } = spec.loadBalancer;
   const host = serverName === undefined ? "$host" : hostText(serverName);
@@ -131,7 +130,7 @@ function listenHttp({ loadBalancer }: ClusterSpec, place: BalancerPlace): string
   return `${place.listenAddress}:${loadBalancer.httpPort}`;
 }
 
-/** As a parameter, which nginx 1.22 knows; from 1.25 on it warns that there is a directive. */
+/** nginx 1.22 supports `http2` only as a listen parameter. Since 1.25 that logs a deprecation warning. */
 function listenHttps({ loadBalancer }: ClusterSpec, place: BalancerPlace): string {
   return `${place.listenAddress}:${loadBalancer.httpsPort} ssl${loadBalancer.http2 ? " http2" : ""}`;
 }

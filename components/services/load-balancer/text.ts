@@ -1,20 +1,19 @@
-/** Writes nginx's configuration language. */
+/** Formats nginx configuration syntax. */
 import { parseDuration, parseSize } from "@quorumkit/schema";
 
-/** A block: its head, and what stands in it. */
 export function block(head: string, lines: readonly string[]): string[] {
   return [`${head} {`, ...lines.map((line) => (line === "" ? "" : `    ${line}`)), "}"];
 }
 
-/** A text in quotes. Variables in it are nginx's. */
+/** Quotes a string. nginx still expands variables in it. */
 function quote(text: string): string {
   return `"${text.replace(/[\\"]/g, "\\$&")}"`;
 }
 
 /**
- * A path of the user's in quotes.
- * @param option the option that holds it, as in files
- * @throws Error where nginx would read something else: `$` starts a variable and can't be escaped
+ * Quotes a user-supplied path.
+ * @param option the option that contains it, named as in files
+ * @throws Error if nginx would misread it: `$` starts a variable and cannot be escaped
  */
 export function quotePath(option: string, path: string): string {
   if (/[$\p{Cc}]/u.test(path)) {
@@ -23,17 +22,17 @@ export function quotePath(option: string, path: string): string {
   return quote(path);
 }
 
-/** A duration of the spec in milliseconds. */
+/** Formats a spec duration in milliseconds. */
 export function milliseconds(duration: string): string {
   return `${Math.max(1, Math.round(parseDuration(duration)))}ms`;
 }
 
-/** A duration of the spec in whole seconds, for directives that take no less. Never shorter than it was. */
+/** Formats a spec duration in seconds, rounded up, for directives that accept no smaller unit. */
 export function seconds(duration: string): string {
   return `${Math.max(1, Math.ceil(parseDuration(duration) / 1_000))}s`;
 }
 
-/** A size of the spec in bytes. */
+/** Formats a spec size in bytes. */
 export function bytes(size: string): string {
   return String(Math.ceil(parseSize(size)));
 }

@@ -1,50 +1,45 @@
 /** The upstream nodes of a load balancer, and its own addresses and directories. Pure. */
 import type { Page } from "./pages.ts";
 
-/** A node that gets requests. */
+/** An upstream node. */
 export interface BalancedNode {
   id: string;
-  /** Name or address by which the load balancer reaches it. */
   host: string;
-  /** Of the API that answers requests itself; one that redirects to HTTPS doesn't. */
+  /** The port that serves the API, as opposed to redirecting to HTTPS. */
   port: number;
-  /** Whether that port speaks HTTPS. The same for all nodes of a cluster. */
+  /** Whether that port uses HTTPS. The same for all nodes of a cluster. */
   secure: boolean;
   role: "member" | "gateway";
-  /** Share of the requests, next to those of other nodes. */
+  /** Relative share of the requests. */
   weight: number;
 }
 
-/** Where the load balancer has what. A target may set each; see {@link placeOf} for the rest. */
+/** The load balancer's addresses and paths. A target may set any of them; see {@link resolveLayout} for the defaults. */
 export interface BalancerPlace {
-  /** Address that it listens on. */
   listenAddress: string;
-  /** Directory of nginx's files. */
   nginxDirectory: string;
-  /** Directory of what is written while it runs: process id, upstreams. In memory. */
+  /** In-memory directory for runtime files: the pid file and the upstreams. */
   runDirectory: string;
-  /** Directory for bodies that don't fit into nginx's buffers. In memory. */
+  /** In-memory directory for bodies that exceed nginx's buffers. */
   temporaryDirectory: string;
-  /** Where the access log goes. */
   accessLog: string;
-  /** nginx's own figures, for the exporter. */
+  /** nginx's status endpoint, for the exporter. */
   status: { address: string; port: number; networks: readonly string[] };
-  /** The load balancer's metrics. */
   metrics: { address: string; port: number };
-  /** UDP port of the loopback address on which the balancer hears of each answered request. */
+  /** Loopback UDP port on which the balancer is notified of each completed request. */
   requestsPort: number;
-  /** nginx's program. */
+  /** The nginx binary. */
   program: string;
-  /** Pages of other services that it shows to other machines. Default: none. */
+  /** Web UIs of other services that it proxies to other hosts. Default: none. */
   pages: readonly Page[];
-  /** Checks the certificates of the nodes. Without it traffic to them is encrypted, but anybody could be a node. */
+  /** The CA that verifies the nodes. Without it, upstream traffic is encrypted but the nodes are not authenticated. */
   nodeAuthority?: { file: string; name: string };
 }
 
-/** Networks of containers and machines that no router forwards to from outside. */
+/** Loopback and private address ranges. */
 const privateNetworks = ["127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "::1/128", "fc00::/7"];
 
-/** What a container of its own has, with what a target sets laid over it. */
+/** Merges a target's settings over the defaults for a dedicated container. */
 export function placeOf(given: Partial<BalancerPlace> = {}): BalancerPlace {
   return {
     listenAddress: "0.0.0.0",

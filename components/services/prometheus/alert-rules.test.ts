@@ -28,14 +28,14 @@ describe("planAlertRules", () => {
     return { name: file.name, rules: (parse(file.content.text) as RuleFile).groups.flatMap(({ rules }) => rules) };
   };
 
-  test("gives one file, named after the cluster", () => {
+  test("returns one file named after the cluster", () => {
     const { name, rules } = rulesOf({});
     assert.equal(name, "rules/orders.yaml");
     assert.ok(rules.some(({ alert }) => alert === "QuorumLost"));
     assert.ok(rules.every(({ alert, expr }) => alert === "Watchdog" || expr.includes('cluster="orders"')));
   });
 
-  test("leaves recording rules where alerting is off", () => {
+  test("keeps the recording rules if alerting is off", () => {
     const { rules } = rulesOf({ monitoring: { alerting_enabled: false } });
     assert.ok(rules.length > 20);
     assert.deepEqual(
@@ -44,7 +44,7 @@ describe("planAlertRules", () => {
     );
   });
 
-  test("takes thresholds, members and parts from the spec", () => {
+  test("uses the spec's thresholds, member count and services", () => {
     const { rules } = rulesOf({
       members: 5,
       gateways: 2,
@@ -61,7 +61,7 @@ describe("planAlertRules", () => {
 });
 
 describe("alertmanagerConfig", () => {
-  test("without receivers sends nothing anywhere, and is no secret", () => {
+  test("sends nothing and is not secret if there are no receivers", () => {
     const { text, secret } = alertmanager();
     assert.equal(secret, false);
     const config = parse(text) as { receivers: unknown[]; route: { receiver: string; routes: unknown[] } };
@@ -70,7 +70,7 @@ describe("alertmanagerConfig", () => {
     assert.equal(config.route.routes.length, 1);
   });
 
-  test("is a secret with an address, a key or a switch", () => {
+  test("is secret if it has a URL, a key or a dead man's switch", () => {
     for (const wire of [
       { receivers: [{ name: "a", url: "https://example.com/a" }] },
       { receivers: [{ name: "a", type: "pagerduty", key: "k" }] },
@@ -80,7 +80,7 @@ describe("alertmanagerConfig", () => {
     }
   });
 
-  test("writes durations as Alertmanager reads them, and a label once", () => {
+  test("writes durations in Alertmanager syntax and deduplicates labels", () => {
     const { text } = alertmanager({ group_wait: "1.5s", repeat_interval: "1.5h", group_by: ["cluster", "cluster"] });
     const { route } = parse(text) as { route: Record<string, unknown> };
     assert.deepEqual(
@@ -89,20 +89,20 @@ describe("alertmanagerConfig", () => {
     );
   });
 
-  test("repeats the watchdog with each look at its group, which an equal interval would miss every other time", () => {
+  test("sets the Watchdog's repeat interval below its group interval so that no notification is skipped", () => {
     const { route } = parse(alertmanager().text) as { route: { routes: Record<string, string>[] } };
     const { group_interval: look = "", repeat_interval: repeat = "" } = route.routes[0] ?? {};
     assert.equal(look, "1m");
     assert.ok(parseDuration(repeat) < parseDuration(look));
   });
 
-  test("keeps nothing back where inhibition is off", () => {
+  test("has no inhibition rules if inhibition is off", () => {
     const inhibitionsOf = (text: string) => (parse(text) as { inhibit_rules: unknown[] }).inhibit_rules;
     assert.deepEqual(inhibitionsOf(alertmanager({ inhibition: false }).text), []);
     assert.equal(inhibitionsOf(alertmanager().text).length, inhibitions.length);
   });
 
-  test("says which receiver lacks what, where rules were not asked", () => {
+  test("names the receiver and its missing field if the spec was not validated", () => {
     const spec = specOf({});
     spec.observability.alertmanager.receivers = [
       { name: "on-call", type: "pagerduty", severities: ["critical"], sendResolved: true },
@@ -111,13 +111,13 @@ describe("alertmanagerConfig", () => {
   });
 });
 
-describe("an Alertmanager", () => {
+describe("the Alertmanager service", () => {
   const image = { name: "prom/alertmanager", option: "image" };
   const config = { text: "", secret: false };
   const flagsOf = ({ command }: { command: readonly string[] }, flag: string) =>
     command.filter((word) => word.startsWith(`--${flag}`));
 
-  test("serves the same paths, whatever address its links have", () => {
+  test("serves the same paths regardless of its external URL", () => {
     const flags = (externalUrl: string) => {
       return flagsOf(alertmanagerService({ image, config, keepData: false, externalUrl }), "web.route-prefix");
     };
@@ -125,7 +125,7 @@ describe("an Alertmanager", () => {
     assert.deepEqual(flags("https://ops.example.com/alerts/"), ["--web.route-prefix=/"]);
   });
 
-  test("remembers what it has told for longer than until it tells it again", () => {
+  test("keeps the notification log for longer than the repeat interval", () => {
     const flags = (interval: string) => {
       const spec = specOf({ observability: { alertmanager: { repeat_interval: interval } } });
       return flagsOf(planAlertmanager(spec, config, { keepData: false }), "data.retention");

@@ -7,7 +7,7 @@ import { prometheusConfig, type PrometheusConfig, prometheusDuration } from "./c
 
 const job = { name: "shop", targets: [{ address: "shop:8080" }] };
 
-test("jobs are data, so that any service can be collected from", () => {
+test("generates scrape jobs for any service", () => {
   const text = prometheusConfig({
     scrapeInterval: "15s",
     evaluationInterval: "1m",
@@ -67,7 +67,7 @@ scrape_configs:
   );
 });
 
-test("targets that DNS names get their labels by rules that leave the other targets of the job alone", () => {
+test("relabels DNS-discovered targets without affecting the job's static targets", () => {
   const text = prometheusConfig({
     scrapeInterval: "15s",
     jobs: [
@@ -126,7 +126,7 @@ test("targets that DNS names get their labels by rules that leave the other targ
   );
 });
 
-test("no target gets longer to answer than until the next time it is asked", () => {
+test("limits the scrape timeout to the scrape interval", () => {
   const { global, scrape_configs: jobs } = parse(
     prometheusConfig({
       scrapeInterval: "1s",
@@ -143,7 +143,7 @@ test("no target gets longer to answer than until the next time it is asked", () 
   );
 });
 
-test("whatever Prometheus would refuse is refused here, all of it at once, with field, value and want", () => {
+test("reports all invalid fields together, with the actual and expected values", () => {
   const wrong: PrometheusConfig = {
     scrapeInterval: "15",
     evaluationInterval: "0s",
@@ -187,7 +187,7 @@ test("whatever Prometheus would refuse is refused here, all of it at once, with 
   );
 });
 
-test("durations become whole numbers of one form, and stay as long as they are", () => {
+test("normalizes durations to integers without changing their length", () => {
   assert.equal(prometheusDuration("1.5s"), "1s500ms");
   assert.equal(prometheusDuration("10m0s"), "10m");
   assert.equal(prometheusDuration("1m1h"), "1h1m");

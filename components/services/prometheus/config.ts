@@ -1,14 +1,14 @@
-/** The config of a Prometheus, for any service: what it collects, and where its rules and its Alertmanagers are. Pure. */
+/** Generates a Prometheus config for any service: scrape jobs, rule files and Alertmanagers. Pure. */
 import { parseDuration, show, writeYaml } from "@quorumkit/schema";
 import { durationPattern } from "@quorumkit/schema/internal/kit/duration.ts";
 
 /** Host and port, without a scheme and a path. */
 const addressPattern = /^(?:[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\]):\d{1,5}$/;
 const labelPattern = /^[A-Za-z_][A-Za-z0-9_]*$/;
-/** Only the name of the file may have a `*`. */
+/** Only the file name may contain a `*`. */
 const ruleFilePattern = /^[^*\n]+(?:\*[^/\n]*)?$/;
 
-/** @throws RangeError with all problems, a line each */
+/** @throws RangeError that lists all problems, one per line */
 function checkConfig(config: PrometheusConfig): void {
   const problems = [
     ...durationProblems("scrapeInterval", config.scrapeInterval),
@@ -19,7 +19,7 @@ function checkConfig(config: PrometheusConfig): void {
       return ruleFilePattern.test(path) ? [] : [problem(`ruleFiles[${index}]`, want, path)];
     }),
     ...labelProblems("externalLabels", config.externalLabels),
-    // Prometheus 3 puts variables of the environment in their place.
+    // Prometheus 3 expands environment variables in external labels.
     ...Object.entries(config.externalLabels ?? {}).flatMap(([name, value]) =>
       value.includes("$") ? [problem(`externalLabels.${name}`, "a text without $", value)] : [],
     ),
@@ -100,8 +100,8 @@ const units = [
 ] as const;
 
 /**
- * Writes a duration in whole numbers, largest unit first, which is all that Prometheus takes: `1.5s` becomes `1s500ms`.
- * It has no fractions of a millisecond; what is shorter than one becomes one.
+ * Formats a duration as Prometheus requires: integers, largest unit first (`1.5s` becomes `1s500ms`). The result is rounded
+ * to milliseconds and is at least 1ms.
  */
 export function prometheusDuration(text: string): string {
   let rest = Math.max(1, Math.round(parseDuration(text)));
@@ -114,76 +114,74 @@ export function prometheusDuration(text: string): string {
     .join("");
 }
 
-/** Whose certificates a job trusts, and what it shows. Paths are those that Prometheus sees. */
+/** TLS settings of a job. Paths are as seen by Prometheus. */
 interface ScrapeTls {
-  /** Authorities in PEM; the system's own where none is given. */
+  /** CA certificates in PEM format. Defaults to the system CAs. */
   caFile?: string;
-  /** The name in the certificate, where it isn't that of the address. */
+  /** The name in the certificate, if it differs from the address. */
   serverName?: string;
   certFile?: string;
   keyFile?: string;
 }
 
-/** Something that gives metrics. */
 interface ScrapeTarget {
   /** Host and port, for example `node-1:9090`. */
   address: string;
-  /** Labels of all its series. Without `instance` that is the address. */
+  /** Labels for all its series. `instance` defaults to the address. */
   labels?: Readonly<Record<string, string>>;
 }
 
-/** Targets that DNS names: the hosts of a service's SRV records, as those of a headless Service of Kubernetes. */
+/** Discovers targets from DNS SRV records, such as those of a headless Kubernetes Service. */
 export interface ScrapeDiscovery {
   /** Name of the records, for example `_metrics._tcp.shop.default.svc.cluster.local`. */
   name: string;
-  /** Hosts that are taken, by their first label: a regular expression (RE2) for all of it. Default: every host. */
+  /** A regular expression (RE2) that the host's entire first DNS label must match. Default: every host. */
   hosts?: string;
-  /** Labels of all their series. `instance` is the first label of the host. */
+  /** Labels for all their series. `instance` is the host's first DNS label. */
   labels?: Readonly<Record<string, string>>;
-  /** Put before `instance`. Default: nothing. */
+  /** Prefix for `instance`. Default: none. */
   instancePrefix?: string;
 }
 
-/** Targets that are alike. */
+/** A set of targets that are scraped the same way. */
 export interface ScrapeJob {
-  /** The label `job`; different for each. */
+  /** The `job` label. Must be unique. */
   name: string;
   targets: readonly ScrapeTarget[];
-  /** Further targets, which come and go. */
+  /** Additional targets that are discovered at runtime. */
   discovery?: ScrapeDiscovery;
   /** Default `/metrics`. */
   path?: string;
   /** Default http. */
   scheme?: "http" | "https";
   tls?: ScrapeTls;
-  /** How often, as `15s`; that of the config where none is given. */
+  /** Scrape interval, such as `15s`. Defaults to the global interval. */
   interval?: string;
-  /** How long a target may take to answer. Default: the interval, at most 10 s. */
+  /** Scrape timeout. Default: the interval, but at most 10 s. */
   timeout?: string;
 }
 
-/** What a Prometheus does. */
+/** The configuration of a Prometheus server. */
 export interface PrometheusConfig {
-  /** How often targets are asked, as `15s`. */
+  /** The global scrape interval, such as `15s`. */
   scrapeInterval: string;
-  /** How often rules are evaluated. Default: as often as targets are asked. */
+  /** How often rules are evaluated. Defaults to the scrape interval. */
   evaluationInterval?: string;
   jobs: readonly ScrapeJob[];
-  /** Paths of rule files; the last part may have a `*`. */
+  /** Paths of rule files. The file name may contain a `*`. */
   ruleFiles?: readonly string[];
   /** Host and port of each Alertmanager. */
   alertmanagers?: readonly string[];
-  /** Labels of whatever leaves this Prometheus without having them: alerts, and series for other servers. */
+  /** Labels added to outgoing alerts and series that lack them. */
   externalLabels?: Readonly<Record<string, string>>;
 }
 
-/** No target gets longer to answer than this, as with Prometheus itself. */
+/** In milliseconds. The same as the default of Prometheus. */
 const longestTimeout = 10_000;
 
 /**
- * The text of prometheus.yml.
- *
- * @throws RangeError naming every field that Prometheus would refuse
+ * Returns the content of prometheus.yml.
+ * @throws RangeError that names every field that Prometheus would reject
  */
 export function prometheusConfig(config: PrometheusConfig): string {
   checkConfig(config);
@@ -230,7 +228,7 @@ function scrapeConfig(job: ScrapeJob): Record<string, unknown> {
   };
 }
 
-/** The rules are for discovered targets alone: others have no `__meta_dns_name`. */
+/** The relabeling applies only to discovered targets, because static ones have no `__meta_dns_name`. */
 function discoveryConfig({ name, hosts, labels = {}, instancePrefix = "" }: ScrapeDiscovery): Record<string, unknown> {
   const host = ["__meta_dns_name", "__address__"];
   return {
@@ -253,7 +251,7 @@ function discoveryConfig({ name, hosts, labels = {}, instancePrefix = "" }: Scra
   };
 }
 
-/** Prometheus puts groups of the regular expression in the place of `$1`. */
+/** Prometheus expands `$1` to a capture group. */
 function literal(text: string): string {
   return text.replaceAll("$", "$$$$");
 }

@@ -22,15 +22,14 @@ function planOf(spec: ClusterSpec, rules: Parameters<typeof planPrometheus>[2] =
   return planPrometheus(spec, targetsByName(spec, planCluster(spec).nodes), rules, place);
 }
 
-/** The config in the files of a service. */
 function configOf({ files }: PlannedService): Record<string, unknown> {
   const content = files[0]?.files.find(({ name }) => name === "prometheus.yml")?.content;
   assert.ok(content !== undefined && "text" in content);
   return parse(content.text) as Record<string, unknown>;
 }
 
-describe("the Prometheus of a cluster", () => {
-  test("collects from every node and everything around them, each with cluster and instance", () => {
+describe("a cluster's Prometheus", () => {
+  test("scrapes every node and supporting service with cluster and instance labels", () => {
     const config = configOf(planOf(specOf({ monitoring: { scrape_interval: "5s" } })));
     assert.deepEqual(config["global"], {
       scrape_interval: "5s",
@@ -67,7 +66,7 @@ describe("the Prometheus of a cluster", () => {
     );
   });
 
-  test("asks nodes with TLS over HTTPS, and trusts their authority or else their own certificate", () => {
+  test("scrapes TLS nodes over HTTPS and trusts their CA, or else their certificate", () => {
     const files = { cert_file: "/srv/api.crt", key_file: "/srv/api.key" };
     for (const [tls, authority] of [
       [files, "/srv/api.crt"],
@@ -82,7 +81,7 @@ describe("the Prometheus of a cluster", () => {
     }
   });
 
-  test("publishes its pages where the spec says, keeps series as long as it says, and takes over files while it runs", () => {
+  test("uses the spec's port and retention, and reloads its files at runtime", () => {
     const spec = specOf({ monitoring: { metrics_retention: "90d" }, observability: { prometheus: { port: 9999 } } });
     const service = planOf(spec, [{ name: "rules/cluster.yaml", content: { text: "groups: []\n" } }]);
     assert.deepEqual(service.ports, [
@@ -104,7 +103,7 @@ describe("the Prometheus of a cluster", () => {
     assert.deepEqual(service.user, { uid: 65_534, gid: 65_534 });
   });
 
-  test("new rules and targets leave its checksum as it is, another image or retention changes it", () => {
+  test("the checksum changes with the image or retention, but not with rules or targets", () => {
     const before = planOf(specOf());
     const rules = [{ name: "rules/more.yaml", content: { text: "groups: []\n" } }];
     assert.equal(
@@ -116,14 +115,14 @@ describe("the Prometheus of a cluster", () => {
     assert.notEqual(planOf(specOf({ monitoring: { metrics_retention: "1d" } })).checksum, before.checksum);
   });
 
-  test("looks far enough back for series that come rarely", () => {
+  test("extends the lookback for long scrape intervals", () => {
     const flagOf = (interval: string) =>
       planOf(specOf({ monitoring: { scrape_interval: interval } })).command.find((flag) => flag.includes("lookback"));
     assert.equal(flagOf("15s"), undefined);
     assert.equal(flagOf("10m"), "--query.lookback-delta=30m");
   });
 
-  test("a rule file that it would not load is refused", () => {
+  test("rejects a rule file that it would not load", () => {
     assert.throws(() => planOf(specOf(), [{ name: "cluster.yaml", content: { text: "" } }]), {
       name: "RangeError",
       message: 'a rule file must be named rules/….yaml, got "cluster.yaml"',
@@ -131,7 +130,7 @@ describe("the Prometheus of a cluster", () => {
   });
 });
 
-test("a Prometheus of another service needs no cluster", () => {
+test("plans a standalone Prometheus without a cluster", () => {
   const service = prometheusService({
     name: "shop-prometheus",
     image: { name: "prom/prometheus:v2.53.5", option: "image" },
@@ -160,7 +159,7 @@ test("Alertmanager has no peers, and its config may be a secret", () => {
   assert.equal(other.checksum, service.checksum);
 });
 
-test("exporters write nothing, and see of the host what they measure", () => {
+test("exporters write nothing and mount only the host paths that they measure", () => {
   const spec = specOf();
   for (const service of [planNodeExporter(spec), planNginxExporter(spec)]) {
     assert.deepEqual([service.volumes, service.temporary, service.files], [[], [], []]);
@@ -172,12 +171,12 @@ test("exporters write nothing, and see of the host what they measure", () => {
   assert.deepEqual(planNginxExporter(spec).hostPaths, []);
 });
 
-describe("what runs beside a cluster", () => {
+describe("enabled monitoring services", () => {
   const prometheus = "it needs Prometheus, and ";
   const noMetrics = "monitoring.enabled is false: the nodes have no metrics to collect";
   const off = "observability.prometheus.enabled is false";
 
-  test("everything, as long as nothing is said", () => {
+  test("all are enabled by default", () => {
     const all = { prometheus: true, alertmanager: true, grafana: true, nodeExporter: true, nginxExporter: true };
     assert.deepEqual(presenceOf(specOf()), all);
   });

@@ -1,4 +1,4 @@
-/** Prometheus as a service, for a cluster or for anything else that gives metrics. Pure. */
+/** Plans Prometheus as a service, for a cluster or anything else that exports metrics. Pure. */
 import { alertInputOf, alertRules, type AlertSpec, recordingRules, rulesYaml } from "@quorumkit/alerts";
 import { type ClusterSpec, jobs, nodeJobs, parseDuration } from "@quorumkit/schema";
 import { bracketed } from "../../plan/endpoints.ts";
@@ -14,7 +14,7 @@ import {
 } from "../watcher.ts";
 import { prometheusConfig, type PrometheusConfig, prometheusDuration, type ScrapeJob } from "./config.ts";
 
-/** Ports on which the programs around the nodes give their metrics, on the cluster's own network. */
+/** Metrics ports of the supporting services on the cluster's network. */
 export const metricsPorts = {
   loadBalancer: 9101,
   nginx: 9113,
@@ -23,7 +23,7 @@ export const metricsPorts = {
   alertmanager: 9093,
 } as const satisfies Record<keyof typeof jobs, number>;
 
-/** Names of those programs in a plan, which are their host names and their label `instance`. */
+/** Their service names in a plan, which are also their hostnames and `instance` labels. */
 const instances = {
   loadBalancer: "load-balancer",
   nginx: "nginx-exporter",
@@ -32,13 +32,13 @@ const instances = {
   alertmanager: "alertmanager",
 } as const satisfies Record<keyof typeof jobs, string>;
 
-/** Host and port of everything that gives metrics, as Prometheus reaches it. What isn't there is left out. */
+/** The address at which Prometheus reaches each target. Disabled services are omitted. */
 export interface ClusterTargets {
   nodes: readonly { id: string; address: string }[];
   around: Readonly<Partial<Record<keyof typeof jobs, string>>>;
 }
 
-/** The targets of a cluster whose programs reach each other by their names, each on its usual port. */
+/** Returns the targets of a cluster whose services reach each other by name on their default ports. */
 export function targetsByName(spec: ClusterSpec, nodes: readonly Pick<PlannedNode, "id" | "config">[]): ClusterTargets {
   const present = presenceOf(spec);
   const runs = {
@@ -62,12 +62,10 @@ export function targetsByName(spec: ClusterSpec, nodes: readonly Pick<PlannedNod
 }
 
 /**
- * One job for the nodes and one for each of the programs around them. Every series has the labels `cluster`, `job` and
- * `instance`: the id of the node, or the name of the service.
- * `/metrics/fault-tolerance` is no job of its own: a node has the same metrics there, and they would count twice in every
- * sum.
- *
- * @param caFile authorities of the nodes' certificates, as Prometheus sees the file; used where monitoring.tls is on
+ * Returns one job for the nodes and one per supporting service. Every series has the labels `cluster`, `job` and `instance`
+ * (the node ID or service name). `/metrics/fault-tolerance` is not scraped, because it repeats metrics that would then count
+ * twice in every sum.
+ * @param caFile CA bundle for the node certificates, as seen by Prometheus; used if monitoring.tls is on
  */
 export function clusterJobs(
   { name: cluster, system, monitoring }: Pick<ClusterSpec, "name" | "system" | "monitoring">,
@@ -91,39 +89,42 @@ export function clusterJobs(
 
 const aroundNodes = Object.keys(jobs) as (keyof typeof jobs)[];
 
-/** Where Prometheus finds its config and, below it, its rules. */
+/** Contains the config and the rules directory. */
 const configDirectory = "/etc/prometheus";
 
-/** What a target decides for a service with pages and data. */
+/** The target-specific settings of a service that has a web UI and data. */
 export interface WatcherPlace {
-  /** Address of the host on which the pages are published; without it only other services reach them. */
+  /** Host address on which the web UI is published. If omitted, only other services can reach it. */
   publishAddress?: string;
-  /** Where people open the pages, for links. Default: the published address. */
+  /** URL of the web UI, for links. Defaults to the published address. */
   externalUrl?: string;
   /** Keeps the data when the cluster is destroyed. */
   keepData: boolean;
 }
 
-/** A Prometheus; its config apart from where it finds its rules. */
+/** Options for a Prometheus service: its config, except for the rule file paths. */
 export interface PrometheusOptions extends Omit<PrometheusConfig, "ruleFiles"> {
   /** Name of the service. Default `prometheus`. */
   name?: string;
   image: PlannedService["image"];
-  /** How long series are kept, as `30d`. */
+  /** How long series are kept, such as `30d`. */
   retention: string;
   /** Rule files, named `rules/….yaml`. */
   rules?: readonly ServiceFile[];
   publish?: Published;
-  /** Where people open its pages, for links in alerts. Default: the published address. */
+  /** URL of the web UI, for links in alerts. Defaults to the published address. */
   externalUrl?: string;
   /** Keeps the data when the service is destroyed. */
   keepData: boolean;
-  /** Files of the host that jobs name, for example authorities; seen under the same path. */
+  /** Host files that jobs refer to, such as CA bundles. They are mounted at the same path. */
   hostFiles?: readonly string[];
   limits?: PlannedService["limits"];
 }
 
-/** Plans a Prometheus. @throws RangeError for a config that it would refuse, and for a misnamed rule file */
+/**
+ * Plans a Prometheus service.
+ * @throws RangeError if the config is invalid or a rule file is misnamed
+ */
 export function prometheusService(options: PrometheusOptions): PlannedService {
   const { name = "prometheus", image, rules = [], publish, keepData, hostFiles = [] } = options;
   const { externalUrl = publish === undefined ? undefined : publishedUrl(publish) } = options;
@@ -156,14 +157,14 @@ export function prometheusService(options: PrometheusOptions): PlannedService {
     hostPaths: hostFiles.map((path) => ({ host: path, path })),
     volumes: [{ name: `${name}-data`, path: "/prometheus", keep: keepData }],
     ports: [{ name: "ui", port, ...(publish === undefined ? {} : { publish }) }],
-    // It isn't ready before it has read the log of its latest hours.
+    // Prometheus is not ready until it has replayed its WAL.
     healthCheck: httpHealthCheck(port, "/-/ready", "60s"),
     limits: options.limits ?? { cpu: "1", memory: "1Gi" },
     stopTimeout: "60s",
   });
 }
 
-/** A cluster's Prometheus: targets by {@link clusterJobs}, alerts of its rules to its Alertmanager. */
+/** Plans a cluster's Prometheus. It scrapes the {@link clusterJobs} and sends alerts to the cluster's Alertmanager. */
 export function planPrometheus(
   spec: ClusterSpec,
   targets: ClusterTargets,
@@ -182,7 +183,7 @@ export function planPrometheus(
     jobs: clusterJobs(spec, targets, authority),
     rules,
     alertmanagers: alertmanager === undefined ? [] : [alertmanager],
-    // Alerts of rules over no series at all (a watchdog, absent targets) say the cluster too.
+    // Adds the cluster to alerts that are based on no series, such as the Watchdog and absent targets.
     externalLabels: { cluster },
     hostFiles: authority === undefined ? [] : [authority],
     ...publishedAt(place, port, "observability.prometheus.port"),
@@ -190,8 +191,8 @@ export function planPrometheus(
 }
 
 /**
- * The file with the authority of the nodes' metrics, where they are served over HTTPS. A certificate that no authority is
- * named for is trusted as it is, as by the command line of the node.
+ * Returns the CA file for the nodes' metrics endpoints if they use HTTPS. If no CA is configured, the certificate itself is
+ * trusted, as the node's CLI does.
  */
 export function metricsAuthority({ monitoring, api }: ClusterSpec): { option: string; path: string } | undefined {
   if (!monitoring.tls) return undefined;
@@ -199,26 +200,24 @@ export function metricsAuthority({ monitoring, api }: ClusterSpec): { option: st
   return api.tls.certFile === undefined ? undefined : { option: "api.tls.cert_file", path: api.tls.certFile };
 }
 
-/** Where a target publishes a port. */
 export function publishedAt({ publishAddress }: WatcherPlace, port: number, option: string): { publish?: Published } {
   return publishAddress === undefined ? {} : { publish: { address: publishAddress, port, option } };
 }
 
-/** A query looks back 5 min for the latest value; with rarer scrapes series would come and go. */
+/** Queries look back 5 minutes for the latest sample. With longer scrape intervals, series would have gaps. */
 function lookback(scrapeInterval: string): string[] {
   const needed = 3 * parseDuration(scrapeInterval);
   return needed <= 300_000 ? [] : [`--query.lookback-delta=${prometheusDuration(`${needed}ms`)}`];
 }
 
 /**
- * Plans the rule file of a cluster, `rules/<cluster>.yaml`: recording rules, and alerts unless
- * `monitoring.alerting_enabled` is off.
+ * Plans a cluster's rule file, `rules/<cluster>.yaml`: recording rules, and alerts unless `monitoring.alerting_enabled` is
+ * off.
  *
- * @example Without Pulumi, beside a Prometheus of your own:
+ * @example Without Pulumi, for your own Prometheus:
  * const { value: spec } = readClusterSpec(parse(readFileSync("orders.yaml", "utf8")));
- * if (spec) for (const { name, content } of planAlertRules(spec)) {
- *   if ("text" in content) writeFileSync(join("/etc/prometheus", name), content.text);
- * }
+ * const files = spec ? planAlertRules(spec) : [];
+ * for (const { name, content } of files) if ("text" in content) writeFileSync(join("/etc/prometheus", name), content.text);
  */
 export function planAlertRules(spec: AlertSpec): ServiceFile[] {
   const input = alertInputOf(spec);
