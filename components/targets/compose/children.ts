@@ -1,4 +1,4 @@
-/** Makes the resources beneath a ComposeCluster. */
+/** Creates the child resources of a ComposeCluster. */
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
@@ -36,33 +36,31 @@ export interface Children extends NodesChildren {
   network: docker.Network;
   /** The join token that the nodes share. */
   token: RandomToken;
-  /** Of the API where the spec has none. It is drawn in any case. */
+  /** The API's admin token, used if the spec sets none. Always generated. */
   adminToken: RandomToken;
-  /** Of encrypted backups where the spec names no file with one. It is drawn in any case, and outlives `backup.enabled`. */
+  /** Password for encrypted backups, used if the spec sets no file. Always generated, and kept if backups are disabled. */
   backupPassword: RandomToken;
-  /** Of the nodes, unless the spec has some of its own (`p2p.tls`), and of the load balancer. */
+  /** Certificates for the load balancer, and for the nodes unless the spec provides them (`p2p.tls`). */
   certificates: ClusterCertificates;
-  /** Of the pages of what watches the cluster, Grafana's among them; undefined where nothing does. */
+  /** Password for the monitoring UIs, including Grafana. Undefined if monitoring is not deployed. */
   password?: RandomToken;
   members: ClusterMembers;
-  /** What stands around the nodes, by name. */
+  /** The supporting services, by name. */
   services: Record<string, ServiceChildren>;
 }
 
-/** What children are made from. */
 interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
-  /** Where the files that containers read are. */
+  /** Location of the files that containers read. */
   place: ClusterPlace;
-  /** The plan where it is known beforehand. */
+  /** The plan, if all args are plain. */
   known: ComposePlan | undefined;
   plan: pulumi.Output<ComposePlan>;
-  /** What exists, nodes first. */
+  /** The services to create, nodes first. */
   shapes: readonly PlacedShape[];
-  /** Whether the spec has certificates of its own. */
+  /** Whether the spec provides its own certificates. */
   ownCertificates: boolean;
 }
 
-/** Makes the children. */
 export function createChildren(job: Job): Children {
   const { component, name, overrides, place, plan, shapes, ownCertificates } = job;
   const common = { component, name, overrides };
@@ -70,7 +68,8 @@ export function createChildren(job: Job): Children {
   const target = plan.apply(({ spec }) => spec.target.compose);
   const dockerHost = target.dockerHost;
   const host = createHost({ ...common, place, plan: services, dockerHost, option: "target.compose.docker_host" });
-  // Nothing is drawn for a component that is refused: it would be kept, instead of what an alias leads to then.
+  // Generate no secrets if the host check fails. They would stay in the state and take the place of the originals once an
+  // alias is added.
   const parent = { parent: component, dependsOn: [host.check] };
   const network = createNetwork({ ...common, place, host, plan: services });
   const token = drawToken(job, "token", parent);
@@ -136,7 +135,7 @@ export function createChildren(job: Job): Children {
   };
 }
 
-/** What stands around the nodes, each after what it needs. */
+/** Creates the supporting services, each after its dependencies. */
 function createServices(
   { plan, shapes }: Job,
   cluster: ClusterJob,
@@ -207,7 +206,7 @@ function certificatesArgs({ place, plan, ownCertificates }: Job): ClusterCertifi
   };
 }
 
-/** What the files of a node are from. */
+/** Returns the generated contents of a node's files. */
 function provide(
   id: string,
   drawn: { token: RandomToken; adminToken: RandomToken; backups: RandomToken; certificates: ClusterCertificates },
@@ -222,7 +221,7 @@ function provide(
   };
 }
 
-/** Looked up by itself: in a preview a new certificate is unknown, and must not hide the others. */
+/** Looked up individually, so that a new, unknown certificate does not make the others unknown in a preview. */
 function issuedTo(id: string, { certificates }: ClusterCertificates): Provided {
   const own = certificates[id] as pulumi.Output<{ certificate: string; key: string }>;
   return { [`certificate/${id}`]: own.certificate, [`certificate-key/${id}`]: own.key };

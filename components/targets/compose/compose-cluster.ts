@@ -1,4 +1,4 @@
-/** A cluster with everything around it, as containers of one Docker host. */
+/** A cluster and its supporting services as containers on one Docker host. */
 import * as pulumi from "@pulumi/pulumi";
 import { defaultsOf, mapAt } from "@quorumkit/schema";
 import { openingsOfServices } from "../../plan/access.ts";
@@ -25,8 +25,7 @@ import { childNames, type ComposeClusterArgs, planCompose, publishedAddress } fr
 const type = "quorumkit:compose:ComposeCluster";
 
 /**
- * A cluster of 1, 3, 5 or 7 members on a Docker host, with a load balancer in front of them, and Prometheus,
- * Alertmanager, Grafana and exporters around them.
+ * A cluster of 1, 3, 5 or 7 members on a Docker host, with a load balancer, Prometheus, Alertmanager, Grafana and exporters.
  *
  * ```typescript
  * const orders = new ComposeCluster("orders", {
@@ -44,33 +43,33 @@ const type = "quorumkit:compose:ComposeCluster";
 export class ComposeCluster extends ClusterComponent {
   static override readonly isInstance = instancesOf<ComposeCluster>(type);
 
-  /** Where clients reach the cluster: its load balancer, or the first node where there is none. */
+  /** The client address: the load balancer, or the first node if there is none. */
   readonly address: pulumi.Output<string>;
-  /** Where the nodes' own APIs are reached from the Docker host, in the order of the nodes. */
+  /** The nodes' API addresses from the Docker host, in node order. */
   readonly addresses: pulumi.Output<string[]>;
-  /** The pages of Prometheus; undefined where there is none. */
+  /** URL of the Prometheus UI, if deployed. */
   readonly prometheusAddress: pulumi.Output<string | undefined>;
-  /** The pages of Alertmanager; undefined where there is none. */
+  /** URL of the Alertmanager UI, if deployed. */
   readonly alertmanagerAddress: pulumi.Output<string | undefined>;
-  /** The pages of Grafana; undefined where there is none. */
+  /** URL of Grafana, if deployed. */
   readonly grafanaAddress: pulumi.Output<string | undefined>;
-  /** The password of Grafana's administrator where the spec gives none; secret. */
+  /** Grafana's generated admin password, if the spec sets none. Secret. */
   readonly grafanaPassword: pulumi.Output<string | undefined>;
-  /** The status pages, for a browser; empty where they are off. */
+  /** URLs of the status pages. Empty if they are disabled. */
   readonly statusPages: pulumi.Output<string[]>;
-  /** One line for a shell that works as it stands. */
+  /** A ready-to-run shell command that checks the cluster's health. */
   readonly tryIt: pulumi.Output<string>;
   readonly nodeIds: pulumi.Output<string[]>;
-  /** Id of the cluster, known when its members have found each other; empty for a lone member. */
+  /** Id of the cluster, known once it has formed. Empty for a single member. */
   readonly clusterId: pulumi.Output<string>;
-  /** Checksums of the configs that the nodes run, as they answer them. */
+  /** Checksums of the running configs, as reported by the nodes. */
   readonly configChecksums: pulumi.Output<string[]>;
-  /** The resources beneath. */
+  /** The child resources. */
   readonly nodes: Children;
 
   /**
-   * Throws one `pulumi.InputPropertiesError` with every problem of the args. Where args hold Outputs the check runs as
-   * soon as they are known; those that decide what exists have to be plain.
+   * Throws one `pulumi.InputPropertiesError` with all problems in the args. If the args contain Outputs, validation runs
+   * once they resolve. Args that determine which resources exist must be plain values.
    */
   constructor(name: string, args: ComposeClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const subject = `${name} (${type})`;
@@ -123,7 +122,7 @@ export class ComposeCluster extends ClusterComponent {
       .all([plan, this.address])
       .apply(([{ spec, plan: planned }, address]) => tryItOf(spec, planned.nodes[0], address));
     this.nodeIds = nodes.apply((list) => list.map(({ node }) => node.id));
-    // Members count as one cluster when each has answered that it runs the planned config.
+    // ClusterMembers completes only after every member has reported the planned config.
     this.configChecksums = nodesOnceThere.apply((list) => list.map(({ node }) => node.checksum));
     this.clusterId = members.clusterId;
     this.grafanaPassword = drawnGrafanaPassword(plan, this.nodes.password);
@@ -148,7 +147,7 @@ export class ComposeCluster extends ClusterComponent {
   }
 }
 
-/** Where the host publishes the first of these ports that a service has, as a client on that host writes it. */
+/** Returns the host-local URL of the first of these ports that the service publishes. */
 function addressOf(
   services: readonly PlannedService[],
   kind: PlannedService["kind"],
@@ -165,27 +164,26 @@ function addressOf(
   return undefined;
 }
 
-/** A service that exists, and the services that it starts after. */
+/** A service shape and the services that it starts after. */
 export interface PlacedShape extends ServiceShape {
   after: readonly string[];
 }
 
-/** What exists. */
 interface Deciding {
-  /** Nodes first, in the order in which they start. */
+  /** In start order, nodes first. */
   shapes: PlacedShape[];
-  /** Whether the spec names certificates for the traffic between nodes. */
+  /** Whether the spec provides node-to-node certificates. */
   ownCertificates: boolean;
 }
 
-/** The services that args ask for; undefined where their deciding part isn't valid, which the check of all args says better. */
+/** Derives the services from the structural args. Returns undefined if those are invalid; full validation reports why. */
 export function decide(args: Readonly<Record<string, unknown>>): Deciding | undefined {
   const picked: Record<string, unknown> = {};
   for (const path of decidingArgs.compose) {
     const found = optionAt(args, path);
     if (found !== undefined) place(picked, path.split("."), found);
   }
-  // By its shape alone: rules may ask for what is left out here, as a bucket for backups of type s3.
+  // Skip the rules, because they may require options that are omitted here, such as the bucket for s3 backups.
   const spec = defaultsOf(picked)?.spec;
   if (spec === undefined) return undefined;
   const ownCertificates = hasOwnCertificates(args);

@@ -1,4 +1,4 @@
-/** A node as a service of a Docker host. Pure. */
+/** Plans a node as a service of a Docker host. Pure. */
 import { checksumOf, type ClusterSpec, reachOf } from "@quorumkit/schema";
 import {
   backsUpToFolder,
@@ -30,7 +30,7 @@ import {
 } from "../../resources/containers.ts";
 import { nodeVolume } from "./sidecar.ts";
 
-/** The nodes of a Docker host have an address each, so that all listen on the same ports. */
+/** Each node has its own address, so all nodes listen on the same ports. */
 export function composePlace(spec: ClusterSpec, ownCertificates: boolean): Place {
   const engine = findSidecar(spec)?.engine;
   return {
@@ -47,12 +47,12 @@ export function composePlace(spec: ClusterSpec, ownCertificates: boolean): Place
   };
 }
 
-/** The port of the host, on its loopback address, for the API of the node at a position. */
+/** Returns the loopback port on the host for the API of the node at a position. */
 export function publishedPort({ target }: ClusterSpec, position: number): number {
   return target.compose.nodePort + position;
 }
 
-/** The service of a node. Its files hold what `from` names: `node-config/<id>`, `join-token`, `certificate/<id>`, … */
+/** The service's files refer to their contents by `from`: `node-config/<id>`, `join-token`, `certificate/<id>`, … */
 export function planNodeService(
   spec: ClusterSpec,
   node: PlannedNode,
@@ -99,8 +99,8 @@ export function planNodeService(
 }
 
 /**
- * The volume with the backups: one for all nodes, since any of them may lead and make them. The image of the node prepares
- * its directory (node-runtime/Dockerfile). Where the spec names a folder of the host there is none.
+ * All nodes share one backup volume, because any of them may lead and take backups. The node image prepares its directory
+ * (node-runtime/Dockerfile). There is no volume if the spec sets a host folder.
  */
 function backupVolumes(spec: ClusterSpec, position: number): ServiceVolume[] {
   const { backup, name, target } = spec;

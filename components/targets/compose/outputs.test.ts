@@ -4,7 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { valueOf } from "../../../test/engine/mocks.ts";
 import { ComposeCluster } from "./compose-cluster.ts";
 
-test("outputs are known under mocks that return the inputs, as tests of others have them", async () => {
+test("outputs are known with typical user mocks, which return the inputs", async () => {
   const newResource = ({ name, inputs }: pulumi.runtime.MockResourceArgs) => ({ id: name, state: inputs as object });
   await pulumi.runtime.setMocks({ newResource, call: () => ({}) });
   const target = { kind: "compose" } as const;

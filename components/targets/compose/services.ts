@@ -1,4 +1,4 @@
-/** Everything that runs for a cluster on one Docker host: its nodes, and what stands around them. Pure. */
+/** Plans all services of a cluster on one Docker host: the nodes and the supporting services. Pure. */
 import { type ClusterSpec, isLoopback } from "@quorumkit/schema";
 import { alertmanagerConfig, planAlertmanager } from "../../services/alertmanager.ts";
 import {
@@ -20,13 +20,13 @@ import { presenceOf } from "../../services/watcher.ts";
 import { composePlace, planNodeService } from "./node-service.ts";
 import { planSidecarService } from "./sidecar.ts";
 
-/** The nodes of a spec, and all services in an order in which they can start. */
+/** The plan of the nodes, and all services in start order. */
 export interface Services {
   plan: Plan;
   services: ServicePlan;
 }
 
-/** Plans them. `ownCertificates` says that the spec names certificates for the traffic between nodes (`p2p.tls`). */
+/** `ownCertificates` is true if the spec provides node-to-node certificates (`p2p.tls`). */
 export function planServices(spec: ClusterSpec, ownCertificates = spec.p2p.tls.enabled): Services {
   const plan = planCluster(spec, composePlace(spec, ownCertificates));
   const nodes = plan.nodes.map((node, position) => planNodeService(spec, node, position, ownCertificates));
@@ -46,21 +46,21 @@ function planBalancer(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
     return { id, host: id, port, secure: purpose === "api-tls", role, weight: weightOf(spec, role) };
   });
   const status = { address: "0.0.0.0", port: 8088 };
-  // Beside a subnet of IPv6 Docker gives addresses of IPv4, and nginx's figures are asked for at those.
+  // With an IPv6 subnet, Docker also assigns IPv4 addresses, and nginx's status is scraped over those.
   const isIpv4 = subnet?.includes(":") === false;
   const networks = isIpv4 ? { status: { ...status, networks: ["127.0.0.0/8", subnet] } } : {};
   return [planLoadBalancer(spec, balanced, { publishAddress, pages: pagesOf(spec), ...networks })];
 }
 
-/** Where the pages of what watches the cluster are published. */
+/** Returns the address on which the monitoring UIs are published. */
 export function pagesAddress({ target: { compose } }: ClusterSpec): string {
   return compose.pagesAddress ?? (isLoopback(compose.publishAddress) ? compose.publishAddress : "127.0.0.1");
 }
 
-/** Ports of the load balancer's container for them, far from those that a spec sets there. */
+/** The load balancer's container ports for the UIs, chosen to be far from the ports that a spec sets. */
 const pagePorts = { prometheus: 9190, alertmanager: 9193, grafana: 9130 } as const;
 
-/** The pages that the load balancer shows to other machines. On this one they are published as they are. */
+/** Returns the UIs that the load balancer proxies to other hosts. On loopback they are published directly. */
 function pagesOf(spec: ClusterSpec): Page[] {
   const address = pagesAddress(spec);
   if (isLoopback(address)) return [];
@@ -77,7 +77,7 @@ function pagesOf(spec: ClusterSpec): Page[] {
     }));
 }
 
-/** What watches the cluster; which of it runs is for the spec to say. */
+/** Plans the monitoring services that the spec enables. */
 function planWatchers(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   const present = presenceOf(spec);
   const { keepData } = spec.target.compose;

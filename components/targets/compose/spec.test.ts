@@ -8,7 +8,7 @@ function errorsOf(args: Record<string, unknown>): [string, string][] {
   return planCompose({ ...smallest, ...args }).errors.map(({ path, message }) => [path, message]);
 }
 
-test("nodes have names, certificates and volumes of their own, and a port of the host each", () => {
+test("each node has its own name, certificate, volume and host port", () => {
   const { value } = planCompose(smallest);
   assert.ok(value);
   const nodes = value.services.services.filter(({ kind }) => kind === "node");
@@ -32,7 +32,7 @@ test("nodes have names, certificates and volumes of their own, and a port of the
   );
 });
 
-test("a lone node has neither join token nor certificates", () => {
+test("a single node has neither a join token nor certificates", () => {
   const { value } = planCompose({ ...smallest, members: 1 });
   const [node] = value?.services.services ?? [];
   assert.deepEqual(
@@ -41,7 +41,7 @@ test("a lone node has neither join token nor certificates", () => {
   );
 });
 
-test("certificates of the user's own are mounted from where they are", () => {
+test("mounts user-provided certificates from their paths", () => {
   const tls = { enabled: true, certFile: "/srv/tls/a.crt", keyFile: "/srv/tls/a.key", caFile: "/srv/tls/ca.crt" };
   const { value, errors } = planCompose({ ...smallest, p2p: { tls } });
   assert.deepEqual(errors, []);
@@ -57,7 +57,7 @@ test("certificates of the user's own are mounted from where they are", () => {
   );
 });
 
-test("what can't be made is refused, all of it at once", () => {
+test("reports all unsupported options at once", () => {
   assert.deepEqual(
     errorsOf({
       gateways: 1,
@@ -72,7 +72,7 @@ test("what can't be made is refused, all of it at once", () => {
   );
 });
 
-test("what a node writes lies in its volume", () => {
+test("a node writes only to its volume", () => {
   const outside = { artifacts: { storage: { directory: "/srv/artifacts" } }, recovery: { dir: "/srv/recovery" } };
   const { value, warnings } = planCompose({ ...smallest, ...outside });
   assert.ok(value, "the node runs without them");
@@ -82,7 +82,7 @@ test("what a node writes lies in its volume", () => {
   );
 });
 
-test("two services can't have one port of the host", () => {
+test("rejects two services on the same host port", () => {
   const [problem] = errorsOf({ target: { kind: "compose", compose: { nodePort: 9089 } } });
   assert.deepEqual(problem, [
     "observability.prometheus.port",
@@ -90,7 +90,7 @@ test("two services can't have one port of the host", () => {
   ]);
 });
 
-test("nginx shows its figures to the network of its exporter, which has addresses of IPv4 in any case", () => {
+test("nginx exposes its status to the exporter's network, which always has IPv4 addresses", () => {
   const allowed = (subnet: string) => {
     const { value } = planCompose({ ...smallest, target: { kind: "compose", compose: { subnet } } });
     const balancer = value?.services.services.find(({ kind }) => kind === "load-balancer");
@@ -101,7 +101,7 @@ test("nginx shows its figures to the network of its exporter, which has addresse
   assert.ok(allowed("fd00:1::/64")?.includes("172.16.0.0/12"));
 });
 
-test("backups of all nodes go to one volume, encrypted with a password that is drawn", () => {
+test("all nodes back up to one volume, encrypted with a generated password", () => {
   const { value } = planCompose({ ...smallest, backup: { enabled: true } });
   const nodes = value?.services.services.filter(({ kind }) => kind === "node") ?? [];
   const backups = { name: "orders-backups", path: "/var/lib/quorumkit-backups", keep: true, backups: true };
@@ -119,7 +119,7 @@ test("backups of all nodes go to one volume, encrypted with a password that is d
   assert.deepEqual([passwordFile, path], ["/etc/quorumkit/backup-password", undefined]);
 });
 
-test("a folder of the host for backups is written to, and a bucket needs no volume", () => {
+test("mounts a host backup folder writable, and needs no volume for a bucket", () => {
   const planned = (storage: object) => {
     const { value } = planCompose({ ...smallest, backup: { enabled: true, storage } });
     const node = value?.services.services[0];
@@ -129,7 +129,7 @@ test("a folder of the host for backups is written to, and a bucket needs no volu
   assert.deepEqual(planned({ type: "s3", bucket: "orders-backups" }), [undefined, ["orders-1-data"]]);
 });
 
-test("an account that basic auth can't ask for is refused where it opens the pages", () => {
+test("rejects a user name that basic auth cannot represent if the UIs are proxied", () => {
   const observability = { grafana: { adminUser: "ops:admin" } };
   assert.deepEqual(errorsOf({ observability }), []);
   const errors = errorsOf({ observability, target: { kind: "compose", compose: { pagesAddress: "192.0.2.1" } } });

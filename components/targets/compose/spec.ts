@@ -1,4 +1,4 @@
-/** From the args of a ComposeCluster to a plan: all problems at once, warnings apart. Pure. */
+/** Validates and plans the args of a ComposeCluster. Reports all errors at once, and warnings separately. Pure. */
 import {
   type ClusterSpec,
   clusterSpecSchema,
@@ -22,7 +22,7 @@ import { dockerChildNames } from "../../resources/docker/job.ts";
 import { publishedPort } from "./node-service.ts";
 import { pagesAddress, planServices, type Services } from "./services.ts";
 
-/** Children whose arguments can be overridden; those named after a service are its container. */
+/** Children whose args can be overridden. A service name refers to that service's container. */
 export const childNames = [
   ...dockerChildNames,
   "token",
@@ -36,24 +36,23 @@ export const childNames = [
 /** The name of a child. */
 export type ChildName = (typeof childNames)[number];
 
-/** A cluster on a Docker host, and how its resources are to differ from what the kit makes. */
+/** The spec of a cluster on a Docker host, and overrides for its resources. */
 export interface ComposeClusterArgs extends ClusterArgs {
-  /** Changes of the arguments of children, by the name of the child; plain values, so that stack files can hold them. */
+  /** Overrides for the args of child resources, by child name. They are plain data, so stack files can contain them. */
   overrides?: Partial<Record<ChildName, Override>>;
 }
 
-/** What a spec means for this target. */
 export interface ComposePlan extends Services {
   spec: ClusterSpec;
 }
 
-/** Where the API of the node at a position is reached from the Docker host. */
+/** Returns the API address, from the Docker host, of the node at a position. */
 export function publishedAddress(spec: ClusterSpec, node: PlannedNode, position: number): string {
   const scheme = apiEndpoint(node).purpose === "api-tls" ? "https" : "http";
   return `${scheme}://127.0.0.1:${publishedPort(spec, position)}`;
 }
 
-/** Checks args (names of the schema, every Output resolved) and plans everything that runs. */
+/** Validates the args (camelCase, all Outputs resolved) and plans all services. */
 export function planCompose(args: Readonly<Record<string, unknown>>): Validation<ComposePlan> {
   const { value: spec, errors, warnings: ofSpec } = readClusterArgs(args, "compose");
   if (spec === undefined) return { value: undefined, errors, warnings: ofSpec };
@@ -75,7 +74,7 @@ export function planCompose(args: Readonly<Record<string, unknown>>): Validation
   return { value: { spec, ...planned }, errors: [], warnings };
 }
 
-/** Pages ask for nothing themselves, or don't speak TLS: the load balancer does both. */
+/** The UIs lack authentication or TLS, so the load balancer provides both. */
 function pageProblems(spec: ClusterSpec): Problem[] {
   const address = pagesAddress(spec);
   if (isLoopback(address)) return [];
@@ -86,7 +85,7 @@ function pageProblems(spec: ClusterSpec): Problem[] {
   return [{ severity: "error", path, message, got: address, want, rule: "pages-need-the-load-balancer" }];
 }
 
-/** The load balancer asks for Grafana's account by basic auth, and finds it in a file that has comments. */
+/** The load balancer uses Grafana's account for basic auth, and reads it from a file that allows comments. */
 function pageUserProblems({ observability }: ClusterSpec): Problem[] {
   const got = observability.grafana.adminUser;
   if (!/^#|[:\p{Cc}]/u.test(got)) return [];
@@ -96,19 +95,19 @@ function pageUserProblems({ observability }: ClusterSpec): Problem[] {
   return [{ severity: "error", path, message, got, want, rule: "pages-need-a-plain-user" }];
 }
 
-/** In a container only its volume lasts, and the rest is read-only. */
+/** In a container, only the volume is persistent, and the rest is read-only. */
 function pathProblems(spec: ClusterSpec): Problem[] {
   return listPaths(clusterSpecSchema, spec, "writes").flatMap(({ option: path, path: got }): Problem[] => {
     if (got.startsWith(`${dataDirectory}/`)) return [];
     const want = `a path below ${dataDirectory}, where a container has its volume, or no value`;
     const message = `${path} must be ${want}, got ${show(got)}`;
-    // Nodes run without what recovery needs.
+    // Nodes still run without the recovery data.
     const severity = path === "recovery.dir" ? "warning" : "error";
     return [{ severity, path, message, got, want, rule: "compose-writes-to-its-volume" }];
   });
 }
 
-/** A problem for each port of the host that two services want. */
+/** Returns a problem for each host port that two services publish. */
 export function listPublishedTwice(services: readonly PlannedService[]): Problem[] {
   const all = services.flatMap(({ name: service, ports }) =>
     ports.flatMap(({ publish }) => (publish === undefined ? [] : [{ service, host: publish.address, ...publish }])),

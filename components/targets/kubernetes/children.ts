@@ -1,4 +1,4 @@
-/** Makes the resources beneath a KubernetesCluster. */
+/** Creates the child resources of a KubernetesCluster. */
 import { isDeepStrictEqual } from "node:util";
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
@@ -26,12 +26,12 @@ import { certificateSubjects, connectionOf, elsewhereOf, membersOf, preflightOf,
 /** An object whose values may be Outputs. */
 type ObjectArgs = pulumi.Inputs & { apiVersion: string; kind: string };
 
-/** A class of resources; what its args are is told by the kind of the object. */
+/** A resource class. The object's kind determines its args. */
 type ResourceClass = new (name: string, args: never, options: pulumi.CustomResourceOptions) => pulumi.CustomResource;
 
 const { admissionregistration, apps, autoscaling, batch, core, networking, policy } = kubernetes;
 
-/** Kinds with a class of their own, so that whoever uses a cluster's objects has their fields. */
+/** Kinds with a dedicated class, so that users of a cluster's objects get their typed fields. */
 const classes: Readonly<Record<string, ResourceClass>> = {
   "v1/Namespace": core.v1.Namespace,
   "v1/ServiceAccount": core.v1.ServiceAccount,
@@ -51,7 +51,7 @@ const classes: Readonly<Record<string, ResourceClass>> = {
     admissionregistration.v1.ValidatingAdmissionPolicyBinding,
 };
 
-/** Makes it; kinds that others define, as monitors and certificates, are a CustomResource of `@pulumi/kubernetes`. */
+/** Third-party kinds, such as monitors and certificates, become a CustomResource of `@pulumi/kubernetes`. */
 function createObject(name: string, args: ObjectArgs, options: pulumi.CustomResourceOptions): pulumi.CustomResource {
   const Resource = classes[`${args.apiVersion}/${args.kind}`] ?? kubernetes.apiextensions.CustomResource;
   return new Resource(name, args as never, options);
@@ -60,40 +60,38 @@ function createObject(name: string, args: ObjectArgs, options: pulumi.CustomReso
 /** The resources of a cluster on Kubernetes. */
 export interface Children {
   preflight: KubernetesPreflight;
-  /** The join token that the nodes share; undefined where the spec names a Secret that has it. */
+  /** The shared join token. Undefined if the spec refers to an existing Secret. */
   token?: RandomToken;
-  /** Of the API where the spec has none. It is drawn in any case. */
+  /** The API's admin token, used if the spec sets none. Always generated. */
   adminToken: RandomToken;
-  /** Of encrypted backups where the spec names no file with one. It is drawn in any case, and outlives `backup.enabled`. */
+  /** Password for encrypted backups, used if the spec sets no file. Always generated, and kept if backups are disabled. */
   backupPassword: RandomToken;
-  /** Undefined for a lone node, and where others issue them. */
+  /** Undefined for a single node, and if the kit does not issue the certificates. */
   certificates?: ClusterCertificates;
-  /** Undefined where there is no Grafana, or the spec has its password. */
+  /** Grafana's password. Undefined if there is no Grafana or the spec sets one. */
   password?: RandomToken;
-  /** Stands before the members: who leaves, and who leads while they are replaced. */
+  /** Runs before the members change: removes surplus members and prepares the rollout. */
   before: KubernetesMembersBefore;
-  /** Stands after them: replaces their pods, and says that they are one healthy cluster. */
+  /** Runs after the members change: replaces their pods and waits until they form a healthy cluster. */
   ready: KubernetesMembersReady;
-  /** Of the clients' Service; undefined where it is to have none. */
+  /** The external address of the clients' Service. Undefined if it has none. */
   address?: KubernetesAddress;
-  /** Every object, by its key: `nodes`, `config`, `public`, … */
+  /** All objects by key: `nodes`, `config`, `public`, … */
   objects: Record<string, pulumi.CustomResource>;
-  /** The same of the witness that stands beside the nodes of a region. */
+  /** The resources of the witness that runs next to a region's nodes. */
   witness?: Children;
 }
 
-/** What children are made from. */
 interface Job extends Parent<OtherChild>, Pick<BackupsParent, "usesBackups"> {
-  /** What exists. */
+  /** The plan that determines which resources exist. */
   shape: KubernetesPlan;
-  /** The plan where it is known beforehand. */
+  /** The plan, if all args are plain. */
   known: KubernetesPlan | undefined;
   plan: pulumi.Output<KubernetesPlan>;
-  /** What overrides put into objects where they are made, by the names that stand for it in the plan. */
+  /** Override values that are substituted when objects are created, by placeholder name. */
   lateValues: LateValues["values"];
 }
 
-/** Makes the children. */
 export function createChildren(job: Job): Children {
   const { component, name, plan, shape, known, overrides } = job;
   const preflight = new KubernetesPreflight(`${name}-preflight`, override(job, "preflight", preflightArgs(plan), []), {
@@ -120,12 +118,12 @@ function present<Value>(value: Value | undefined, what: string): Value {
   return value;
 }
 
-/** Makes what one StatefulSet of members has. `first` is what another part makes for it. */
+/** Creates the resources of one member StatefulSet. `first` are prerequisites that another part creates. */
 function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pulumi.Resource[]): Children {
   const { component, name, plan, shape, lateValues } = job;
   const parent = { parent: component };
   const materials = materialsOf(shape);
-  // Regions derive what a cluster in one place draws.
+  // Regions derive the secrets that a single-region cluster generates.
   const derived = (derive: (part: Part) => string) =>
     pulumi.secret(plan.apply(({ part }) => derive(present(part, "region"))));
   const given = (purpose: SharedToken | undefined) =>
@@ -158,7 +156,7 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
     .apply(([planned, values]) => withLateValues(planned, values));
   const secretName = pulumi.all([complete, joinToken]).apply(([planned, drawn]) => nameOfSecret(planned, drawn));
   const rolls = pulumi.all([complete, secretName]).apply(([planned, named]) => rollsOf(planned, named));
-  // What says which cluster it is, is known beforehand.
+  // The cluster's identity never depends on Outputs.
   const identity = {
     cluster: shape.plan.name,
     namespace: namespaceOf(shape.spec),
@@ -212,7 +210,7 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
       ...planned.after.flatMap((key) => objects[key] ?? []),
     ]);
   };
-  // It goes last: a namespace with pods that are still stopping takes minutes to end.
+  // The namespace is deleted last, because deleting it with terminating pods takes minutes.
   const isNamespace = ({ key }: PlannedObject) => key === "namespace";
   for (const planned of shape.objects.filter(isNamespace)) make(planned, [preflight]);
   const before = new KubernetesMembersBefore(
@@ -280,7 +278,7 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
   };
 }
 
-/** A preflight of Outputs, field by field. */
+/** Returns the preflight args, with one Output per field. */
 function preflightArgs(plan: pulumi.Output<KubernetesPlan>): KubernetesPreflightArgs {
   const inputs = plan.apply(preflightOf);
   return {
@@ -297,7 +295,6 @@ function preflightArgs(plan: pulumi.Output<KubernetesPlan>): KubernetesPreflight
   };
 }
 
-/** Makes an object after what it needs. */
 function declareObject(
   { component, name, plan, known }: Job,
   { key, manifest, keep, secret }: PlannedObject,
@@ -305,7 +302,7 @@ function declareObject(
   dependsOn: pulumi.Resource[],
 ): pulumi.CustomResource {
   const { apiVersion, kind } = manifest;
-  // Where the plan is known beforehand it is what was counted.
+  // If all args are plain, the shape's manifest is final.
   const resolved =
     known === undefined
       ? Object.fromEntries(
@@ -325,9 +322,10 @@ function declareObject(
   return createObject(`${name}-${key}`, annotate(args, annotations), {
     parent: component,
     dependsOn,
-    // Where pods start with it, only the members' resources know when it isn't needed any more.
+    // Pods start from these objects, so only the member resources can determine when they are unused.
     ...(keep === true || key === "config-cold" || key === "secret" ? { retainOnDelete: true } : {}),
-    // It can't change; another one would replace the set with all of its pods. Volumes that are there grow by themselves.
+    // The templates are immutable, so a change would replace the set and all its pods. Existing volumes are expanded
+    // separately.
     ...(kind === "StatefulSet" ? { ignoreChanges: ["spec.volumeClaimTemplates"] } : {}),
   });
 }
@@ -341,10 +339,10 @@ function outputsAsJson({ manifest }: PlannedObject, resource: pulumi.CustomResou
   return pulumi.all([object, resource.id]).apply(([values]) => JSON.stringify(values));
 }
 
-/** Kubernetes waits until somebody deletes the pods of before. Without Pulumi it replaces them by itself. */
+/** Switches to `OnDelete`, so that the kit replaces the pods. Without Pulumi, Kubernetes rolls them automatically. */
 function replacedByKit(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const spec = mergeInto(fields["spec"], ({ updateStrategy }) => ({
-    // A strategy of an override stands.
+    // Keep a strategy that an override sets.
     updateStrategy: pulumi
       .output(updateStrategy as object)
       .apply((strategy) => (isDeepStrictEqual(strategy, nodeSet.updateStrategy) ? { type: "OnDelete" } : strategy)),
@@ -353,9 +351,9 @@ function replacedByKit(fields: Readonly<Record<string, unknown>>): Record<string
 }
 
 /**
- * Whether Pulumi waits for an object. For the members and for the address of clients the kit does: Pulumi would take pods of
- * before for new ones, and wait for ten minutes for an address that nobody gives out. A claim may be bound only when its pod
- * is there.
+ * Whether Pulumi awaits an object. The kit waits for the members and the client address instead: Pulumi would mistake old
+ * pods for new ones, and wait ten minutes for an address that is never assigned. A claim may not be bound until its pod
+ * exists.
  */
 function waited(key: string, kind: string): boolean {
   return key !== "nodes" && kind !== "Service" && kind !== "PersistentVolumeClaim";
@@ -392,7 +390,7 @@ function manifestOf({ objects }: KubernetesPlan, key: string): PlannedObject["ma
   ).manifest;
 }
 
-/** The token in a Secret that the spec names. It is read by the provider that everything else goes through. */
+/** Reads the token from the Secret that the spec refers to, using the same provider as all other objects. */
 function adoptedToken({ component, name, plan }: Job, preflight: KubernetesPreflight): pulumi.Output<string> {
   const id = plan.apply(
     ({ spec }) => `${namespaceOf(spec)}/${spec.target.kubernetes.joinTokenSecret ?? objectName(spec, "join-token")}`,

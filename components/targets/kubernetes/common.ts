@@ -1,4 +1,4 @@
-/** What the objects of a cluster on Kubernetes have in common: their heads, pod security, sizes and ports. Pure. */
+/** Helpers for a cluster's Kubernetes objects: metadata, pod security, sizes and ports. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
 import type { Endpoint } from "../../plan/endpoints.ts";
@@ -7,7 +7,6 @@ import type { PlannedNode } from "../../plan/plan.ts";
 import { confinement, nodeAccount } from "../../resources/containers.ts";
 import type { KubernetesObject, Layout, PlannedObject } from "./object.ts";
 
-/** Kinds of objects, with the versions that are made. */
 const versions = {
   ServiceAccount: "v1",
   ConfigMap: "v1",
@@ -29,25 +28,24 @@ const versions = {
   PrometheusRule: "monitoring.coreos.com/v1",
 } as const;
 
-/** What an object is. */
 export interface ObjectHead {
   /** Its key in the plan. */
   key: string;
   kind: keyof typeof versions;
-  /** Default: that of the cluster, with the key behind it. */
+  /** Default: `<cluster>-<key>`. */
   name?: string;
   component?: PodComponent;
-  /** Further labels. */
+  /** Additional labels. */
   labels?: Readonly<Record<string, string>>;
   annotations?: Readonly<Record<string, string>>;
-  /** Keys of objects that have to be there before it, beside the namespace. */
+  /** Keys of the objects that it depends on, in addition to the namespace. */
   after?: readonly string[];
   /** See {@link PlannedObject}. */
   keep?: boolean;
   secret?: boolean;
 }
 
-/** Makes an object in the namespace of its cluster; `fields` stand beside its metadata. */
+/** Plans an object in the cluster's namespace. `fields` are its top-level fields besides the metadata. */
 export function makeObject(
   { spec }: Pick<Layout, "spec">,
   head: ObjectHead,
@@ -74,67 +72,65 @@ export function makeObject(
   };
 }
 
-/** The roles of nodes, with the component that their pods are of. */
+/** The pod component of each node role. */
 export const componentOf = { member: "node", gateway: "gateway" } as const satisfies Record<
   PlannedNode["role"],
   PodComponent
 >;
 
-/** The nodes of a role, in the order of their numbers. */
 export function nodesOf({ plan }: Layout, role: PlannedNode["role"]): PlannedNode[] {
   return plan.nodes.filter((node) => node.role === role);
 }
 
-/** Components of pods that are nodes, as far as a cluster has them. */
+/** Returns the node components that a cluster has. */
 export function nodeComponents(layout: Layout): ("node" | "gateway")[] {
   return nodesOf(layout, "gateway").length > 0 ? ["node", "gateway"] : ["node"];
 }
 
 /**
- * Labels of pods: the kit's own. `target.kubernetes.labels` may change without a restart, and another label of a template
- * makes all of its pods anew.
+ * Returns only the kit's labels. `target.kubernetes.labels` must be able to change without a restart, and changing a
+ * template label recreates all pods.
  */
 export function podLabels(spec: ClusterSpec, component: PodComponent): Record<string, string> {
   const kubernetes = { ...spec.target.kubernetes, labels: {} };
   return labelsOf({ ...spec, target: { ...spec.target, kubernetes } }, component);
 }
 
-/** What restricted pod security asks of a pod that runs as an account. Files of its volumes belong to its group. */
+/** Pod settings for the restricted Pod Security Standard. Volume files belong to the user's group. */
 export function confinedPod({ uid, gid }: { uid: number; gid: number } = nodeAccount) {
   return {
     automountServiceAccountToken: false,
-    // Variables of Services would be taken for a program's own: PORT, HOST.
+    // A program could mistake Service variables for its own: PORT, HOST.
     enableServiceLinks: false,
     securityContext: {
       runAsNonRoot: true,
       runAsUser: uid,
       runAsGroup: gid,
-      // Group 0 has nothing to do with what a program writes.
+      // Group 0 must not own the files that a program writes.
       fsGroup: gid === 0 ? uid : gid,
-      // Walking over a large volume at every start takes longer than the start itself.
+      // Changing ownership on a large volume at every start takes longer than the start itself.
       fsGroupChangePolicy: "OnRootMismatch",
       seccompProfile: { type: "RuntimeDefault" },
     },
   } satisfies Partial<types.input.core.v1.PodSpec>;
 }
 
-/** The same of a container. */
+/** Container settings for the restricted Pod Security Standard. */
 export const containerSecurity = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: confinement.readOnlyRoot,
   capabilities: { drop: [...confinement.droppedCapabilities] },
 } satisfies types.input.core.v1.SecurityContext;
 
-/** Permissions of mounted files: the group of the pod's account reads them, nobody else. */
+/** Mounted files are readable by the pod's group but not by others. */
 export const fileMode = 0o440;
 
-/** The secrets that images are pulled with, as a pod names them. */
 export function pullSecrets({ target }: ClusterSpec): { imagePullSecrets?: { name: string }[] } {
   const { imagePullSecrets } = target.kubernetes;
   return imagePullSecrets.length === 0 ? {} : { imagePullSecrets: imagePullSecrets.map((name) => ({ name })) };
 }
 
-/** The claim of a volume that one pod has. */
+/** Returns the claim spec of a volume that one pod uses. */
 export function claimSpec({ target }: ClusterSpec, size: string) {
   const { storageClass } = target.kubernetes;
   return {
@@ -144,14 +140,14 @@ export function claimSpec({ target }: ClusterSpec, size: string) {
   } satisfies types.input.core.v1.PersistentVolumeClaimSpec;
 }
 
-/** A size as Kubernetes has it: `2GB` is `2G` there, and `2GiB` is `2Gi`. */
+/** Converts a size to a Kubernetes quantity: `2GB` becomes `2G`, and `2GiB` becomes `2Gi`. */
 export function quantityOf(size: string): string {
   const [, amount = size, unit = ""] = /^([\d.]+)([A-Za-z]+)$/.exec(size) ?? [];
   const units: Readonly<Record<string, string>> = { B: "", KB: "k", MB: "M", GB: "G", TB: "T" };
   return `${amount}${units[unit] ?? unit.replace(/B$/, "")}`;
 }
 
-/** A duration in whole seconds, rounded up. */
+/** Rounds up to whole seconds. */
 export function secondsOf(duration: string): number {
   return Math.ceil(parseDuration(duration) / 1_000);
 }
@@ -162,12 +158,11 @@ const portNames: Readonly<Partial<Record<Endpoint["purpose"], string>>> = {
   "consensus-peer": "etcd-peer",
 };
 
-/** The name of a port. */
 export function portName({ purpose }: Pick<Endpoint, "purpose">): string {
   return portNames[purpose] ?? purpose;
 }
 
-/** What nodes use of each other. */
+/** The ports that nodes use to reach each other. */
 export const betweenNodes: readonly Endpoint["purpose"][] = [
   "api",
   "api-tls",
@@ -177,7 +172,7 @@ export const betweenNodes: readonly Endpoint["purpose"][] = [
   "consensus-peer",
 ];
 
-/** Ports of the nodes of a component that serve one of these purposes, each once. */
+/** Returns the distinct ports of a component's nodes for these purposes. */
 export function nodePorts(
   { plan }: Layout,
   component: "node" | "gateway",
@@ -191,7 +186,7 @@ export function nodePorts(
   return [...new Set(ports)];
 }
 
-/** A text for a command or a variable of a container, where Kubernetes replaces `$(NAME)`, and `$$` by `$`. */
+/** Escapes a container command or variable, in which Kubernetes expands `$(NAME)` and replaces `$$` with `$`. */
 export function unexpanded(text: string): string {
   return text.replaceAll(/\$(?=[$(])/g, "$$$$");
 }

@@ -1,4 +1,4 @@
-/** What a Kubernetes cluster has, for options whose value is `auto`. */
+/** Discovers a Kubernetes cluster's capabilities, for options that are set to `auto`. */
 import * as zlib from "node:zlib";
 import * as pulumi from "@pulumi/pulumi";
 import { anyArg, requirePlain } from "../../plan/args/plain.ts";
@@ -8,19 +8,19 @@ import { connectKubernetes } from "../../provider/kubernetes/connection.ts";
 import { discover } from "../../provider/kubernetes/discovery.ts";
 import type { Discovered } from "./plan.ts";
 
-/** How long all of it may take, in milliseconds. */
+/** Timeout for the entire discovery. */
 const limit = 5_000;
 
-/** What was found out. Its type names nothing of the library that asks: users of the kit don't have that library's types. */
+/** The discovery result. It uses no types of the client library, because users of the kit do not have them. */
 export interface DiscoveredKubernetes extends Discovered {
-  /** Version of Kubernetes, as `1.33.3`. */
+  /** Version of Kubernetes, for example `1.33.3`. */
   version: string;
 }
 
 /**
- * Asks the Kubernetes cluster of a context.
- * @throws pulumi.RunError, which Pulumi shows without a stack, where none answers within 5 s; the message names the option,
- *   and the fix
+ * Queries the Kubernetes cluster of a context.
+ * @throws pulumi.RunError, which Pulumi prints without a stack trace, if no cluster responds within 5 s. The message names
+ * the option and the fix.
  */
 export async function discoverKubernetes(connection: KubernetesConnection): Promise<DiscoveredKubernetes> {
   requirePlain("discoverKubernetes", connection, [anyArg]);
@@ -31,16 +31,16 @@ export async function discoverKubernetes(connection: KubernetesConnection): Prom
   }
 }
 
-/** What a `KubernetesCluster` is made with. */
+/** Args and options for a `KubernetesCluster`. */
 export interface KubernetesSight {
-  /** Empty where nothing could be asked. */
+  /** Empty if the Kubernetes cluster was unreachable. */
   args: { discovered?: DiscoveredKubernetes };
   options: pulumi.ComponentResourceOptions;
 }
 
 /**
- * As {@link discoverKubernetes}, but a preview goes on where there is no way to a cluster, and says so in one line:
- * `new KubernetesCluster(name, { ...spec, ...args }, options)`. An update fails there as ever.
+ * Like {@link discoverKubernetes}, but a preview logs a warning and continues if it cannot connect to a cluster: `new
+ * KubernetesCluster(name, { ...spec, ...args }, options)`. An update still fails.
  */
 export async function discoverOrPreviewUnseen(connection: KubernetesConnection): Promise<KubernetesSight> {
   requirePlain("discoverOrPreviewUnseen", connection, [anyArg]);
@@ -48,7 +48,7 @@ export async function discoverOrPreviewUnseen(connection: KubernetesConnection):
     return { args: { discovered: await ask(connection) }, options: {} };
   } catch (error) {
     const { message } = error as Error;
-    // The provider of Kubernetes would wait for a silent one, too, and an update would be late in naming the cause.
+    // After a timeout, the Kubernetes provider would hang too, and an update would be slow to report the cause.
     if (!pulumi.runtime.isDryRun() || error instanceof SilenceError) throw new pulumi.RunError(message);
     const what = "its version, storage classes, operators and what runs there";
     void pulumi.log.warn(`${unseenMark} ${what}. An update needs it: ${message}`);
@@ -56,13 +56,13 @@ export async function discoverOrPreviewUnseen(connection: KubernetesConnection):
   }
 }
 
-/** The preflight asks nothing while it doesn't know the way. */
+/** The preflight skips its checks while its connection is unknown. */
 const askNothing: pulumi.ResourceTransformation = ({ type, props, opts }) =>
   type === KubernetesPreflight.__pulumiType
     ? { props: { ...props, connection: pulumi.output(pulumi.unknown) }, opts }
     : undefined;
 
-/** A cluster that may be there, and doesn't answer. */
+/** The cluster may exist but does not respond. */
 class SilenceError extends Error {}
 
 async function ask(connection: KubernetesConnection): Promise<DiscoveredKubernetes> {
@@ -81,7 +81,7 @@ async function ask(connection: KubernetesConnection): Promise<DiscoveredKubernet
   }
 }
 
-/** The client of Kubernetes doesn't load without it. Other parts of a program run on any Node.js from 18 on. */
+/** The Kubernetes client fails to load without zstd. The rest of a program runs on Node.js 18 or later. */
 function requireZstandard(): void {
   if ("createZstdDecompress" in zlib) return;
   throw new Error(

@@ -7,7 +7,7 @@ import { authorityKey, sharedToken } from "../../plan/regions/keys.ts";
 import { KubernetesCluster, type KubernetesClusterArgs } from "./kubernetes-cluster.ts";
 import { planKubernetes, resolveObjects } from "./plan.ts";
 
-/** Pulumi's mark of a secret among serialized inputs. */
+/** Pulumi's signature of a secret in serialized inputs. */
 const secretMark = "4dabf18193072939515e22adb298388d";
 
 let resources: Registered[];
@@ -25,7 +25,7 @@ const args = {
   target: { kind: "kubernetes" },
 } satisfies KubernetesClusterArgs;
 
-/** Makes a cluster and waits until everything of it is registered. */
+/** Creates a cluster and waits until all its resources are registered. */
 async function make(more: Partial<KubernetesClusterArgs> = {}, opts?: pulumi.ComponentResourceOptions) {
   const cluster = new KubernetesCluster("orders", { ...args, ...more }, opts);
   await valueOf(cluster.clusterId);
@@ -39,7 +39,6 @@ function inputsOf(name: string): Record<string, unknown> {
   return found.inputs;
 }
 
-/** Plain values of serialized inputs. */
 function shown(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(shown);
   if (typeof value !== "object" || value === null) return value;
@@ -48,8 +47,8 @@ function shown(value: unknown): unknown {
   return Object.fromEntries(Object.entries(map).map(([key, item]) => [key, shown(item)]));
 }
 
-describe("what is made", () => {
-  test("every object of the plan, as it is rendered without Pulumi", async () => {
+describe("created resources", () => {
+  test("creates every planned object as it is rendered without Pulumi", async () => {
     await make();
     const { value: plan } = planKubernetes(args);
     assert.ok(plan);
@@ -70,7 +69,7 @@ describe("what is made", () => {
     for (const { key, manifest } of rendered) {
       const made = shown(inputsOf(`orders-${key}`)) as typeof manifest;
       const waitsItself = key === "nodes" || manifest.kind === "Service";
-      // What Pulumi leaves to the kit: to wait, and to replace the members' pods.
+      // The kit, not Pulumi, waits for and replaces the member pods.
       const rollout = key === "nodes" ? { "quorumkit.io/rollout": "pulumi" } : {};
       const unawaited = waitsItself ? { "pulumi.com/skipAwait": "true" } : {};
       const annotations = {
@@ -88,7 +87,7 @@ describe("what is made", () => {
     assert.deepEqual(made.sort(), rendered.map(({ key }) => `orders-${key}`).sort());
   });
 
-  test("secrets are marked, and stand nowhere else", async () => {
+  test("marks secrets and does not leak them elsewhere", async () => {
     const adminToken = "a".repeat(40);
     await make({ security: { adminToken, auth: { enabled: true } } });
     const open = (value: unknown): unknown => {
@@ -102,7 +101,7 @@ describe("what is made", () => {
     for (const secret of [adminToken, "the-token", "key of orders-1"]) assert.ok(!text.includes(secret), secret);
   });
 
-  test("outputs say where it is reached", async () => {
+  test("outputs the cluster's addresses", async () => {
     const cluster = await make();
     assert.equal(await valueOf(cluster.address), "https://192.0.2.1");
     assert.equal(await valueOf(cluster.clusterAddress), "http://orders.orders.svc.cluster.local:8080");
@@ -113,8 +112,8 @@ describe("what is made", () => {
   });
 });
 
-describe("as a part of other programs", () => {
-  test("overrides change objects by their key, and unknown keys are told with the nearest", async () => {
+describe("as part of a larger program", () => {
+  test("overrides change objects by key, and an unknown key gets a suggestion", async () => {
     await make({
       overrides: {
         nodes: { merge: { metadata: { annotations: { team: "orders" } } } },
@@ -130,7 +129,7 @@ describe("as a part of other programs", () => {
     );
   });
 
-  test("secrets of overrides are put in where the objects are made, and another one rolls the pods", async () => {
+  test("substitutes override secrets at creation, and a changed one triggers a rollout", async () => {
     const secretIn = async (value: pulumi.Input<string>) => {
       resources = await recordResources();
       const env = { op: "add" as const, path: "/spec/template/spec/containers/0/env", value: [{ name: "KEY", value }] };
@@ -148,7 +147,7 @@ describe("as a part of other programs", () => {
     assert.notEqual((await secretIn("s3cret-2")).rolls, plain.rolls);
   });
 
-  test("an override that cuts the members off is refused", () => {
+  test("rejects an override that isolates the members", () => {
     assert.throws(
       () =>
         new KubernetesCluster("other", {
@@ -159,25 +158,25 @@ describe("as a part of other programs", () => {
     );
   });
 
-  test("two clusters of one program, each through its own provider and in its own namespace", async () => {
+  test("two clusters in one program use their own providers and namespaces", async () => {
     const providers = ["west", "east"].map((context) => new kubernetes.Provider(context, { context }));
     const [west, east] = providers;
     assert.ok(west !== undefined && east !== undefined);
     await make({}, { provider: west });
     const other = new KubernetesCluster("eastern", { ...args, name: "eastern" }, { provider: east });
     await valueOf(pulumi.all(Object.values(other.resources.objects).map(({ urn }) => urn)));
-    // Nothing makes a provider of its own beside those.
+    // No additional provider is created.
     assert.equal(resources.filter(({ type }) => type === "pulumi:providers:kubernetes").length, 2);
     assert.equal((inputsOf("eastern-nodes")["metadata"] as Record<string, unknown>)["namespace"], "eastern");
   });
 
-  test("a context in the spec makes a provider of it, which another kubeconfig doesn't replace", async () => {
+  test("a context in the spec creates a provider that a new kubeconfig does not replace", async () => {
     await make({ target: { kind: "kubernetes", kubernetes: { context: "prod" } } });
     const changeable = { enableConfigMapMutable: "true", enableSecretMutable: "true" };
     assert.deepEqual(inputsOf("orders-kubernetes"), { context: "prod", clusterIdentifier: "quorumkit", ...changeable });
   });
 
-  test("a lone member that pods alone reach needs no certificates, and nothing that isn't made", async () => {
+  test("a single in-cluster member needs no certificates and refers to no missing object", async () => {
     await make({ members: 1, loadBalancer: { serviceType: "ClusterIP" } });
     const names = resources.map(({ name }) => name);
     assert.ok(
@@ -186,7 +185,7 @@ describe("as a part of other programs", () => {
     assert.match((inputsOf("orders-secret")["metadata"] as { name: string }).name, /^orders-secret-[0-9a-f]{10}$/);
   });
 
-  test("what exists is adopted", async () => {
+  test("adopts existing objects", async () => {
     const adopted = await make({
       target: {
         kind: "kubernetes",
@@ -209,7 +208,7 @@ describe("args with Outputs", () => {
     assert.match(data["orders-1.yaml"] ?? "", /log_level: debug/);
   });
 
-  test("what decides about what exists has to be plain", () => {
+  test("structural args must be plain", () => {
     assert.throws(
       () => new KubernetesCluster("orders", { ...args, members: pulumi.output(5) as never }),
       /members: members decides what exists, so it must be known beforehand, got an Output/,
@@ -219,7 +218,7 @@ describe("args with Outputs", () => {
   });
 });
 
-test("a region has its witness beside it, and what is derived from the secret is a secret wherever it is", async () => {
+test("a region includes its witness, and values derived from the secret are secret everywhere", async () => {
   const secret = "a-secret-that-is-long-enough-for-regions";
   const list = ["west", "east", "eu"].map((name, index) => ({
     name,

@@ -1,4 +1,4 @@
-/** A cluster with everything around it, on Kubernetes. */
+/** A cluster and its add-ons on Kubernetes. */
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
@@ -25,16 +25,16 @@ import { outputPaths, planShape, sameShape, takeLateValues } from "./late-values
 import { namespaceOf, serviceFqdn } from "../../plan/kubernetes-names.ts";
 import { type Discovered, planKubernetes, type KubernetesPlan } from "./plan.ts";
 
-/** A cluster on Kubernetes, and how its resources are to differ from what the kit makes. */
+/** The spec of a cluster on Kubernetes, and overrides for its resources. */
 export interface KubernetesClusterArgs extends ClusterArgs {
   /**
-   * What the Kubernetes cluster has, which decides options that are `auto`: the answer of {@link discoverKubernetes}.
-   * Default: neither the Prometheus operator nor cert-manager.
+   * The result of {@link discoverKubernetes}, which resolves options that are set to `auto`. Default: neither the Prometheus
+   * operator nor cert-manager.
    */
   discovered?: Discovered;
   /**
-   * Changes of objects by their key (`nodes`, `config`, `public`, …; an unknown key is answered with all of them), and of
-   * the arguments of the other children. Plain values, so that stack files can hold them.
+   * Overrides for objects by key (`nodes`, `config`, `public`, …) and for the args of the other children. The error for an
+   * unknown key lists all keys. They are plain data, so stack files can contain them.
    */
   overrides?: Record<string, Override>;
 }
@@ -42,8 +42,8 @@ export interface KubernetesClusterArgs extends ClusterArgs {
 const type = "quorumkit:kubernetes:KubernetesCluster";
 
 /**
- * A cluster of 1, 3, 5 or 7 members on Kubernetes 1.31 or later, with gateways, a load balancer in front, network
- * policies, and monitors for the Prometheus operator or a Prometheus, Alertmanager and Grafana of its own.
+ * A cluster of 1, 3, 5 or 7 members on Kubernetes 1.31 or later. It includes gateways, a load balancer, network policies,
+ * and either monitors for the Prometheus operator or its own Prometheus, Alertmanager and Grafana.
  *
  * ```typescript
  * const orders = new KubernetesCluster("orders", {
@@ -64,26 +64,26 @@ const type = "quorumkit:kubernetes:KubernetesCluster";
 export class KubernetesCluster extends ClusterComponent {
   static override readonly isInstance = instancesOf<KubernetesCluster>(type);
 
-  /** Where clients reach the cluster from outside; from inside where it has no address of its own (ClusterIP). */
+  /** The external client address, or the in-cluster address if the Service has none (ClusterIP). */
   readonly address: pulumi.Output<string>;
-  /** Where pods of the Kubernetes cluster reach it. */
+  /** The in-cluster address for pods. */
   readonly clusterAddress: pulumi.Output<string>;
   readonly namespace: pulumi.Output<string>;
-  /** The password of Grafana's administrator where the spec gives none; secret. */
+  /** Grafana's generated admin password, if the spec sets none. Secret. */
   readonly grafanaPassword: pulumi.Output<string | undefined>;
-  /** One line for a shell. */
+  /** A shell command that checks the cluster's health. */
   readonly tryIt: pulumi.Output<string>;
   readonly nodeIds: pulumi.Output<string[]>;
-  /** Id of the cluster, known when its members have found each other; empty for a lone member. */
+  /** Id of the cluster, known once it has formed. Empty for a single member. */
   readonly clusterId: pulumi.Output<string>;
-  /** Checksums of the configs that the members run, as they answer them. */
+  /** Checksums of the running configs, as reported by the members. */
   readonly configChecksums: pulumi.Output<string[]>;
-  /** The resources beneath; objects of Kubernetes by their key, for example `objects.nodes`. */
+  /** The child resources. Kubernetes objects are listed by key, for example `objects.nodes`. */
   readonly resources: Children;
 
   /**
-   * Throws one `pulumi.InputPropertiesError` with every problem of the args. Where args hold Outputs the check runs as
-   * soon as they are known; those that decide what exists have to be plain.
+   * Throws one `pulumi.InputPropertiesError` with all problems in the args. If the args contain Outputs, validation runs
+   * once they resolve. Args that determine which resources exist must be plain values.
    */
   constructor(name: string, args: KubernetesClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const subject = `${name} (${type})`;
@@ -102,7 +102,7 @@ export class KubernetesCluster extends ClusterComponent {
     );
     const outputs = outputPaths(cluster);
     const { known, plan } = planArgs(this, subject, cluster, (resolved) => {
-      // Without Outputs it is what was counted.
+      // Without Outputs, the shape is the final plan.
       if (outputs.length === 0) return counted;
       const planned = planKubernetes(resolved, discovered, overrides);
       if (planned.value !== undefined) sameShape(shape, planned.value, outputs);
@@ -126,7 +126,7 @@ export class KubernetesCluster extends ClusterComponent {
       }),
     );
     this.nodeIds = plan.apply(({ plan: { nodes } }) => nodes.map(({ id }) => id));
-    // Members count as one cluster when each has answered that it runs the planned config.
+    // The `ready` resource completes only after every member has reported the planned config.
     this.configChecksums = onceThere(
       ready,
       plan.apply(({ plan: { nodes } }) =>
@@ -152,9 +152,9 @@ export class KubernetesCluster extends ClusterComponent {
 }
 
 /**
- * A provider of the spec's own where it names a kubeconfig or a context, and the program gives none. It has to keep its name:
- * whatever another provider manages is replaced. With an identifier another kubeconfig for the same cluster replaces nothing;
- * that it is the same one, the preflight sees to.
+ * Creates a provider if the spec sets a kubeconfig or context and the program passes none. Its name must not change, because
+ * a new provider replaces all its resources. With a cluster identifier, a new kubeconfig for the same cluster replaces
+ * nothing. The preflight verifies that it is the same cluster.
  */
 function withProvider(
   name: string,
@@ -178,7 +178,6 @@ function withProvider(
   return pulumi.mergeOptions(opts, { providers: [provider] });
 }
 
-/** Where pods reach the cluster. */
 function addressInside({ spec, plan: { nodes } }: KubernetesPlan): string {
   const [first] = nodes;
   if (first === undefined) return "";
@@ -187,7 +186,7 @@ function addressInside({ spec, plan: { nodes } }: KubernetesPlan): string {
   return `${purpose === "api-tls" ? "https" : "http"}://${host}:${port}`;
 }
 
-/** Where the Service has an address: that, with its port where that isn't the scheme's own. */
+/** Returns the Service's external URL, without the scheme's default port. Falls back to the in-cluster address. */
 function publicAddress(
   service: kubernetes.core.v1.Service,
   host: pulumi.Output<string>,

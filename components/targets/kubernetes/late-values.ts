@@ -1,6 +1,6 @@
 /**
- * Overrides with secrets and other Outputs. Objects are planned from plain data, so texts stand in their places until the
- * objects are made.
+ * Handles secrets and other Outputs in overrides. Objects are planned from plain data, so placeholders replace them until
+ * the objects are created.
  */
 import * as pulumi from "@pulumi/pulumi";
 import { clusterSpecSchema, findDetails, type Problem, schemaAt, type Validation } from "@quorumkit/schema";
@@ -11,13 +11,13 @@ import { argsPath } from "../../plan/args/wire.ts";
 import { deferred, type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
 import { type Discovered, type KubernetesPlan, planKubernetes, witnessPrefix } from "./plan.ts";
 
-/** Overrides as plain data, and the values that are put in later, by the names that stand for them. */
+/** Overrides as plain data, and the values to substitute later, by placeholder name. */
 export interface LateValues {
   overrides: Record<string, Override>;
   values: Readonly<Record<string, pulumi.Output<unknown>>>;
 }
 
-/** Takes Outputs out of overrides. */
+/** Replaces the Outputs in overrides with placeholders. */
 export function takeLateValues(overrides: Readonly<Record<string, Override>>): LateValues {
   const values: Record<string, pulumi.Output<unknown>> = {};
   const plain = mapOverrides({ ...overrides }, (value, { compared }) => {
@@ -29,7 +29,7 @@ export function takeLateValues(overrides: Readonly<Record<string, Override>>): L
   return { overrides: plain, values };
 }
 
-/** The plan with the values in their places, for checksums of what it holds. */
+/** Returns the plan with the values substituted, for computing checksums. */
 export function withLateValues(plan: KubernetesPlan, values: Readonly<Record<string, unknown>>): KubernetesPlan {
   const valueOf = (name: DeferredName) => (name in values ? values[name] : deferred(name));
   const objects = plan.objects.map((object) => ({
@@ -39,15 +39,15 @@ export function withLateValues(plan: KubernetesPlan, values: Readonly<Record<str
   return { ...plan, objects };
 }
 
-// What exists has to be known before anything is made, also where values of args are Outputs.
+// The set of resources must be known up front, even if some args are Outputs.
 
-/** Long enough for every token and password, and an address; nothing is ever made from it. */
+/** A URL that is also long enough for any token or password. It is never deployed. */
 const someSecret = "https://secret.invalid/0123456789abcdefghijklmnop";
 
 /**
- * Plans args whose Outputs are replaced: a secret by any other, everything else by its default, or by its example where
- * that won't do. What exists doesn't depend on them; {@link sameShape} holds the plan of the real values to it. An Output
- * that nothing can stand in for has to be plain.
+ * Plans the args with their Outputs replaced: a secret by a placeholder, and any other option by its default, or by its
+ * example if the default is invalid. The set of resources must not depend on them, which {@link requireSameShape} verifies.
+ * An Output without a valid replacement must be plain.
  */
 export function planShape(
   args: Readonly<Record<string, unknown>>,
@@ -75,7 +75,7 @@ function keysOf({ objects, witness }: KubernetesPlan): string[] {
   return [...objects.map(({ key }) => key), ...ofWitness];
 }
 
-/** Throws where the real plan has other objects than were counted beforehand. */
+/** Throws if the real plan's objects differ from the shape's. */
 export function sameShape(shape: KubernetesPlan, plan: KubernetesPlan, outputs: readonly string[]): void {
   const [before, after] = [keysOf(shape), keysOf(plan)];
   const differing = [...before.filter((key) => !after.includes(key)), ...after.filter((key) => !before.includes(key))];
@@ -86,12 +86,12 @@ export function sameShape(shape: KubernetesPlan, plan: KubernetesPlan, outputs: 
   );
 }
 
-/** Paths of the Outputs in args, in the names of TypeScript. */
+/** Returns the camelCase paths of the Outputs in the args. */
 export function outputPaths(args: object): string[] {
   return findOutputs(args).map(({ path }) => path.join("."));
 }
 
-/** That of a stack file's secret is known; an option that is required with others must not be missed for it. */
+/** A stack file's secrets are known. Using them keeps a conditionally required option from being reported as missing. */
 function knownValueOf(output: unknown): unknown {
   return holdsHidden(output) ? reveal(output) : undefined;
 }

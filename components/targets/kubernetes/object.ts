@@ -1,16 +1,15 @@
-/** Objects of Kubernetes as plain data: what `pulumi up` makes and what `quorumkit render` writes are the same. Pure. */
+/** Kubernetes objects as plain data, shared by `pulumi up` and `quorumkit render`. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import type { Plan } from "../../plan/plan.ts";
 import type { Part } from "../../plan/regions/parts.ts";
 import type { CertificateSource } from "./place.ts";
 
-/** An object as the API of Kubernetes has it. */
 export interface KubernetesObject {
   apiVersion: string;
   kind: string;
   metadata: {
     name: string;
-    /** Left out for objects of the whole Kubernetes cluster. */
+    /** Omitted for cluster-scoped objects. */
     namespace?: string;
     labels: Record<string, string>;
     annotations?: Record<string, string>;
@@ -18,52 +17,51 @@ export interface KubernetesObject {
   [field: string]: unknown;
 }
 
-/** An object of a plan. */
 export interface PlannedObject {
   /**
-   * What it is for, the same for every cluster: `nodes`, `nodes-headless`, `config-cold`, `prometheus-service`. It names
-   * the resource in Pulumi, and overrides; a rename needs an alias.
+   * Its purpose, the same in every cluster: `nodes`, `nodes-headless`, `config-cold`, `prometheus-service`. It names the
+   * Pulumi resource and its overrides, so renaming it requires an alias.
    */
   key: string;
-  /** Texts made by {@link deferred} stand for what is known only when the cluster is made. */
+  /** May contain {@link deferred} placeholders. */
   manifest: KubernetesObject;
-  /** Keys of objects that have to be there before it. */
+  /** Keys of the objects that it depends on. */
   after: string[];
-  /** Stays when the cluster is destroyed. */
+  /** Retained when the cluster is destroyed. */
   keep?: boolean;
-  /** Whether it holds a secret. */
+  /** Whether it contains a secret. */
   secret?: boolean;
 }
 
-/** What is known only when the cluster is made. */
+/** Values that are known only at deployment. */
 export type DeferredName =
   | "join-token"
   | "admin-token"
   | "grafana-password"
   | "backup-password"
   | "secret-name"
-  /** Changes when pods have to be made anew. */
+  /** Changes if the pods must be recreated. */
   | "rolls"
   | "certificate-authority"
   | `certificate/${string}`
   | `certificate-key/${string}`
   | `admission/${string}`
-  /** Of an override. */
+  /** A value from an override. */
   | `override/${string}`;
 
 const pattern = /^\$\{quorumkit:([^}]+)\}$/;
 
-/** Stands for such a value in a manifest, as a whole text. */
+/** Returns the placeholder for a deferred value. It must be an entire string in the manifest. */
 export function deferred(name: DeferredName): string {
   return `\${quorumkit:${name}}`;
 }
 
-/** The name that a text stands for; undefined for any other text. */
+/** Returns a placeholder's name, or undefined for any other string. */
 export function deferredName(text: string): DeferredName | undefined {
   return pattern.exec(text)?.[1] as DeferredName | undefined;
 }
 
-/** Puts values in the places of {@link deferred} texts; `undefined` leaves the key of a map out. */
+/** Substitutes values for {@link deferred} placeholders. An `undefined` value omits its map key. */
 export function resolveDeferred(value: unknown, valueOf: (name: DeferredName) => unknown): unknown {
   if (typeof value === "string") {
     const name = deferredName(value);
@@ -78,14 +76,13 @@ export function resolveDeferred(value: unknown, valueOf: (name: DeferredName) =>
   );
 }
 
-/** A cluster on Kubernetes before it is cut into objects. */
+/** A Kubernetes deployment before it is turned into objects. */
 export interface Layout {
   spec: ClusterSpec;
-  /** Members first, then as many gateways as there may be at most. */
+  /** Members first, then the maximum number of gateways. */
   plan: Plan;
   certificates: CertificateSource;
-  /** Who watches it. */
   monitoring: "operator" | "bundled";
-  /** Where it is what one region runs; `spec` is the part's then. */
+  /** Set if this is one region's part. `spec` is then the part's spec. */
   part?: Part;
 }

@@ -15,7 +15,7 @@ function specOf(more: Record<string, unknown> = {}): ClusterSpec {
 
 const token = "T6b1uJ0aVq8Zc3XeLm5RfW7s";
 
-test("the files of a node, laid over each other, are its planned config", () => {
+test("merging a node's files yields its planned config", () => {
   for (const certificates of ["kit", "cert-manager"] as const) {
     const spec = specOf({
       security: { admin_token: token, auth: { enabled: true } },
@@ -41,7 +41,7 @@ test("the files of a node, laid over each other, are its planned config", () => 
   }
 });
 
-test("what a restart applies is the same for every node, however many there are", () => {
+test("restart options are identical for all nodes, regardless of their number", () => {
   const coldOf = (spec: ClusterSpec) =>
     planCluster(spec, kubernetesPlace(spec, "kit")).nodes.map((node) => splitConfigs([node]).cold);
   const [first, ...others] = [
@@ -62,7 +62,7 @@ test("without a load balancer, each member serves its own certificate", () => {
   }
 });
 
-test("a hot option changes no cold file", () => {
+test("a hot-reloadable option changes no cold file", () => {
   const filesOf = (more: Record<string, unknown>) => {
     const spec = specOf(more);
     return splitConfigs(planCluster(spec, kubernetesPlace(spec, "kit")).nodes);

@@ -1,4 +1,4 @@
-/** Where nodes find things in their pods, and how their config is split into files. Pure. */
+/** Paths and names within node pods, and how the config is split into files. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import {
   clientTlsOf,
@@ -24,22 +24,22 @@ import { dataDirectory } from "../../resources/containers.ts";
 
 /** Directories of a node's container. */
 export const directories = {
-  /** Options that a restart applies: an immutable ConfigMap. */
+  /** Options that require a restart: an immutable ConfigMap. */
   cold: "/etc/quorumkit/cold",
-  /** A file for each node: what is its own, and options that it takes over while it runs. */
+  /** One file per node, with its per-node options and the hot-reloadable ones. */
   hot: "/etc/quorumkit/hot",
-  /** Secrets that a restart applies, join token among them: an immutable Secret. */
+  /** Secrets that require a restart, including the join token: an immutable Secret. */
   secret: "/etc/quorumkit/secret",
-  /** Secrets that a node takes over while it runs. */
+  /** Hot-reloadable secrets. */
   credentials: "/etc/quorumkit/credentials",
-  /** Certificates for the traffic between nodes. */
+  /** Node-to-node certificates. */
   tls: "/etc/quorumkit/tls",
   data: dataDirectory,
-  /** Backups of a lone member that has no bucket for them: the node's own default. */
+  /** Backups of a single member without a bucket. This is the node's default path. */
   backups: defaultBackupFolder(dataDirectory),
 } as const;
 
-/** Who issues the certificates for the traffic between nodes; `own`: the spec names files (`p2p.tls`). */
+/** The issuer of node-to-node certificates. `own` means that the spec provides the files (`p2p.tls`). */
 export type CertificateSource = "kit" | "cert-manager" | "own";
 
 /** Names of a node's certificate files in {@link directories}.tls. cert-manager issues one certificate for all nodes. */
@@ -49,17 +49,17 @@ export function certificateFiles(id: string, source: "kit" | "cert-manager"): Re
     : { cert: "tls.crt", key: "tls.key", ca: "ca.crt" };
 }
 
-/** The whole name of a node. Its own is in the hosts file of its pod, so that it reaches its own etcd without DNS. */
+/** A node's own FQDN is in its pod's hosts file, so it reaches its etcd without DNS. */
 export function hostOfNode(spec: ClusterSpec, id: string): string {
   return `${id}.${serviceFqdn(spec, "nodes")}`;
 }
 
-/** Every pod of the load balancer: a name without an address of its own. */
+/** A headless name that resolves to all load balancer pods. */
 function balancerHost(spec: ClusterSpec): string {
   return serviceFqdn(spec, balancerName);
 }
 
-/** What its certificate is good for: its name, shorter forms of it that pods may use, and what all nodes have. */
+/** Returns the names in a node's certificate: its FQDN, the short forms that pods may use, and the shared names. */
 export function namesOfNode(spec: ClusterSpec, id: string): string[] {
   const host = hostOfNode(spec, id);
   const short = `${id}.${headlessName(spec)}`;
@@ -73,8 +73,8 @@ function serviceNames(spec: ClusterSpec): string[] {
 }
 
 /**
- * The further names of a member that votes across regions. Its etcd can't tell callers by their addresses, which are those
- * of load balancers, and asks for the common name of its own domain: so each has that of every region.
+ * Returns the extra names of a cross-region voter. Callers arrive from load balancer addresses, so etcd cannot identify them
+ * by address and requires the common name of its own domain. Each voter therefore has that name for every region.
  */
 export function namesOfVoter(part: Part | undefined, id: string): string[] {
   const { voters = [] } = part ?? {};
@@ -91,7 +91,7 @@ function regionOf(part: Part): NonNullable<Place["region"]> {
   };
 }
 
-/** Pods have an address each, so that all nodes listen on the same ports. */
+/** Each pod has its own address, so all nodes listen on the same ports. */
 export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSource, part?: Part): Place {
   return {
     ...(part === undefined ? {} : { region: regionOf(part) }),
@@ -101,7 +101,7 @@ export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSour
       const own = {
         address: part?.voters.find((voter) => voter.id === id)?.host ?? hostOfNode(spec, id),
         dataDirectory: directories.data,
-        // Taken over while the node runs, as all that is said about backups.
+        // Hot-reloadable, like all backup options.
         backups: { passwordFile: `${directories.credentials}/${backupPasswordFile}` },
         adminTokenFile: `${directories.credentials}/${adminToken}`,
         sidecar: { host: "127.0.0.1" },
@@ -116,7 +116,7 @@ export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSour
   };
 }
 
-/** The config of nodes as the files that pods see. Laid over each other in this order they are the planned config. */
+/** The node config as the files that pods mount. Merged in this order, they yield the planned config. */
 export interface ConfigFiles {
   /** The same for all nodes of a role. */
   cold: WireMap;
@@ -128,7 +128,7 @@ export interface ConfigFiles {
   credentials: WireMap;
 }
 
-/** Splits the configs of the nodes of one role, which differ in what is a node's own alone. */
+/** Splits the configs of the nodes of one role, which differ only in their per-node options. */
 export function splitConfigs(nodes: readonly PlannedNode[]): ConfigFiles {
   const [first] = nodes;
   if (first === undefined) throw new Error("no node to split the config of");
@@ -137,7 +137,7 @@ export function splitConfigs(nodes: readonly PlannedNode[]): ConfigFiles {
 }
 
 function splitConfig({ id, config }: PlannedNode): Omit<ConfigFiles, "hot"> & { hot: WireMap } {
-  // The hot options of all nodes share one ConfigMap, which has little room.
+  // The hot-reloadable options of all nodes share one ConfigMap, whose size is limited.
   const content = splitSecrets(toWire(nodeConfigSchema, withoutPlannedDefaults(nodeConfigSchema, config)) as WireMap);
   const restarting = splitSecrets(toWire(nodeConfigSchema, withoutHotOptions(nodeConfigSchema, config)) as WireMap);
   const cold = structuredClone(restarting.config);
@@ -154,8 +154,8 @@ function splitConfig({ id, config }: PlannedNode): Omit<ConfigFiles, "hot"> & { 
 }
 
 /**
- * What differs from node to node though a restart alone applies it, as in files; and the engine, which is named or not with
- * the number of peers. Everything else of that kind is shared.
+ * Options (snake_case) that require a restart but differ per node, and the engine, which is set or omitted depending on the
+ * number of peers. All other restart options are shared.
  */
 const ownPaths = [["node"], ["consensus", "engine"], ["p2p", "tls", "cert_file"], ["p2p", "tls", "key_file"]] as const;
 
@@ -178,7 +178,7 @@ function move(from: WireMap, to: WireMap, [key = "", ...rest]: readonly string[]
   }
 }
 
-/** What `all` has and `part` has not. A list is whole or not there. */
+/** Returns the entries of `all` that `part` lacks. Lists are treated as single values. */
 function subtract(all: Readonly<WireMap>, part: Readonly<WireMap>): WireMap {
   const result: WireMap = {};
   for (const [key, value] of Object.entries(all)) {

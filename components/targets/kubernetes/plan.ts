@@ -1,4 +1,4 @@
-/** From the args of a KubernetesCluster to its objects: all problems at once, warnings apart. Pure. */
+/** Validates the args of a KubernetesCluster and plans its objects. Reports all errors at once, and warnings separately. Pure. */
 import { createHmac } from "node:crypto";
 import {
   canonicalJson,
@@ -29,26 +29,25 @@ import { nodeProblems, planAdmission, planNodes } from "./nodes/index.ts";
 import { certificateSubjects } from "./preflight.ts";
 import { kubernetesPlace, type CertificateSource } from "./place.ts";
 
-/** What of a Kubernetes cluster decides the options that are `auto`. */
+/** The capabilities of a Kubernetes cluster that resolve `auto` options. */
 export interface Discovered {
-  /** Whether the Prometheus operator's resource definitions are there. */
+  /** Whether the Prometheus operator's CRDs are installed. */
   operator: boolean;
-  /** Whether those of cert-manager are. */
+  /** Whether cert-manager's CRDs are installed. */
   certManager: boolean;
 }
 
-/** What a spec means for this target. */
 export interface KubernetesPlan extends Layout {
-  /** In an order in which they can be made. */
+  /** In dependency order. */
   objects: PlannedObject[];
-  /** The witness that stands beside the nodes of a region. */
+  /** The witness that runs next to a region's nodes. */
   witness?: KubernetesPlan;
 }
 
-/** Stands before the keys of that witness's objects and children, in overrides and in the names of resources. */
+/** Prefix of the witness's object and child keys, in overrides and resource names. */
 export const witnessPrefix = "witness-";
 
-/** Checks args (names of the schema, every Output resolved) and plans every object. */
+/** Validates the args (camelCase, all Outputs resolved) and plans all objects. */
 export function planKubernetes(
   args: Readonly<Record<string, unknown>>,
   discovered: Discovered = { operator: false, certManager: false },
@@ -112,8 +111,8 @@ function certificateProblems(spec: ClusterSpec, discovered: Discovered): Problem
 }
 
 /**
- * Pods say what they were made from. It covers their template, and by its name the Secret that they start with; that name
- * is known only when the cluster is made.
+ * Annotates member pods with a checksum of their template and the name of their startup Secret. That name is known only at
+ * deployment.
  */
 function markRolls(object: PlannedObject): PlannedObject {
   if (object.key !== "nodes") return object;
@@ -124,7 +123,7 @@ function markRolls(object: PlannedObject): PlannedObject {
   return { ...object, manifest: { ...object.manifest, spec: { ...spec, template } } };
 }
 
-/** What `rolls` stands for: a checksum of the template of the members' pods and of the Secret that they start with. */
+/** Computes the value of `rolls`: a checksum of the member pod template and the name of the startup Secret. */
 export function rollsOf({ objects }: Pick<KubernetesPlan, "objects">, secretName: string): string {
   const nodes = objects.find(({ key }) => key === "nodes");
   return checksumOf({
@@ -133,13 +132,13 @@ export function rollsOf({ objects }: Pick<KubernetesPlan, "objects">, secretName
   });
 }
 
-/** What overrides may name. */
+/** Returns the names that overrides may refer to. */
 function childrenOf({ objects, witness }: KubernetesPlan): string[] {
   const ofWitness = witness === undefined ? [] : [...witness.objects.map(({ key }) => key), "before", "ready"];
   return [...objects.map(({ key }) => key), ...otherChildren, ...ofWitness.map((key) => `${witnessPrefix}${key}`)];
 }
 
-/** The plan with its overrides, and what is wrong with it then. */
+/** Applies the overrides and validates the result. */
 function overrideAll(
   planned: KubernetesPlan,
   overrides: Readonly<Record<string, Override>>,
@@ -157,7 +156,7 @@ function overrideAll(
   return { plan, problems: [...problems, ...policyProblems(plan), ...(beside?.problems ?? [])] };
 }
 
-/** Children that are no objects of Kubernetes. */
+/** Children that are not Kubernetes objects. */
 export const otherChildren = [
   "token",
   "admin-token",
@@ -170,12 +169,11 @@ export const otherChildren = [
   "address",
 ] as const;
 
-/** The name of such a child. */
 export type OtherChild = (typeof otherChildren)[number];
 
 /**
- * The name of the Secret that pods start with says what it holds: another content is another Secret, so that a pod never
- * starts with one half old and one half new. Keyed, so that nobody can try out what is in it.
+ * The startup Secret is named after its content, so a pod never starts with a mix of old and new values. The hash is keyed
+ * so that the content cannot be brute-forced.
  */
 export function nameOfSecret(plan: KubernetesPlan, key: string): string {
   if (key === "") throw new Error("the name of a Secret needs a key");
@@ -185,15 +183,15 @@ export function nameOfSecret(plan: KubernetesPlan, key: string): string {
   return objectName(plan.spec, `secret-${digest}`);
 }
 
-/** Secrets that are drawn once for a cluster. */
+/** Secrets that are generated once per cluster. */
 const drawnNames = ["join-token", "admin-token", "grafana-password", "backup-password"] as const;
 
-/** Which secrets have to be drawn, and whether certificates have to be issued. */
+/** Returns the secrets to generate, and whether certificates must be issued. */
 export function materialsOf(plan: KubernetesPlan): { drawn: (typeof drawnNames)[number][]; certificates: boolean } {
   const text = JSON.stringify(plan.objects.map(({ manifest }) => manifest));
   const adopted = plan.spec.target.kubernetes.joinTokenSecret !== undefined;
   return {
-    // A lone member has no use for the token; it is the key by which the Secret has its name.
+    // A single member does not use the token, but it is also the key for the Secret's name.
     drawn: drawnNames.filter((name) =>
       name === "join-token" ? !adopted : text.includes(JSON.stringify(deferred(name))),
     ),
@@ -202,15 +200,15 @@ export function materialsOf(plan: KubernetesPlan): { drawn: (typeof drawnNames)[
 }
 
 /**
- * The objects with everything in its place; `texts` by the names that they were asked for. Where the join token isn't drawn
- * `name-key` is the key of the Secret's name.
+ * Substitutes all placeholders with values from `texts`. If the join token is not generated, `name-key` is the key for the
+ * Secret's name.
  */
 export function resolveObjects(plan: KubernetesPlan, texts: Readonly<Record<string, string>>): PlannedObject[] {
   const secretName = nameOfSecret(plan, texts["join-token"] ?? texts["name-key"] ?? "");
   const valueOf = (name: DeferredName): unknown => {
     if (name === "secret-name") return secretName;
     if (name === "rolls") return rollsOf(plan, secretName);
-    // Nobody was removed from a cluster that Pulumi doesn't know.
+    // Without Pulumi, no member has been removed, so there are no admissions.
     if (name.startsWith("admission/")) return undefined;
     const text = texts[name];
     if (text === undefined) throw new Error(`nothing was made for ${name}`);

@@ -41,7 +41,7 @@ test("every pod has the volumes that its containers mount", () => {
   }
 });
 
-test("what options name has to be there, each under its option", () => {
+test("requires the objects that options refer to, each attributed to its option", () => {
   const { objects, defaultStorageClass } = preflightOf(
     planOf(
       {},
@@ -65,7 +65,7 @@ test("what options name has to be there, each under its option", () => {
   );
 });
 
-test("a runtime class has to be there where pods are to have it", () => {
+test("requires the runtime class that pods use", () => {
   const objectsOf = (system: string) =>
     preflightOf(planOf({ system, modelServers: { gpus: { count: 1, runtimeClass: "nvidia" } } })).objects;
   assert.deepEqual(objectsOf("ollamamax"), [
@@ -74,7 +74,7 @@ test("a runtime class has to be there where pods are to have it", () => {
   assert.deepEqual(objectsOf("coordinator"), []);
 });
 
-test("definitions of others are wanted where objects of theirs are made", () => {
+test("requires the CRDs of the third-party objects that it creates", () => {
   const names = (kubernetes: Record<string, unknown>) =>
     preflightOf(planOf({}, kubernetes)).definitions.map(({ name }) => name);
   assert.deepEqual(names({}), []);
@@ -86,7 +86,7 @@ test("definitions of others are wanted where objects of theirs are made", () => 
   ]);
 });
 
-test("metrics are asked for where gateways are scaled by load, and worth a warning", () => {
+test("checks for the metrics API, as a warning, if gateways are autoscaled", () => {
   const { definitions } = preflightOf(planOf({ autoscaling: { enabled: true } }));
   assert.deepEqual(
     definitions.map(({ name, version, option, loss }) => [name, version, option, loss]),
@@ -94,7 +94,7 @@ test("metrics are asked for where gateways are scaled by load, and worth a warni
   );
 });
 
-test("names that others may have taken are those in the namespace, but for one that nobody can guess", () => {
+test("checks the namespaced objects for name conflicts, except the Secret with a hashed name", () => {
   const plan = planOf();
   const names = preflightOf(plan).made.map(({ kind, name }) => `${kind} ${name}`);
   const without = ["Namespace", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"];

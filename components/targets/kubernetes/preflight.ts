@@ -1,4 +1,4 @@
-/** What the kit's own resources are told of a plan. Pure, but for the Outputs that its parts are. */
+/** Derives the inputs of the kit's own resources from a plan. Pure, apart from the use of Outputs. */
 import type * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, clientTlsOf } from "@quorumkit/schema";
 import { isIssued } from "../../plan/clustered.ts";
@@ -17,12 +17,12 @@ import { deferredName, type KubernetesObject } from "./object.ts";
 import { namesOfNode, namesOfVoter } from "./place.ts";
 import type { KubernetesPlan } from "./plan.ts";
 
-/** The name of the clients' Service inside of Kubernetes. */
+/** The in-cluster host name of the clients' Service. */
 export function publicName(spec: ClusterSpec): string {
   return serviceHost(spec, "public");
 }
 
-/** Who gets a certificate of the kit's authority: members and gateways, and what clients reach them through. */
+/** Returns the subjects that the kit's CA issues certificates for: members, gateways and the load balancer. */
 export function certificateSubjects({ spec, plan, certificates, part }: KubernetesPlan): CertificateSubject[] {
   const nodes = certificates === "kit" && isIssued(spec, false) ? plan.nodes : [];
   const balanced = clientTlsOf(spec) === "loadBalancer" && issuesForClients(spec);
@@ -42,13 +42,12 @@ export function certificateSubjects({ spec, plan, certificates, part }: Kubernet
   ];
 }
 
-/** How the Kubernetes cluster is reached. */
 export function connectionOf({ spec }: KubernetesPlan): { kubeconfig?: string; context?: string } {
   const { kubeconfig, context } = spec.target.kubernetes;
   return { ...(kubeconfig === undefined ? {} : { kubeconfig }), ...(context === undefined ? {} : { context }) };
 }
 
-/** The members, as what stands before and after them is told. */
+/** Returns the args that MembersBefore and MembersReady share. */
 export function membersOf(plan: pulumi.Output<KubernetesPlan>) {
   return {
     connection: plan.apply(connectionOf),
@@ -66,7 +65,7 @@ export function membersOf(plan: pulumi.Output<KubernetesPlan>) {
   };
 }
 
-/** The members in other regions, with the ports that these need of them; undefined where all stand here. */
+/** Returns the members in other regions and their required ports, or undefined if there are none. */
 export function elsewhereOf({ plan: { nodes }, part }: KubernetesPlan): MemberElsewhere[] | undefined {
   const others = votersElsewhere(part);
   const peers = nodes[0]?.config.cluster.peers.filter((peer) => others.some(({ id }) => id === peer.id)) ?? [];
@@ -78,7 +77,6 @@ export function elsewhereOf({ plan: { nodes }, part }: KubernetesPlan): MemberEl
   }));
 }
 
-/** The volumes that each member has. */
 export function volumesOf({ spec: cluster, objects }: KubernetesPlan) {
   const sizeOptions = new Map(planVolumes(cluster).map(({ name, options }) => [name, options.size]));
   sizeOptions.set("data", "resources.requests.storage");
@@ -91,7 +89,6 @@ export function volumesOf({ spec: cluster, objects }: KubernetesPlan) {
   }));
 }
 
-/** The inputs of a preflight. */
 interface PreflightInputs {
   connection: KubernetesConnection;
   namespace: string;
@@ -105,7 +102,6 @@ interface PreflightInputs {
   made: { apiVersion: string; kind: string; name: string }[];
 }
 
-/** Takes them from a plan. */
 export function preflightOf(plan: KubernetesPlan): PreflightInputs {
   const { spec, witness } = plan;
   const { kubernetes } = spec.target;
@@ -122,7 +118,7 @@ export function preflightOf(plan: KubernetesPlan): PreflightInputs {
     definitions: wantedDefinitions(plan),
     pods,
     made: objects.flatMap(({ manifest: { apiVersion, kind, metadata } }) =>
-      // A name that isn't known yet has a checksum in it, and nobody else has it.
+      // A deferred name contains a checksum, so it cannot conflict.
       metadata.namespace === undefined || deferredName(metadata.name) !== undefined
         ? []
         : { apiVersion, kind, name: metadata.name },
@@ -174,7 +170,7 @@ function wantedObjects({ spec, certificates }: KubernetesPlan): WantedObject[] {
   return objects;
 }
 
-/** Kinds that need what is not Kubernetes' own, and the option that asks for each. Without `version` it is the object's. */
+/** Kinds that require a third-party API, and the option that enables each. `version` defaults to the object's. */
 const foreign: Readonly<Record<string, Omit<WantedDefinition, "version"> & { version?: string }>> = {
   Certificate: {
     name: "certificates.cert-manager.io",
@@ -226,11 +222,11 @@ function wantedDefinitions({ objects }: KubernetesPlan): WantedDefinition[] {
   return [...wanted.values()];
 }
 
-/** The pod of a workload, as it is going to be made. */
+/** Returns the pod that a workload will create. */
 function podOf({ kind, metadata, spec }: KubernetesObject): Record<string, unknown>[] {
   if (kind !== "StatefulSet" && kind !== "Deployment") return [];
   const { template, volumeClaimTemplates = [] } = spec as WorkloadSpec;
-  // A StatefulSet adds the volumes that it claims for each pod.
+  // A StatefulSet adds its claimed volumes to each pod.
   const claimed = volumeClaimTemplates.map(({ metadata: { name } }) => ({
     name,
     persistentVolumeClaim: { claimName: `${name}-${metadata.name}-0` },

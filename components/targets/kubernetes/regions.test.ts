@@ -11,7 +11,7 @@ type Values = Record<string, unknown>;
 const secret = "a-secret-that-is-long-enough-for-regions";
 const hostname = "external-dns.alpha.kubernetes.io/hostname";
 
-/** Of `here` among west (the primary), east and eu; `items` are laid over these in turn. */
+/** Returns the args for `here` among west (the primary), east and eu. `items` override these regions in order. */
 function argsOf(mode: string, here: string | undefined, items: readonly Values[] = [], more: Values = {}): Values {
   const list = ["west", "east", "eu"].map((name, index) => ({
     name,
@@ -51,7 +51,7 @@ describe("standby", () => {
     { members: 1, zones: ["a"], machines: { region: "us-east-1" } },
   ];
 
-  test("a region is an ordinary cluster with its own size, place, bucket and names", () => {
+  test("a region is an ordinary cluster with its own size, placement, bucket and names", () => {
     const east = planOf("standby", "east", items, { regions: { dns: { host: "orders.example.com" } } });
     const { node, cluster, backup, consensus, security } = firstConfig(east);
     assert.deepEqual(idsOf(east), ["orders-1"]);
@@ -61,7 +61,7 @@ describe("standby", () => {
     assert.equal(elsewhereOf(east), undefined);
   });
 
-  test("its nodes know the regions, and the witnesses from the nearest on", () => {
+  test("its nodes list the regions, and the witnesses nearest first", () => {
     const { multiRegion } = firstConfig(planOf("standby", "eu", items));
     assert.deepEqual([multiRegion?.region, multiRegion?.primary], ["eu", "west"]);
     assert.deepEqual(multiRegion?.regions[1], { name: "east", url: "https://east.example.com" });
@@ -72,7 +72,7 @@ describe("standby", () => {
     assert.equal(multiRegion.caFile, "/etc/quorumkit/tls/ca.crt");
   });
 
-  test("its witness votes with those of the others, within limits of the round trips", () => {
+  test("its witness forms a quorum with the others, with timeouts derived from the round trips", () => {
     const { witness } = planOf("standby", "west", items, { system: "grape" });
     const { system, cluster, consensus, multiRegion, backup } = firstConfig(witness);
     assert.deepEqual(
@@ -87,13 +87,13 @@ describe("standby", () => {
     assert.equal(objectAt(witness?.objects ?? [], "nodes").metadata.namespace, "orders");
   });
 
-  test("a place with role witness has only that", () => {
+  test("a region with role witness runs only the witness", () => {
     const eu = planOf("standby", "eu", [{}, {}, { role: "witness", backups: {} }]);
     assert.deepEqual([idsOf(eu), eu.witness], [["orders-witness-eu-1"], undefined]);
     assert.equal(objectAt(eu.objects, "namespace").metadata.name, "orders");
   });
 
-  test("the secret is in no object, and the witnesses' token in Secrets alone", () => {
+  test("no object contains the secret, and only Secrets contain the witness token", () => {
     const west = planOf("standby", "west");
     const objects = [...west.objects, ...(west.witness?.objects ?? [])];
     const holding = (text: string) =>
@@ -102,7 +102,7 @@ describe("standby", () => {
     assert.deepEqual(holding(firstConfig(west).multiRegion?.witnessToken ?? ""), ["credentials"]);
   });
 
-  test("policies let regions and witnesses through, and nobody else to a witness", () => {
+  test("policies allow region and witness traffic, and no other access to a witness", () => {
     const west = planOf("standby", "west", [], {
       target: { kubernetes: { networkPolicies: { clientNamespaces: ["shop"] } } },
     });
@@ -134,7 +134,7 @@ describe("standby", () => {
     );
   });
 
-  test("overrides reach the witness by its prefix", () => {
+  test("overrides apply to the witness by its prefix", () => {
     const change = { merge: { metadata: { annotations: { team: "orders" } } } };
     const { value } = planKubernetes(argsOf("standby", "west"), undefined, { "witness-voter-1": change });
     assert.equal(objectAt(value?.witness?.objects ?? [], "voter-1").metadata.annotations?.["team"], "orders");
@@ -162,7 +162,7 @@ describe("stretched", () => {
     });
   });
 
-  test("a member has a load balancer, a name that leads to itself, and the names that every etcd asks for", () => {
+  test("a member has a load balancer, a name that resolves to itself, and the names that every etcd requires", () => {
     const { objects } = west();
     const { type, publishNotReadyAddresses, selector } = specAt(objects, "voter-2");
     assert.deepEqual([type, publishNotReadyAddresses], ["LoadBalancer", true]);
@@ -176,7 +176,7 @@ describe("stretched", () => {
     );
   });
 
-  test("one member of a region may be evicted, and the account is that of the cluster", () => {
+  test("one member per region may be evicted, and the service account is the cluster's", () => {
     assert.equal(specAt(west().objects, "nodes-disruption")["minAvailable"], 1);
     assert.equal(objectAt(west().objects, "account").metadata.name, "orders");
   });
@@ -185,7 +185,7 @@ describe("stretched", () => {
 describe("clouds", () => {
   const scheme = "service.beta.kubernetes.io/aws-load-balancer-scheme";
 
-  test("each has its storage class, and its balancer by the exposure", () => {
+  test("each cloud has its storage class, and a load balancer for each exposure", () => {
     const found = ["aws", "gcp", "azure", "on_premises"].map((provider) => {
       const { spec, objects } = planOf("stretched", "west", [{ provider, exposure: "public" }]);
       const classes = ["public", "voter-1"].map((key) => specAt(objects, key)["loadBalancerClass"]);
@@ -199,7 +199,7 @@ describe("clouds", () => {
     ]);
   });
 
-  test("what the spec says wins, and members stay internal", () => {
+  test("the spec takes precedence, and members stay internal", () => {
     const kubernetes = { storageClass: "fast", annotations: { [scheme]: "internet-facing" } };
     const { spec, objects } = planOf("stretched", "west", [{ provider: "aws" }], { target: { kubernetes } });
     const [clients, member] = ["public", "voter-1"].map((key) => objectAt(objects, key).metadata.annotations);
@@ -210,7 +210,7 @@ describe("clouds", () => {
   });
 });
 
-test("what a region can't be is refused, with its option", () => {
+test("rejects unsupported region settings and names the option", () => {
   const certificates = { from: "cert-manager", issuer: "own" };
   const cases: [string, Values][] = [
     ["regions.here", argsOf("standby", undefined)],

@@ -1,4 +1,4 @@
-/** Makes the resources beneath a LocalCluster. */
+/** Creates the child resources of a LocalCluster. */
 import * as pulumi from "@pulumi/pulumi";
 import {
   configArgs,
@@ -28,34 +28,32 @@ export interface Children {
   place: ClusterPlace;
   /** The join token that the nodes share. */
   token: RandomToken;
-  /** Of the API where the spec has none. It is drawn in any case. */
+  /** The API's admin token, used if the spec sets none. Always generated. */
   adminToken: RandomToken;
-  /** Of encrypted backups where the spec names no file with one. It is drawn in any case, and outlives `backup.enabled`. */
+  /** Password for encrypted backups, used if the spec sets no file. Always generated, and kept if backups are disabled. */
   backupPassword: RandomToken;
-  /** Undefined where the spec has certificates of its own (`p2p.tls`). */
+  /** Undefined if the spec provides its own certificates (`p2p.tls`). */
   certificates?: ClusterCertificates;
-  /** Moves the leadership before nodes are restarted. */
+  /** Transfers leadership before nodes are restarted. */
   leader: LeaderLast;
-  /** In the order of the nodes; each waits for the one before it, so that an update restarts one at a time. */
+  /** In node order. Each depends on the previous one, so an update restarts one at a time. */
   processes: NodeProcess[];
   members: ClusterMembers;
 }
 
-/** What children are made from. */
 interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
-  /** Where the nodes have their files. */
+  /** Location of the nodes' files. */
   place: ClusterPlace;
-  /** The plan where it is known beforehand. */
+  /** The plan, if all args are plain. */
   known: LocalClusterPlan | undefined;
   plan: pulumi.Output<LocalClusterPlan>;
-  /** Ids of the nodes: they decide what exists, so they are known beforehand. */
+  /** The node ids determine which resources exist, so they are never Outputs. */
   ids: readonly string[];
-  /** Whether the spec has certificates of its own. */
+  /** Whether the spec provides its own certificates. */
   ownCertificates: boolean;
   runtime: pulumi.Input<string> | undefined;
 }
 
-/** Makes the children. */
 export function createChildren(job: Job): Children {
   const { name, component, place, plan, ids, ownCertificates } = job;
   const parent = { parent: component };
@@ -115,7 +113,6 @@ function configFileOf(directory: string, id: string): string {
 
 const owned = ["configFile", "config", "secretConfig", "files"] as const;
 
-/** The node at a position. */
 function nodeAt({ plan: { nodes } }: LocalClusterPlan, position: number): PlannedNode {
   const node = nodes[position];
   if (node === undefined) throw new Error(`a plan without node ${position + 1}`);
@@ -144,7 +141,7 @@ function processArgs(
   const node = plan.apply((planned) => nodeAt(planned, position));
   const target = plan.apply(({ spec }) => spec.target.localCluster);
   return {
-    // Of what is known beforehand: it says which node this is.
+    // This path identifies the node, so it must not depend on the plan's Outputs.
     configFile: place.directory.apply((directory) => configFileOf(directory, ids[position] ?? "")),
     ...configArgs(known === undefined ? undefined : nodeAt(known, position), node),
     files,

@@ -6,7 +6,7 @@ import { recordResources, valueOf, type Registered } from "../../../test/engine/
 import type { LocalClusterArgs } from "./spec.ts";
 import { LocalCluster } from "./local-cluster.ts";
 
-/** Pulumi's mark of a secret among serialized inputs. */
+/** Pulumi's signature of a secret in serialized inputs. */
 const secretMark = "4dabf18193072939515e22adb298388d";
 const adminToken = "t".repeat(40);
 const home = `${homedir()}/.local/state/quorumkit/project/stack/orders`;
@@ -16,7 +16,7 @@ let resources: Registered[];
 afterEach(() => pulumi.runtime.disconnect());
 
 beforeEach(async () => {
-  // Outside of Pulumi the state directory would be that of the user who runs the tests.
+  // Outside Pulumi, the state directory would be that of the user who runs the tests.
   delete process.env["XDG_STATE_HOME"];
   resources = await recordResources();
 });
@@ -28,7 +28,7 @@ const args: LocalClusterArgs = {
   target: { kind: "local-cluster" },
 };
 
-/** Waits until everything is registered, by asking for all of it. */
+/** Waits until all children are registered. */
 async function registered({ nodes, ...cluster }: LocalCluster): Promise<[string, string][]> {
   const { token, backupPassword, certificates, processes, members } = nodes;
   const children = [
@@ -42,7 +42,7 @@ async function registered({ nodes, ...cluster }: LocalCluster): Promise<[string,
   return resources.map(({ type, name }): [string, string] => [type, name]).toSorted();
 }
 
-/** Ends what a first component still tells of its outputs, and begins a second list. */
+/** Waits for the first component's pending output registrations, then starts a new recording. */
 async function recordAnew(): Promise<void> {
   await pulumi.runtime.disconnect();
   resources = await recordResources();
@@ -63,7 +63,7 @@ function configOf(number: number): Record<string, Record<string, unknown>> {
 }
 
 describe("three members", () => {
-  test("are ten children", async () => {
+  test("have ten child resources", async () => {
     const cluster = new LocalCluster("orders", args);
     assert.deepEqual(await registered(cluster), [
       ["quorumkit:cluster:ClusterMembers", "orders-members"],
@@ -84,13 +84,13 @@ describe("three members", () => {
     }
   });
 
-  test("are started one after the other", async () => {
+  test("are started one at a time", async () => {
     await registered(new LocalCluster("orders", args));
     const order = resources.map(({ name }) => name).filter((name) => /process|members/.test(name));
     assert.deepEqual(order, ["orders-process-1", "orders-process-2", "orders-process-3", "orders-members"]);
   });
 
-  test("have directories, ports, a join token and certificates of their own", async () => {
+  test("have their own directories, ports, join token and certificates", async () => {
     await registered(new LocalCluster("orders", args));
     const { config, files, ...inputs } = inputsOf("orders-process-2");
     assert.deepEqual(inputs, {
@@ -135,7 +135,7 @@ describe("three members", () => {
     );
   });
 
-  test("get certificates for every name that they are called by", async () => {
+  test("get certificates for all their host names", async () => {
     await registered(new LocalCluster("orders", args));
     assert.deepEqual(inputsOf("orders-certificates"), {
       clusterName: "orders",
@@ -164,7 +164,7 @@ describe("three members", () => {
     });
   });
 
-  test("have outputs that say how to use them", async () => {
+  test("have outputs for clients", async () => {
     const cluster = new LocalCluster("orders", { ...args, api: { port: 9000 } });
     const addresses = [9000, 9010, 9020].map((port) => `http://127.0.0.1:${port}`);
     assert.deepEqual(await valueOf(cluster.addresses), addresses);
@@ -183,7 +183,7 @@ describe("three members", () => {
   });
 });
 
-test("two more members change no config of the others but their peers", async () => {
+test("adding two members changes only the peers in the other configs", async () => {
   await registered(new LocalCluster("orders", args));
   const before = [1, 2, 3].map(configOf);
   await recordAnew();
@@ -196,7 +196,7 @@ test("two more members change no config of the others but their peers", async ()
   }
 });
 
-test("a model server beside each node is a process of the node's, on a port of its own", async () => {
+test("each node runs its model server as a child process on its own port", async () => {
   const models = { ...args, system: "ollamamax", modelServers: { placement: "beside" } } as const;
   const children = await registered(new LocalCluster("orders", models));
   assert.equal(children.length, 11);
@@ -212,24 +212,24 @@ test("a model server beside each node is a process of the node's, on a port of i
   );
 });
 
-test("a lone member shares nothing: its state is in SQLite", async () => {
+test("a single member uses SQLite and needs no join token", async () => {
   await registered(new LocalCluster("orders", { ...args, members: 1 }));
   assert.deepEqual((inputsOf("orders-process-1")["files"] as { value: unknown }).value, { "admin-token": "the-token" });
   assert.equal(configOf(1)["cluster"]?.["join_token_file"], undefined);
 });
 
-test("a lone member on etcd is ready to become three", async () => {
+test("a single member on etcd is ready to scale to three", async () => {
   await registered(new LocalCluster("orders", { ...args, members: 1, consensus: { engine: "etcd" } }));
   assert.equal(configOf(1)["cluster"]?.["join_token_file"], `${home}/orders-1/join-token`);
   assert.equal((configOf(1)["p2p"]?.["tls"] as Record<string, unknown>)["enabled"], true);
 });
 
-test("data lies where the user chose, a directory for each node", async () => {
+test("stores data in the chosen location, with a directory per node", async () => {
   await registered(new LocalCluster("orders", { ...args, storage: { dataDir: "/srv/orders" } }));
   assert.equal(configOf(3)["storage"]?.["data_dir"], "/srv/orders/orders-3");
 });
 
-test("certificates of the user's own are used, and none issued", async () => {
+test("uses user-provided certificates and issues none", async () => {
   const tls = { enabled: true, certFile: "/etc/a.crt", keyFile: "/etc/a.key", caFile: "/etc/ca.crt" };
   const cluster = new LocalCluster("orders", { ...args, p2p: { tls } });
   assert.equal((await registered(cluster)).length, 10);
@@ -241,7 +241,7 @@ test("certificates of the user's own are used, and none issued", async () => {
   assert.equal((configOf(1)["p2p"]?.["tls"] as Record<string, unknown>)["cert_file"], "/etc/a.crt");
 });
 
-test("secrets travel apart from what may be shown", async () => {
+test("passes secrets separately from the plain config", async () => {
   await registered(new LocalCluster("orders", { ...args, security: { adminToken: pulumi.secret(adminToken) } }));
   const { config, secretConfig } = inputsOf("orders-process-1");
   assert.ok(!isSecret(config));
@@ -249,13 +249,13 @@ test("secrets travel apart from what may be shown", async () => {
   assert.ok(!JSON.stringify(config).includes(adminToken));
 });
 
-test("overrides reach every node", async () => {
+test("overrides apply to every node", async () => {
   const overrides = { process: { merge: { startTimeout: "90s" } } };
   await registered(new LocalCluster("orders", { ...args, overrides }));
   for (const number of [1, 2, 3]) assert.equal(inputsOf(`orders-process-${number}`)["startTimeout"], "90s");
 });
 
-test("backups are encrypted with a password that is drawn, and go to one folder for all", async () => {
+test("encrypts backups with a generated password and stores them in one shared folder", async () => {
   const cluster = new LocalCluster("orders", { ...args, backup: { enabled: true } });
   await registered(cluster);
   for (const number of [1, 2, 3]) {
@@ -295,7 +295,7 @@ describe("problems", () => {
     refused({ members: 2 }, /members: 2 members survive no more failures than 1 do/);
   });
 
-  test("gateways, and an etcd that isn't its own, at once", () => {
+  test("reports gateways and an external etcd together", () => {
     const consensus = { mode: "external" as const, endpoints: ["http://127.0.0.1:2379"] };
     refused(
       { gateways: 1, consensus },
@@ -303,7 +303,7 @@ describe("problems", () => {
     );
   });
 
-  test("ports that meet, with both options and nodes", () => {
+  test("reports conflicting ports with both options and nodes", () => {
     refused(
       { target: { kind: "local-cluster", localCluster: { portStep: 1 } } },
       /with a port_step of 1, consensus\.client_port of orders-2 is port 2380, which is consensus\.peer_port of orders-1; want another port_step/,
@@ -314,14 +314,14 @@ describe("problems", () => {
     );
   });
 
-  test("a model server's port that meets another", () => {
+  test("a model server port that conflicts with another port", () => {
     refused(
       { system: "ollamamax", modelServers: { placement: "beside" }, inference: { modelServer: { port: 8090 } } },
       /inference\.model_server\.port of orders-1/,
     );
   });
 
-  test("ports that are moved too far", () => {
+  test("ports that are shifted out of range", () => {
     refused({ api: { port: 65_530 } }, /api\.port: port must be between 1 and 65535, got 65540 \(node orders-2\)/);
   });
 
@@ -332,7 +332,7 @@ describe("problems", () => {
     );
   });
 
-  test("overrides of children that don't exist", () => {
+  test("overrides of unknown children", () => {
     refused({ overrides: { proces: {} } as LocalClusterArgs["overrides"] & object }, /did you mean process\?/);
   });
 });

@@ -1,4 +1,4 @@
-/** Several nodes as processes of this machine. */
+/** Several nodes as local processes. */
 import * as pulumi from "@pulumi/pulumi";
 import { onceThere } from "../../resources/children.ts";
 import { openingsOfNodes } from "../../plan/access.ts";
@@ -38,27 +38,27 @@ const type = "quorumkit:local-cluster:LocalCluster";
 export class LocalCluster extends ClusterComponent {
   static override readonly isInstance = instancesOf<LocalCluster>(type);
 
-  /** Where the APIs are reached, in the order of the nodes. */
+  /** The API addresses, in node order. */
   readonly addresses: pulumi.Output<string[]>;
-  /** Where the API of the first node is reached, for example `http://127.0.0.1:8080`. */
+  /** The first node's API address, for example `http://127.0.0.1:8080`. */
   readonly address: pulumi.Output<string>;
-  /** Where Prometheus collects the metrics; empty where monitoring is off. */
+  /** The metrics URLs for Prometheus. Empty if monitoring is disabled. */
   readonly metricsAddresses: pulumi.Output<string[]>;
-  /** The status pages, for a browser; empty where they are off. */
+  /** URLs of the status pages. Empty if they are disabled. */
   readonly statusPages: pulumi.Output<string[]>;
-  /** One line for a shell that works as it stands. */
+  /** A ready-to-run shell command that checks the cluster's health. */
   readonly tryIt: pulumi.Output<string>;
   readonly nodeIds: pulumi.Output<string[]>;
-  /** Id of the cluster, known when its members have found each other; empty for a lone member. */
+  /** Id of the cluster, known once it has formed. Empty for a single member. */
   readonly clusterId: pulumi.Output<string>;
-  /** Checksums of the configs that the nodes run, as they answer them. */
+  /** Checksums of the running configs, as reported by the nodes. */
   readonly configChecksums: pulumi.Output<string[]>;
-  /** The resources beneath. */
+  /** The child resources. */
   readonly nodes: Children;
 
   /**
-   * Throws one `pulumi.InputPropertiesError` with every problem of the args. Where args hold Outputs the check runs as
-   * soon as they are known; those that decide what exists have to be plain.
+   * Throws one `pulumi.InputPropertiesError` with all problems in the args. If the args contain Outputs, validation runs
+   * once they resolve. Args that determine which resources exist must be plain values.
    */
   constructor(name: string, args: LocalClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const subject = `${name} (${type})`;
@@ -94,7 +94,7 @@ export class LocalCluster extends ClusterComponent {
       .all([plan, this.address])
       .apply(([{ spec, plan: planned }, url]) => tryItOf(spec, planned.nodes[0], url));
     this.nodeIds = each(({ id }) => id);
-    // Members count as one cluster when each has answered that it runs the planned config.
+    // ClusterMembers completes only after every member has reported the planned config.
     this.configChecksums = eachOnceThere(({ checksum }) => checksum);
     this.clusterId = members.clusterId;
     const access = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => openingsOfNodes(nodes));

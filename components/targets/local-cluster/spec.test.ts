@@ -14,7 +14,7 @@ function planOf(args: Record<string, unknown>): LocalClusterPlan {
   return value;
 }
 
-/** What a plan looks at, varied; ports leave room for the steps. */
+/** Varies the options that planning reads. Ports leave space for the offsets. */
 const specs = fc.record(
   {
     api: fc.record({ port: fc.integer({ min: 10_000, max: 14_999 }) }),
@@ -35,7 +35,7 @@ function clusterOf(spec: Record<string, unknown>, members: number, portStep: num
   return planLocalCluster({ name: "orders", system: "coordinator", ...spec, members, target }, "/state").value;
 }
 
-test("a lone member has the config that a single node has, but for the declared options", () => {
+test("a single member has the same config as a SingleNode, except for the declared options", () => {
   fc.assert(
     fc.property(specs, (spec) => {
       const single = planSingleNode({ name: "orders", system: "coordinator", ...spec }, "/elsewhere").value?.node
@@ -57,7 +57,7 @@ describe("members of one cluster", () => {
     identity.has(path) ||
     targetOptions.some((option) => path === option || path.startsWith(`${option}.`) || path.startsWith(`${option}[`));
 
-  test("differ in the declared options and their identity only, and in every port by the step", () => {
+  test("differ only in the declared options and their identity, and every port differs by the step", () => {
     fc.assert(
       fc.property(specs, steps, fc.constantFrom(3, 5, 7), (spec, step, members) => {
         const nodes = clusterOf(spec, members, step)?.plan.nodes ?? [];
@@ -78,7 +78,7 @@ describe("members of one cluster", () => {
     );
   });
 
-  test("never want the same port, and know each other as each one is", () => {
+  test("never share a port, and list each other's actual addresses as peers", () => {
     fc.assert(
       fc.property(specs, steps, fc.constantFrom(3, 5, 7), (spec, step, members) => {
         const nodes = clusterOf(spec, members, step)?.plan.nodes ?? [];
@@ -103,7 +103,7 @@ describe("members of one cluster", () => {
     );
   });
 
-  test("read back the config that was planned", () => {
+  test("parse back the planned config", () => {
     fc.assert(
       fc.property(specs, steps, (spec, step) => {
         for (const { config, content } of clusterOf(spec, 3, step)?.plan.nodes ?? []) {
@@ -115,7 +115,7 @@ describe("members of one cluster", () => {
     );
   });
 
-  test("reload when others come and go, and don't restart", () => {
+  test("reload without restarting if members are added or removed", () => {
     fc.assert(
       fc.property(specs, fc.constantFrom([3, 5], [5, 3], [5, 7], [7, 3]), (spec, [from = 3, to = 3]) => {
         const before = clusterOf(spec, from, 10)?.plan.nodes ?? [];
@@ -131,7 +131,7 @@ describe("members of one cluster", () => {
   });
 });
 
-test("nodes of one machine have directories of their own below recovery.dir", () => {
+test("nodes on one host get their own directories below recovery.dir", () => {
   const args = { name: "orders", system: "coordinator", members: 3, target: { kind: "local-cluster" } };
   const { value } = planLocalCluster({ ...args, recovery: { dir: "/srv/recovery" } }, "/srv/orders");
   assert.deepEqual(
@@ -140,7 +140,7 @@ test("nodes of one machine have directories of their own below recovery.dir", ()
   );
 });
 
-test("a wildcard address is told to the others as the loopback address", () => {
+test("advertises a wildcard address to peers as loopback", () => {
   const security = { adminToken: "t".repeat(40), auth: { enabled: true } };
   const { plan } = planOf({ members: 3, api: { host: "0.0.0.0" }, security });
   assert.deepEqual(
@@ -149,7 +149,7 @@ test("a wildcard address is told to the others as the loopback address", () => {
   );
 });
 
-test("a directory that members would share once they use it is told of, and refuses nothing", () => {
+test("only warns about a directory that members would share once they use it", () => {
   const args = { name: "files", system: "maif", members: 3, artifacts: { storage: { directory: "/srv/blocks" } } };
   const { value, warnings } = planLocalCluster(args, "/state");
   assert.ok(value);

@@ -1,4 +1,4 @@
-/** From the args of a LocalCluster to a plan: all problems at once, warnings apart. Pure. */
+/** Validates and plans the args of a LocalCluster. Reports all errors at once, and warnings separately. Pure. */
 import type * as pulumi from "@pulumi/pulumi";
 import {
   type ClusterSpec,
@@ -18,7 +18,7 @@ import { type Endpoint, portsMeet, reachable } from "../../plan/endpoints.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { type Plan, planCluster } from "../../plan/plan.ts";
 
-/** Children whose arguments can be overridden; an override of `process` holds for each node. */
+/** Children whose args can be overridden. An override of `process` applies to every node. */
 export const childNames = [
   "token",
   "admin-token",
@@ -32,23 +32,22 @@ export const childNames = [
 /** The name of a child. */
 export type ChildName = (typeof childNames)[number];
 
-/** A cluster of processes of this machine, and how its resources are to differ from what the kit makes. */
+/** The spec of a cluster of local processes, and overrides for its resources. */
 export interface LocalClusterArgs extends ClusterArgs {
-  /** Changes of the arguments of children, by the name of the child; plain values, so that stack files can hold them. */
+  /** Overrides for the args of child resources, by child name. They are plain data, so stack files can contain them. */
   overrides?: Partial<Record<ChildName, Override>>;
   /** Directory of the package @quorumkit/node-runtime. Default: the one that the project has installed. */
   runtime?: pulumi.Input<string>;
 }
 
-/** What a spec means for this target. */
 export interface LocalClusterPlan {
   spec: ClusterSpec;
   plan: Plan;
 }
 
 /**
- * Checks args (names of the schema, every Output resolved) and plans the nodes. Each has a directory named after its id
- * in `directory`, for its config and files, and for its data where the args name no place for that.
+ * Validates the args (camelCase, all Outputs resolved) and plans the nodes. Each node gets `<directory>/<id>` for its config
+ * and files, and for its data unless the args set a data directory.
  */
 export function planLocalCluster(
   args: Readonly<Record<string, unknown>>,
@@ -64,7 +63,6 @@ export function planLocalCluster(
   return { value: { spec, plan }, errors: [], warnings };
 }
 
-/** Where the files of a node are. */
 export function nodeDirectory(directory: string, id: string): string {
   return `${directory}/${id}`;
 }
@@ -82,7 +80,7 @@ function placeOf(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, dir
         dataDirectory: typeof chosen === "string" ? `${chosen}/${id}` : `${home}/data`,
         ...(recovery === undefined ? {} : { recoveryDirectory: `${recovery}/${id}` }),
         ...sharedFiles(spec, home, spec.p2p.tls.enabled),
-        // One folder for all: any member may lead and make backups.
+        // All members share one folder, because any of them may lead and take backups.
         backups: { passwordFile: `${home}/${backupPasswordFile}`, path: `${directory}/backups` },
         sidecar: "process",
       };
@@ -90,7 +88,7 @@ function placeOf(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, dir
   };
 }
 
-/** Several nodes of one machine can't share what they write. In recovery.dir each gets a directory of its own. */
+/** Nodes on one host cannot share writable paths. recovery.dir is exempt, because each node gets a subdirectory. */
 function sharedPaths(spec: ClusterSpec): Problem[] {
   if (spec.members < 2) return [];
   const shared = listPaths(clusterSpecSchema, spec, "writes").filter(({ option }) => option !== "recovery.dir");
@@ -104,16 +102,13 @@ function sharedPaths(spec: ClusterSpec): Problem[] {
   }));
 }
 
-/**
- * Listeners of different nodes that want the same port of one machine: a problem for each pair of options that meet, told of
- * the first two nodes where they do.
- */
+/** Finds port conflicts between nodes. Reports each pair of options once, for the first two nodes affected. */
 export function listCollisions({ nodes }: Plan, portStep: number): Problem[] {
   const listeners = nodes.flatMap(({ id, endpoints }) => endpoints.map((endpoint) => ({ id, endpoint })));
   const found = new Map<string, Problem>();
   for (const [index, later] of listeners.entries()) {
     for (const earlier of listeners.slice(0, index)) {
-      // Two of one node are the rules' own affair.
+      // The schema rules check conflicts within one node.
       if (earlier.id === later.id || !portsMeet(earlier.endpoint, later.endpoint)) continue;
       const options = [earlier.endpoint.option, later.endpoint.option].sort().join(" ");
       if (!found.has(options)) found.set(options, describe(earlier, later, portStep));

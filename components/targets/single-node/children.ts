@@ -1,7 +1,4 @@
-/**
- * Makes the resources beneath a SingleNode: a process of this machine, a container of its Docker host, or a systemd unit of
- * another host.
- */
+/** Creates the child resources of a SingleNode: a local process, a local Docker container, or a systemd unit on another host. */
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { backsUpToFolder, defaultBackupFolder } from "../../plan/backups.ts";
@@ -40,14 +37,14 @@ import {
 import { nodeFiles } from "../../resources/node-files.ts";
 import { type ChildName, publishedOn, type SingleNodePlan } from "./spec.ts";
 
-/** The children that exist, by the way that the node runs. */
+/** The child resources, which depend on how the node runs. */
 export interface Children extends Partial<ContainerChildren> {
-  /** Where it has its files on this machine. */
+  /** Location of the node's local files. */
   place?: ClusterPlace;
-  /** Of the API where the spec has none. It is drawn in any case. */
+  /** The API's admin token, used if the spec sets none. Always generated. */
   adminToken: RandomToken;
   backupPassword: RandomToken;
-  /** For clients on other machines, and for an etcd of its own. */
+  /** For clients on other hosts, and for the node's own etcd. */
   certificates: ClusterCertificates;
   process?: NodeProcess;
   unit?: NodeUnit;
@@ -60,35 +57,34 @@ interface ContainerChildren {
   image: docker.RemoteImage;
   network: docker.Network;
   volume: docker.Volume;
-  /** Of backups to a folder. It is there in any case, so that turning them on needs no other container. */
+  /** The volume for filesystem backups. Always created, so that enabling backups does not replace the container. */
   backups: docker.Volume;
   config: NodeConfigFile;
   container: docker.Container;
   ready: NodeReady;
 }
 
-/** What children are made from. */
 interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
-  /** The plan where it is known beforehand. */
+  /** The plan, if all args are plain. */
   known: SingleNodePlan | undefined;
   plan: pulumi.Output<SingleNodePlan>;
-  /** Where the node's API is reached from this machine. */
+  /** Address of the node's API from this host. */
   address: pulumi.Output<string>;
   runtime: pulumi.Input<string> | undefined;
   /** Whether data outlives the resources. */
   keepData: boolean;
-  /** Where the node has its files on this machine; undefined where it is on another. */
+  /** Location of the node's local files. Undefined if it runs on another host. */
   place: ClusterPlace | undefined;
-  /** Whether it runs in a container here. */
+  /** Whether the node runs in a local container. */
   contained: boolean;
 }
 
-/** Makes the children. */
 export function createChildren(job: Job): Children {
   const { component, place, plan } = job;
   const host = place !== undefined && job.contained ? lookAtContainerHost(job, place) : undefined;
-  // It is drawn in any case, and outlives `backup.enabled`: other backups may still need it. For a component that is refused
-  // it isn't: it would be kept, instead of the one that an alias leads to then.
+  // The backup password is always generated and is kept if backups are disabled, because existing backups may need it. If
+  // the host check fails it is not generated: it would stay in the state and take the place of the original once an alias is
+  // added.
   const dependsOn = host === undefined ? [] : [host.check];
   const options = { parent: component, dependsOn };
   const keys = {
@@ -130,10 +126,10 @@ function certificatesArgs({ plan }: Job): ClusterCertificatesArgs {
   };
 }
 
-/** The config of the node and the files beside it, secrets apart. */
+/** The node's config and related files, with secrets split off. */
 type Config = Pick<NodeConfigFileArgs, "config" | "secretConfig" | "files">;
 
-/** How a node is run that a container isn't around. */
+/** Returns the args that processes and systemd units share. */
 function runArgs({ plan, runtime, keepData }: Job) {
   const target = plan.apply(({ spec }) => spec.target.singleNode);
   const { startTimeout, stopTimeout } = target;
@@ -173,13 +169,13 @@ function createUnit(job: Job, config: Config, dependsOn: pulumi.Resource[]): Nod
   return new NodeUnit(`${job.name}-unit`, override(job, "unit", args, owned), { parent: job.component, dependsOn });
 }
 
-/** Files of this machine that the config names, for a container. */
+/** Returns the host files that the config refers to, for mounting into a container. */
 function namedFiles({ config }: PlannedNode) {
   const files = userFiles(config, configDirectory).map((path) => ({ host: path, path }));
   return { hostPaths: [...files, ...restoreMounts(config, backupsDirectory)] };
 }
 
-/** Looks at the Docker host, before anything is made. */
+/** Checks the Docker host before anything is created. */
 function lookAtContainerHost(job: Job, place: ClusterPlace): Host {
   const option = "target.single_node.container";
   const container = job.plan.apply(({ spec }) => spec.target.singleNode.container);
@@ -203,7 +199,7 @@ function lookAtContainerHost(job: Job, place: ClusterPlace): Host {
   });
 }
 
-/** Makes everything around the container, and the container. */
+/** Creates the container and its supporting resources. */
 function createContainer(
   job: Job,
   nodeConfig: Config,
@@ -272,7 +268,7 @@ function createContainer(
         return { internal: port, external: port, ip: publishedOn(spec, purpose), protocol: "tcp" };
       }),
     ),
-    // Another checksum is another container: what a running node can't reload is taken over by a new one.
+    // A changed checksum replaces the container, which applies the options that cannot be reloaded.
     labels: pulumi.all([plan, node]).apply(([{ plan: planned }, { id, coldChecksum }]) => [
       { label: "quorumkit.cluster", value: planned.name },
       { label: "quorumkit.node", value: id },
@@ -287,7 +283,7 @@ function createContainer(
     ...options,
     dependsOn: [config],
     deleteBeforeReplace: true,
-    // A network, and a volume that isn't kept, can't be deleted while the container exists.
+    // The network and non-retained volumes cannot be deleted while the container exists.
     replaceWith: [network, ...(keepData ? [] : [volume, backups])],
   });
   const readyArgs: NodeReadyArgs = {

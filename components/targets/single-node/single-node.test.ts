@@ -6,13 +6,13 @@ import type { SingleNodeArgs } from "./spec.ts";
 import { SingleNode } from "./single-node.ts";
 import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
 
-/** Pulumi's mark of a secret among serialized inputs. */
+/** Pulumi's signature of a secret in serialized inputs. */
 const secretMark = "4dabf18193072939515e22adb298388d";
 const token = "t".repeat(40);
 
 let resources: Registered[];
 
-/** A resource of which nothing is known in a preview. */
+/** A resource whose outputs are unknown in a preview. */
 class Later extends pulumi.CustomResource {
   declare readonly port: pulumi.Output<number>;
 
@@ -24,14 +24,14 @@ class Later extends pulumi.CustomResource {
 afterEach(() => pulumi.runtime.disconnect());
 
 beforeEach(async () => {
-  // Outside of Pulumi the state directory would be that of the user who runs the tests.
+  // Outside Pulumi, the state directory would be that of the user who runs the tests.
   delete process.env["XDG_STATE_HOME"];
   resources = await recordResources();
 });
 
 const args: SingleNodeArgs = { name: "orders", system: "coordinator" };
 
-/** Waits until everything is registered, by asking for the last of it. */
+/** Waits until all children are registered. */
 async function registered(node: SingleNode): Promise<[string, string][]> {
   const children = Object.values(node.nodes) as pulumi.Resource[];
   await Promise.all([node, ...children].map((resource) => valueOf(resource.urn)));
@@ -49,7 +49,7 @@ function isSecret(value: unknown): boolean {
 }
 
 describe("a process", () => {
-  test("is one child beside its place and its keys", async () => {
+  test("is one child, in addition to the placement and the credentials", async () => {
     const node = new SingleNode("orders", args);
     assert.deepEqual((await registered(node)).toSorted(), [
       ["quorumkit:host:ClusterPlace", "orders-place"],
@@ -73,7 +73,7 @@ describe("a process", () => {
     assert.equal(data_dir, `${homedir()}/.local/state/quorumkit/project/stack/orders/data`);
   });
 
-  test("stands beneath the component, which records its args", async () => {
+  test("is a child of the component, which records its args", async () => {
     const node = new SingleNode("orders", { ...args, runtime: "/srv/runtime" });
     await registered(node);
     assert.equal(
@@ -83,7 +83,7 @@ describe("a process", () => {
     assert.deepEqual(find("quorumkit:single-node:SingleNode"), { ...args, runtime: "/srv/runtime" });
   });
 
-  test("has outputs that say how to use it", async () => {
+  test("has outputs for clients", async () => {
     const node = new SingleNode("orders", { ...args, api: { port: 8090 } });
     assert.equal(await valueOf(node.address), "http://127.0.0.1:8090");
     assert.equal(await valueOf(node.metricsAddress), "http://127.0.0.1:9090/metrics");
@@ -93,13 +93,13 @@ describe("a process", () => {
     assert.match(await valueOf(node.configChecksum), /^[0-9a-f]{64}$/);
   });
 
-  test("keeps a model server running where the spec has one beside it", async () => {
+  test("manages a model server if the spec places one beside it", async () => {
     await registered(new SingleNode("orders", { ...args, system: "ollamamax", modelServers: { placement: "beside" } }));
     const { config } = find("quorumkit:host:NodeProcess") as { config: Record<string, Record<string, unknown>> };
     assert.equal((config["inference"]?.["model_server"] as Record<string, unknown>)["managed"], true);
   });
 
-  test("has no status page and no metrics where they are off", async () => {
+  test("has no status page or metrics if they are disabled", async () => {
     const node = new SingleNode("orders", { ...args, api: { statusPage: false }, monitoring: { enabled: false } });
     assert.equal(await valueOf(node.statusPage), undefined);
     assert.equal(await valueOf(node.metricsAddress), undefined);
@@ -117,7 +117,7 @@ describe("secrets", () => {
     return find("quorumkit:host:NodeProcess");
   };
 
-  test("travel apart from what may be shown", async () => {
+  test("are passed separately from the plain config", async () => {
     const { config, secretConfig } = await configOf(
       new SingleNode("orders", { ...args, security: { adminToken: token } }),
     );
@@ -127,7 +127,7 @@ describe("secrets", () => {
     assert.ok(JSON.stringify(secretConfig).includes(token));
   });
 
-  test("given as Outputs too, without hiding the rest", async () => {
+  test("can be Outputs without hiding the rest", async () => {
     const node = new SingleNode("orders", { ...args, security: { adminToken: pulumi.secret(token) } });
     const { config, secretConfig } = await configOf(node);
     assert.ok(!isSecret(config));
@@ -136,20 +136,20 @@ describe("secrets", () => {
     assert.equal(await pulumi.isSecret(node.address), false);
   });
 
-  test("in a place that isn't known to hold one hide the whole config", async () => {
+  test("hide the entire config if they cannot be tracked in an ordinary option", async () => {
     const node = new SingleNode("orders", { ...args, monitoring: { logLevel: pulumi.secret("debug" as const) } });
     const { config } = await configOf(node);
     assert.ok(isSecret(config));
     assert.equal(await pulumi.isSecret(node.address), true);
   });
 
-  test("are absent where there are none", async () => {
+  test("are omitted if there are none", async () => {
     assert.ok(!("secretConfig" in (await configOf(new SingleNode("orders", args)))));
   });
 });
 
 describe("problems", () => {
-  test("come all at once, in one InputPropertiesError without a stack", () => {
+  test("are reported together, in one InputPropertiesError without a stack", () => {
     const bad = { ...args, name: "Bad Name", members: 3, api: { port: 0 }, monitoring: { logLevle: "debug" } };
     assert.throws(
       () => new SingleNode("orders", bad as unknown as SingleNodeArgs),
@@ -174,14 +174,14 @@ describe("problems", () => {
     );
   });
 
-  test("more than one node is no single node", () => {
+  test("rejects more than one node", () => {
     assert.throws(
       () => new SingleNode("orders", { ...args, members: 3, gateways: 1 }),
       /members must be 1 where target\.kind is single-node, got 3\n.*gateways must be 0/,
     );
   });
 
-  test("a Docker host elsewhere can't mount the config directory", () => {
+  test("rejects a remote Docker host, which cannot mount the config directory", () => {
     const singleNode = { runOn: "container" as const, container: { dockerHost: "tcp://10.0.0.1:2375" } };
     assert.throws(
       () => new SingleNode("orders", { ...args, target: { singleNode } }),
@@ -198,7 +198,7 @@ describe("problems", () => {
     );
   });
 
-  test("overrides of children that don't exist", () => {
+  test("overrides of unknown children", () => {
     assert.throws(
       () => new SingleNode("orders", { ...args, overrides: { proces: {} } as SingleNodeArgs["overrides"] & object }),
       /overrides\.proces: there is no child proces; did you mean process\?/,
@@ -206,7 +206,7 @@ describe("problems", () => {
   });
 });
 
-test("unknown values in a preview leave the children in place, and nothing is checked before it is known", async () => {
+test("unknown values in a preview keep the children and defer validation", async () => {
   resources = await recordResources(true);
   const { port } = new Later("later", {});
   const node = new SingleNode("orders", { ...args, api: { port } });
@@ -224,7 +224,7 @@ test("unknown values in a preview leave the children in place, and nothing is ch
 describe("a container", () => {
   const container: SingleNodeArgs = { ...args, target: { singleNode: { runOn: "container" } } };
 
-  test("is twelve children and a provider", async () => {
+  test("has twelve children and a provider", async () => {
     const node = new SingleNode("orders", container);
     assert.deepEqual((await registered(node)).toSorted(), [
       ["docker:index/container:Container", "orders-container"],
@@ -276,7 +276,7 @@ describe("a container", () => {
     assert.equal((inputs["healthcheck"] as { tests: string[] }).tests[0], "CMD");
   });
 
-  test("has copies of the files that its config names", async () => {
+  test("has copies of the files that its config refers to", async () => {
     const tls = { enabled: true, certFile: "/srv/live/cert.pem", keyFile: "/srv/live/key.pem" };
     await registered(new SingleNode("orders", { ...container, api: { tls } }));
     const copies = find("quorumkit:host:NodeConfigFile")["copies"] as Record<string, string>;
@@ -291,7 +291,7 @@ describe("a container", () => {
     );
   });
 
-  test("listens on every interface inside, and is published on the loopback address", async () => {
+  test("listens on all interfaces inside, and is published on loopback", async () => {
     const node = new SingleNode("orders", container);
     await registered(node);
     const { config } = find("quorumkit:host:NodeConfigFile") as { config: { api: { host: string } } };
@@ -299,7 +299,7 @@ describe("a container", () => {
     assert.equal(await valueOf(node.address), "http://127.0.0.1:8080");
   });
 
-  test("is another container only where a restart is needed", async () => {
+  test("is replaced only if a restart is required", async () => {
     const labelsOf = async (changes: Partial<SingleNodeArgs>) => {
       resources = await recordResources();
       await registered(new SingleNode("orders", { ...container, ...changes }));
@@ -322,7 +322,7 @@ describe("a container", () => {
 });
 
 describe("a systemd unit", () => {
-  test("is one child beside its keys", async () => {
+  test("is one child, in addition to the credentials", async () => {
     const systemd = { host: "10.1.2.3", sshUser: "admin", memoryMax: "512M" };
     const node = new SingleNode("orders", {
       ...args,
@@ -366,7 +366,7 @@ for (const [runOn, resource, beside] of [
   ["container", "quorumkit:host:NodeConfigFile", "/etc/quorumkit"],
   ["systemd", "quorumkit:host:NodeUnit", "/etc/quorumkit/orders-1"],
 ] as const) {
-  test(`backups of a ${runOn} are encrypted with a password that is drawn, in a file beside the config`, async () => {
+  test(`backups of a ${runOn} are encrypted with a generated password, in a file next to the config`, async () => {
     const systemd = { host: "10.1.2.3" };
     const target = { singleNode: { runOn, systemd } };
     const node = new SingleNode("orders", { ...args, backup: { enabled: true }, target });

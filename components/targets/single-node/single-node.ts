@@ -1,4 +1,4 @@
-/** One node: as a process of this machine, as a container, or as a systemd unit on a host. */
+/** One node as a local process, a container, or a systemd unit on a host. */
 import * as pulumi from "@pulumi/pulumi";
 import { shellQuote } from "@quorumkit/schema";
 import { onceThere } from "../../resources/children.ts";
@@ -28,7 +28,7 @@ import { createChildren, type Children } from "./children.ts";
 const type = "quorumkit:single-node:SingleNode";
 
 /**
- * A cluster of one node.
+ * A single-node cluster.
  *
  * ```typescript
  * const orders = new SingleNode("orders", {
@@ -44,24 +44,24 @@ const type = "quorumkit:single-node:SingleNode";
 export class SingleNode extends ClusterComponent {
   static override readonly isInstance = instancesOf<SingleNode>(type);
 
-  /** Where the API is reached, for example `http://127.0.0.1:8080`. */
+  /** The API address, for example `http://127.0.0.1:8080`. */
   readonly address: pulumi.Output<string>;
-  /** Where Prometheus collects the metrics; undefined where monitoring is off. */
+  /** The metrics URL for Prometheus. Undefined if monitoring is disabled. */
   readonly metricsAddress: pulumi.Output<string | undefined>;
-  /** The status page, for a browser; undefined where it is off. */
+  /** URL of the status page. Undefined if it is disabled. */
   readonly statusPage: pulumi.Output<string | undefined>;
-  /** One line for a shell that works as it stands. */
+  /** A ready-to-run shell command that checks the node's health. */
   readonly tryIt: pulumi.Output<string>;
   readonly nodeId: pulumi.Output<string>;
   readonly dataDirectory: pulumi.Output<string>;
-  /** Checksum of the config that the node runs, as it answers it. */
+  /** Checksum of the running config, as reported by the node. */
   readonly configChecksum: pulumi.Output<string>;
-  /** The resources beneath, by name; which exist depends on `target.singleNode.runOn`. */
+  /** The child resources by name. `target.singleNode.runOn` determines which exist. */
   readonly nodes: Children;
 
   /**
-   * Throws one `pulumi.InputPropertiesError` with every problem of the args. Where args hold Outputs the check runs as
-   * soon as they are known; those that decide what exists have to be plain.
+   * Throws one `pulumi.InputPropertiesError` with all problems in the args. If the args contain Outputs, validation runs
+   * once they resolve. Args that determine which resources exist must be plain values.
    */
   constructor(name: string, args: SingleNodeArgs, opts?: pulumi.ComponentResourceOptions) {
     const subject = `${name} (${type})`;
@@ -72,7 +72,7 @@ export class SingleNode extends ClusterComponent {
     super(type, name, { cluster, recorded: recordedArgs(withoutWhatHolds(cluster), overrides, { runtime }) }, opts);
     const runOn = optionAt(cluster, "target.single_node.run_on");
     const keepData = optionAt(cluster, "target.single_node.keep_data") !== false;
-    // On another host a node has its files where the spec says.
+    // On a remote host, the spec determines the node's paths.
     const { known, plan, place } =
       runOn === "systemd"
         ? { ...planArgs(this, subject, cluster, (value) => planSingleNode(value)), place: undefined }
@@ -109,7 +109,7 @@ export class SingleNode extends ClusterComponent {
       .apply(([planned, url]) => tryItOf(planned.spec, planned.node, url, { login: loginTo(planned) }));
     this.nodeId = node.apply(({ id }) => id);
     this.dataDirectory = node.apply(({ dataDirectory }) => dataDirectory);
-    // Overrides may have given the node another config than the planned one. Mocks of tests say nothing of their own.
+    // Overrides may have changed the planned config. Test mocks report no checksum.
     this.configChecksum = pulumi
       .all([running.configChecksum, onceThere(running, node)])
       .apply(([answered, { checksum }]) => (answered as string | undefined) ?? checksum);
@@ -128,14 +128,14 @@ export class SingleNode extends ClusterComponent {
   }
 }
 
-/** The child that is there as soon as the node is ready. */
+/** Returns the child that completes once the node is ready. */
 function runningNode({ process, unit, ready }: Children): NodeProcess | NodeUnit | NodeReady {
   const found = process ?? unit ?? ready;
   if (found === undefined) throw new Error("a node that nothing waits for");
   return found;
 }
 
-/** The host name by which the machine that runs Pulumi reaches the node; undefined where it is the address it binds. */
+/** Returns the host name by which Pulumi's host reaches the node, or undefined if that is the bind address. */
 function reachedBy({ spec }: SingleNodePlan): string | undefined {
   const { runOn, container, systemd } = spec.target.singleNode;
   if (runOn === "container") return container.publishAddress === "0.0.0.0" ? "127.0.0.1" : container.publishAddress;
@@ -143,7 +143,7 @@ function reachedBy({ spec }: SingleNodePlan): string | undefined {
   return isLoopback(spec.api.host) ? undefined : systemd.host;
 }
 
-/** The command that logs in to the host of a node that listens on its loopback address alone; undefined for any other. */
+/** Returns the ssh command for a remote node that listens only on loopback, or undefined for other nodes. */
 function loginTo({ spec }: SingleNodePlan): string | undefined {
   const { runOn, systemd } = spec.target.singleNode;
   return runOn === "systemd" && isLoopback(spec.api.host)

@@ -1,4 +1,4 @@
-/** From the args of a component to a plan: all problems at once, warnings apart. Pure. */
+/** Validates and plans the args of a SingleNode. Reports all errors at once, and warnings separately. Pure. */
 import type * as pulumi from "@pulumi/pulumi";
 import {
   type ClusterSpec,
@@ -23,7 +23,7 @@ import { nodeIdOf, type Plan, planCluster, type PlannedNode } from "../../plan/p
 import { unitConfigDirectory } from "../../plan/systemd-unit.ts";
 import { configDirectory, dataDirectory } from "../../resources/containers.ts";
 
-/** Children whose arguments can be overridden; which of them exist depends on `target.singleNode.runOn`. */
+/** Children whose args can be overridden. `target.singleNode.runOn` determines which exist. */
 export const childNames = [
   "admin-token",
   "backup-password",
@@ -39,18 +39,17 @@ export const childNames = [
   "unit",
 ] as const;
 
-/** The name of a child. */
+/** The name of a child resource. */
 export type ChildName = (typeof childNames)[number];
 
-/** A cluster of one node, and how its resources are to differ from what the kit makes. */
+/** The spec of a single-node cluster, and overrides for its resources. */
 export interface SingleNodeArgs extends ClusterArgs {
-  /** Changes of the arguments of children, by the name of the child; plain values, so that stack files can hold them. */
+  /** Overrides for the args of child resources, by child name. They are plain data, so stack files can contain them. */
   overrides?: Partial<Record<ChildName, Override>>;
   /** Directory of the package @quorumkit/node-runtime. Default: the one that the project has installed. */
   runtime?: pulumi.Input<string>;
 }
 
-/** What a spec means for this target. */
 export interface SingleNodePlan {
   spec: ClusterSpec;
   plan: Plan;
@@ -58,8 +57,8 @@ export interface SingleNodePlan {
 }
 
 /**
- * Checks args (names of the schema, every Output resolved) and plans the one node. `directory` is that of its files on
- * this machine; on another host they are where the schema says.
+ * Validates the args (camelCase, all Outputs resolved) and plans the node. `directory` is for its local files. On a remote
+ * host, the schema determines the paths.
  */
 export function planSingleNode(args: Readonly<Record<string, unknown>>, directory = ""): Validation<SingleNodePlan> {
   const { value: spec, errors, warnings } = readClusterArgs(withDataDirectory(args, `${directory}/data`));
@@ -72,7 +71,7 @@ export function planSingleNode(args: Readonly<Record<string, unknown>>, director
   return { value: { spec, plan, node }, errors: [], warnings };
 }
 
-/** `directory` is that of the node's files on this machine. */
+/** `directory` contains the node's local files. */
 function placeOf(spec: ClusterSpec, directory: string): Place {
   const files = (beside: string): NodePlace => ({
     ...keyFiles(spec, beside, spec.p2p.tls.enabled),
@@ -96,7 +95,7 @@ function withDataDirectory(args: Readonly<Record<string, unknown>>, directory: s
   const { storage } = args;
   const runOn = optionAt(args, "target.single_node.run_on") ?? "process";
   if (runOn !== "process" || optionAt(args, "storage.data_dir") !== undefined) return args;
-  // A storage section that is no map is left for validation to refuse.
+  // Leave a storage section that is not a map for validation to reject.
   return storage === undefined || isMap(storage) ? { ...args, storage: { ...storage, dataDir: directory } } : args;
 }
 
@@ -121,8 +120,8 @@ function countProblems(spec: ClusterSpec): Problem[] {
 }
 
 /**
- * The address that a port of the node has for others. Beyond a container's machine only the API is published, and metrics
- * where the spec says so: nothing else asks for a credential.
+ * Returns the address on which a port is exposed. A container exposes only the API, and metrics as the spec sets, beyond its
+ * host, because nothing else requires a credential.
  */
 export function publishedOn({ api, monitoring, target }: ClusterSpec, purpose: Endpoint["purpose"] = "api"): string {
   const { runOn, container, systemd } = target.singleNode;
@@ -132,7 +131,6 @@ export function publishedOn({ api, monitoring, target }: ClusterSpec, purpose: E
   return purpose === "metrics" ? (monitoring.metricsHost ?? publishAddress) : "127.0.0.1";
 }
 
-/** What others find of the node. */
 export function openingsOf({ spec, node }: SingleNodePlan): Opening[] {
   const isContainer = spec.target.singleNode.runOn === "container";
   return openingsOfNodes([node], ({ purpose, host }) => (isContainer ? publishedOn(spec, purpose) : host));

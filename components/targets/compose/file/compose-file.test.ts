@@ -8,7 +8,7 @@ import type { ServicePlan } from "../../../plan/service.ts";
 import { composeFile, updateCommands } from "./compose-file.ts";
 import { arbitraryPlan, fullPlan, materials, secretTexts } from "./testing/plans.ts";
 
-/** What is looked at in a file that was read again. */
+/** The checked fields of a parsed file. */
 interface Parsed {
   name: string;
   services: Record<
@@ -32,7 +32,7 @@ function textOf(plan: ServicePlan): string {
   return files.find(({ path }) => path === main)?.text ?? "";
 }
 
-/** As Docker has it: `$$` stands for `$`. */
+/** Parses as Docker does: `$$` means `$`. */
 function readBack(text: string, version: "1.1" | "1.2" = "1.2"): Parsed {
   return parse(text, (_key, value: unknown) => (typeof value === "string" ? value.replaceAll("$$", "$") : value), {
     version,
@@ -40,20 +40,20 @@ function readBack(text: string, version: "1.1" | "1.2" = "1.2"): Parsed {
   }) as Parsed;
 }
 
-/** A lone half of a pair is no character: UTF-8 has another for it. */
+/** UTF-8 encodes a lone surrogate as the replacement character. */
 function inUtf8(text: string): string {
   return text.toWellFormed();
 }
 
-describe("a plan with everything", () => {
-  test("is this text", () => {
+describe("a plan with all features", () => {
+  test("matches the golden file", () => {
     assert.equal(
       textOf(fullPlan),
       readFileSync(join(import.meta.dirname, "testing", "full-plan.compose.yaml"), "utf8"),
     );
   });
 
-  test("has its files beside it: directories with a secret among the secrets, with whoever reads them", () => {
+  test("puts directories that contain a secret under secrets/, and records their reader", () => {
     const { files } = composeFile(fullPlan, materials);
     const node = { uid: 10_001, gid: 10_001 };
     assert.deepEqual(
@@ -77,14 +77,14 @@ describe("a plan with everything", () => {
     );
   });
 
-  test("holds no secret", () => {
+  test("contains no secret", () => {
     const text = textOf(fullPlan);
     for (const secret of secretTexts) assert.ok(!text.includes(secret), secret);
     assert.ok(!text.includes("GF_ROUTING_KEY"));
   });
 });
 
-test("the order of names in a plan doesn't matter", () => {
+test("the output does not depend on key order", () => {
   const reversed = <Value>(map: Record<string, Value>) => Object.fromEntries(Object.entries(map).reverse());
   const services = fullPlan.services.map((service) => ({
     ...service,
@@ -95,7 +95,7 @@ test("the order of names in a plan doesn't matter", () => {
   assert.equal(textOf({ ...fullPlan, services }), textOf(fullPlan));
 });
 
-test("a network of IPv6 turns it on", () => {
+test("an IPv6 subnet enables IPv6", () => {
   assert.match(
     textOf({ ...fullPlan, subnet: "fd00:1::/64" }),
     /driver: bridge\n {4}enable_ipv6: true\n {4}ipam:\n {6}config:\n {8}- subnet: fd00:1::\/64\n/,
@@ -104,7 +104,7 @@ test("a network of IPv6 turns it on", () => {
   assert.doesNotMatch(textOf({ cluster, services }), /ipam|ipv6/);
 });
 
-test("a service waits for those that can be known to be well, and not for a node that may be down", () => {
+test("a service waits for dependencies with health checks to be healthy, but not for nodes", () => {
   const [first, second, balancer, grafana] = fullPlan.services;
   assert.ok(first && second && balancer && grafana);
   const checked = { ...balancer, healthCheck: first.healthCheck };
@@ -118,7 +118,7 @@ test("a service waits for those that can be known to be well, and not for a node
   });
 });
 
-test("a health check by wget asks its own service, whatever proxy Docker gives to containers", () => {
+test("a wget health check bypasses any proxy that Docker passes to containers", () => {
   const [first] = fullPlan.services;
   assert.ok(first);
   const healthCheck = { ...first.healthCheck, command: ["wget", "-q", "http://127.0.0.1/"] };
@@ -126,7 +126,7 @@ test("a health check by wget asks its own service, whatever proxy Docker gives t
   assert.deepEqual(services["orders-1"]?.healthcheck?.test, ["CMD", "env", "http_proxy=", ...healthCheck.command]);
 });
 
-test("an update takes one node after the other, and waits until each is ready", () => {
+test("an update replaces one node at a time and waits until each is ready", () => {
   const up = "docker compose --file x.yaml up --detach --wait";
   const ready = (port: number) =>
     `curl -fsSk -o /dev/null --retry 90 --retry-delay 1 --retry-all-errors http://127.0.0.1:${port}/api/v1/ready`;
@@ -150,7 +150,7 @@ test("an update takes one node after the other, and waits until each is ready", 
   ]);
 });
 
-describe("bad plans are refused", () => {
+describe("rejects invalid plans", () => {
   const [first] = fullPlan.services;
   assert.ok(first);
   const withFiles = (directory: string, ...names: string[]): ServicePlan => ({
@@ -158,26 +158,26 @@ describe("bad plans are refused", () => {
     services: [{ ...first, files: [{ directory, files: names.map((name) => ({ name, content: { text: "" } })) }] }],
   });
 
-  test("what nobody made", () => {
+  test("a missing material", () => {
     assert.throws(() => composeFile(fullPlan, { texts: {} }), /^Error: nothing was made for join-token, .*orders-1$/);
   });
 
-  test("a path that leads out of the directory", () => {
+  test("a path that escapes the directory", () => {
     assert.throws(() => composeFile(withFiles("/etc/../..", "a"), materials), /not a path to write/);
     assert.throws(() => composeFile(withFiles("/etc", "../../../../a"), materials), /not a path to write/);
   });
 
-  test("two files of one path", () => {
+  test("two files with the same path", () => {
     assert.throws(() => composeFile(withFiles("/etc", "a", "a"), materials), /two files at config\/orders-1\/etc\/a/);
   });
 
-  test("a size that isn't Docker's", () => {
+  test("a size that is not in Docker's format", () => {
     const services = [{ ...first, temporary: [{ path: "/tmp", size: "64Mi" }] }];
     assert.throws(() => composeFile({ ...fullPlan, services }, materials), /write it like 64m/);
   });
 });
 
-test("any plan is read back as it was meant", () => {
+test("any plan round-trips through YAML", () => {
   fc.assert(
     fc.property(arbitraryPlan, fc.constantFrom("1.1" as const, "1.2" as const), (plan, version) => {
       const text = textOf(plan);
@@ -217,7 +217,7 @@ test("any plan is read back as it was meant", () => {
   );
 });
 
-test("no plan shows a secret in a file that others may read, and the same plan gives the same bytes", () => {
+test("no plan exposes a secret in a world-readable file, and the output is deterministic", () => {
   fc.assert(
     fc.property(arbitraryPlan, (plan) => {
       const written = composeFile(plan, materials);

@@ -1,4 +1,4 @@
-/** A plan of services as a `compose.yaml` with the files that it mounts. Pure. */
+/** Renders a service plan as a `compose.yaml` and the files that it mounts. Pure. */
 import { coresOf } from "@quorumkit/schema";
 import { dnsOptions } from "../../../plan/docker-host.ts";
 import type { PlannedService, ServicePlan } from "../../../plan/service.ts";
@@ -28,10 +28,9 @@ import {
   type YamlValue,
 } from "./written-files.ts";
 
-/** Name of the file. */
 export const composeFileName = "compose.yaml";
 
-/** Writes a plan for `docker compose`. The same plan and materials give the same bytes. */
+/** Deterministic: the same plan and materials yield the same bytes. */
 export function composeFile(plan: ServicePlan, materials: Pick<Materials, "texts">): WrittenFiles {
   const { cluster, services } = plan;
   const byName = new Map(services.map((service) => [service.name, service]));
@@ -62,7 +61,7 @@ export function composeFile(plan: ServicePlan, materials: Pick<Materials, "texts
           depends_on: dependenciesOf(service, byName),
           ...cpuTime(service),
           deploy: { resources: { limits: limitsOf(service), reservations: devicesOf(service) } },
-          // No more than the memory limit: a service that swaps is slower than one that is restarted.
+          // Disables swap, because a service that swaps is slower than one that restarts.
           memswap_limit: limitsOf(service)["memory"],
           restart: "unless-stopped",
         },
@@ -84,8 +83,8 @@ export function composeFile(plan: ServicePlan, materials: Pick<Materials, "texts
 }
 
 /**
- * Commands that take over changes. Compose stops everything that changes before it starts any of it, so nodes are given
- * to it one at a time, and each has to be ready before the next. `file` is the word for the file in a shell.
+ * Returns the commands that apply changes. Compose stops all changed services before it starts any, so nodes are updated one
+ * at a time, each after the previous one is ready. `file` is the shell-quoted file name.
  */
 export function updateCommands({ services }: ServicePlan, file: string): string[] {
   const up = `docker compose --file ${file} up --detach --wait`;
@@ -96,7 +95,7 @@ export function updateCommands({ services }: ServicePlan, file: string): string[
   return [...nodes.map(update), up];
 }
 
-/** Waits until a node is ready. Its certificate is good for its name, and it is asked at its address. */
+/** Waits until a node is ready. Skips TLS verification, because the certificate is for the node's name and not its address. */
 function readyCommands(ports: PlannedService["ports"]): string[] {
   const api = ports.find(({ name, publish }) => publish !== undefined && name.startsWith("api"));
   if (api?.publish === undefined) return [];
@@ -119,7 +118,7 @@ function comment({ cluster, services }: ServicePlan): string[] {
   ];
 }
 
-/** The files of a service: each directory is mounted whole, so that a running service sees a file that is replaced. */
+/** Mounts entire directories, so that a running service sees replaced files. */
 function filesOf(service: PlannedService, materials: Pick<Materials, "texts">) {
   const files: WrittenFile[] = [];
   const mounts: YamlValue[] = [];
@@ -139,13 +138,12 @@ function filesOf(service: PlannedService, materials: Pick<Materials, "texts">) {
   return { files, mounts, environmentFile };
 }
 
-/** The CPU limit as time: an engine refuses `cpus` beyond the cores of its host, which nobody knows here. */
+/** Sets the CPU limit as a quota. Docker rejects `cpus` above the host's core count, which is unknown here. */
 function cpuTime({ limits }: PlannedService): Record<string, YamlValue> {
   const period = 100_000;
   return { cpu_period: period, cpu_quota: Math.max(1_000, Math.round(coresOf(limits.cpu) * period)) };
 }
 
-/** The device request of a service that is given GPUs. */
 function devicesOf({ gpus }: PlannedService): YamlValue | undefined {
   if (gpus === undefined) return undefined;
   const { driver, devices } = gpus;
@@ -157,7 +155,7 @@ function writtenMount(path: string): YamlValue {
   return { type: "bind", source: path, target: path, bind: { create_host_path: false } };
 }
 
-/** Docker would make a directory of its own in the place of one that is missing. */
+/** By default, Docker would create a missing source directory. */
 function bindMount(source: string, target: string): YamlValue {
   return { type: "bind", source, target, read_only: true, bind: { create_host_path: false } };
 }
@@ -171,8 +169,8 @@ function portsOf({ ports }: PlannedService): YamlValue[] {
 }
 
 /**
- * Others only need nodes to be started: they do without one that is down. Everything else has to be well, where it can
- * be known.
+ * Dependents only wait for nodes to start, because they tolerate a node that is down. Other dependencies must be healthy if
+ * they have a health check.
  */
 function dependenciesOf({ after }: PlannedService, services: ReadonlyMap<string, PlannedService>) {
   if (after.length === 0) return undefined;

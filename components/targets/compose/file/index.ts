@@ -1,4 +1,4 @@
-/** A plan of services as files for Docker Compose, or for a Docker swarm. */
+/** Renders a service plan as files for Docker Compose or Docker Swarm. */
 export { composeFile, composeFileName, updateCommands } from "./compose-file.ts";
 export {
   labelCommands,

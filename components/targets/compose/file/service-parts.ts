@@ -1,4 +1,4 @@
-/** Parts of a service that Compose and swarm write alike. */
+/** Service fields that Compose and Swarm files share. */
 import { coresOf, formatDuration, parseDuration, parseSize } from "@quorumkit/schema";
 import type { PlannedService } from "../../../plan/service.ts";
 import { confinement, dockerWords } from "../../../resources/containers.ts";
@@ -7,18 +7,17 @@ import type { YamlValue } from "./written-files.ts";
 /** Name of the network in the file. */
 export const network = "cluster";
 
-/** Processes and threads of a service: far more than any needs, far fewer than would hurt its host. */
+/** Far more processes and threads than any service needs, and far fewer than would harm the host. */
 const processes = 1024;
 
-/** Label whose change makes another container: what a running one can't take over. */
+/** Changing this label recreates the container. It covers the settings that cannot be reloaded. */
 const checksumLabel = "quorumkit.restart-checksum";
 
-/** Resource names carry the cluster: a host may have several. */
+/** Names include the cluster, because a host may run several. */
 function nameOf(cluster: string, resource: string): string {
   return `${cluster}_${resource}`;
 }
 
-/** What is the same in both. */
 export function commonParts(service: PlannedService): Record<string, YamlValue | undefined> {
   const { image, entryPoint, command, name, user, openFiles } = service;
   const open = variablesOf(service, false);
@@ -28,7 +27,7 @@ export function commonParts(service: PlannedService): Record<string, YamlValue |
     command: command.length === 0 ? undefined : [...command],
     hostname: name,
     user: `${user.uid}:${user.gid}`,
-    // The program is the first process of its container: signals reach it, and it waits for its children.
+    // The program runs as PID 1. It handles signals and reaps its children.
     init: false,
     read_only: confinement.readOnlyRoot,
     cap_drop: [...confinement.droppedCapabilities],
@@ -42,32 +41,29 @@ export function commonParts(service: PlannedService): Record<string, YamlValue |
   };
 }
 
-/** Variables of a service, in the order of their names: those that may be shown, or the secret ones. */
+/** Returns either the plain or the secret variables of a service, sorted by name. */
 export function variablesOf({ environment }: PlannedService, secret: boolean): Record<string, string> {
   const wanted = Object.entries(environment).filter(([, value]) => (value.secret === true) === secret);
   return sorted(Object.fromEntries(wanted.map(([name, { text }]) => [name, text])));
 }
 
-/** Volumes of a service. */
 export function volumeMounts({ volumes }: PlannedService): YamlValue[] {
   return volumes.map(({ name, path }): YamlValue => ({ type: "volume", source: name, target: path }));
 }
 
-/** A directory in memory: its size in bytes. Sizes are Docker's (`64m`), not those of the schema. */
+/** Returns a tmpfs size in bytes. The input uses Docker's units (`64m`), not the schema's. */
 export function temporarySize({ size }: PlannedService["temporary"][number]): number {
   const [, amount, unit = ""] = /^(\d+)([bkmg]?)$/.exec(size) ?? [];
   if (amount === undefined) throw new RangeError(`not a size of a temporary directory: ${size}; write it like 64m`);
   return Number(amount) * 1024 ** Math.max(0, ["b", "k", "m", "g"].indexOf(unit));
 }
 
-/** All volumes of a plan, as a file has them. */
 export function volumesOf(cluster: string, services: readonly PlannedService[]): Record<string, YamlValue> {
   const names = services.flatMap(({ volumes }) => volumes.map(({ name }) => name));
   const labels = { "quorumkit.cluster": cluster };
   return Object.fromEntries([...new Set(names)].sort().map((name) => [name, { name: nameOf(cluster, name), labels }]));
 }
 
-/** The network of a plan. */
 export function networkOf(
   { cluster, subnet }: { cluster: string; subnet?: string },
   options: Record<string, YamlValue>,
@@ -80,29 +76,29 @@ export function networkOf(
   };
 }
 
-/** Limits of a service, but for those of the CPU. */
+/** Renders all limits except the CPU limit. */
 export function limitsOf({ limits }: PlannedService): Record<string, YamlValue> {
   return { memory: memorySize(parseSize(limits.memory)), pids: processes };
 }
 
-/** Cores as Docker has them: `500m` is `0.5`. */
+/** Converts a CPU quantity to Docker's format: `500m` is `0.5`. */
 export function cores(quantity: string): string {
   return String(coresOf(quantity));
 }
 
-/** A size as Docker has it: `k`, `m` and `g` are powers of 1024 there. */
+/** Formats a size for Docker, where `k`, `m` and `g` are powers of 1024. */
 export function memorySize(bytes: number): string {
   const whole = Math.floor(bytes);
   const unit = (["g", "m", "k"] as const).find((_, index) => whole % 1024 ** (3 - index) === 0 && whole > 0);
   return unit === undefined ? `${whole}b` : `${whole / 1024 ** ({ g: 3, m: 2, k: 1 } as const)[unit]}${unit}`;
 }
 
-/** A duration as Go has it, which knows no days. */
+/** Go durations have no unit for days. */
 function goDuration(text: string): string {
   return formatDuration(parseDuration(text));
 }
 
-/** Whether anything says that a service is well: some images hold no program that could ask. */
+/** Some images contain no program that could run a health check. */
 export function isChecked({ healthCheck }: PlannedService): boolean {
   return healthCheck.command.length > 0;
 }
@@ -111,7 +107,7 @@ function healthCheckOf(service: PlannedService): YamlValue | undefined {
   if (!isChecked(service)) return undefined;
   const { command, interval, timeout, retries, startPeriod } = service.healthCheck;
   return {
-    // Docker's command line gives containers the proxies of its user, and busybox's wget knows no exceptions from them.
+    // The Docker CLI passes the user's proxy settings to containers, and busybox wget supports no proxy exceptions.
     test: ["CMD", ...(command[0] === "wget" ? ["env", "http_proxy="] : []), ...command],
     interval: goDuration(interval),
     timeout: goDuration(timeout),
@@ -120,7 +116,6 @@ function healthCheckOf(service: PlannedService): YamlValue | undefined {
   };
 }
 
-/** Left out where it is empty. */
 export function listOrNothing(list: YamlValue[]): YamlValue[] | undefined {
   return list.length === 0 ? undefined : list;
 }
@@ -130,9 +125,8 @@ function sorted(map: Readonly<Record<string, string>>): Record<string, string> {
 }
 
 /**
- * A file with the secret variables of a service, for `env_file` of Compose (its dotenv). Single quotes keep everything as
- * it is, but a backslash before a quote or at the end; such a value stands in double quotes, where `\`, `"` and `$` are
- * escaped.
+ * Renders secret variables for Compose's `env_file` (dotenv). Single quotes preserve everything except a backslash before a
+ * quote or at the end. Such values use double quotes, with `\`, `"` and `$` escaped.
  */
 export function composeEnvironmentFile(variables: Readonly<Record<string, string>>): string {
   return lines(variables, (value) =>
@@ -140,12 +134,11 @@ export function composeEnvironmentFile(variables: Readonly<Record<string, string
   );
 }
 
-/** The same for `docker stack`, which takes a line as it is: {@link fitsOneLine} says whether a value can be written. */
+/** Renders an `env_file` for `docker stack`, which reads lines verbatim. Values must pass {@link fitsOneLine}. */
 export function stackEnvironmentFile(variables: Readonly<Record<string, string>>): string {
   return lines(variables, (value) => value);
 }
 
-/** Whether `docker stack` can read a value. */
 export function fitsOneLine(value: string): boolean {
   return !/[\r\n]/.test(value);
 }

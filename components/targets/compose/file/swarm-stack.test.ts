@@ -8,7 +8,7 @@ import type { PlannedService, ServicePlan } from "../../../plan/service.ts";
 import { labelCommands, swarmProblems, swarmStack, unpublishedPorts } from "./swarm-stack.ts";
 import { arbitraryPlan, fullPlan, materials, requests, secretTexts } from "./testing/plans.ts";
 
-/** A config or secret as a service has it. */
+/** A service's reference to a config or secret. */
 interface Grant {
   source: string;
   target: string;
@@ -17,7 +17,7 @@ interface Grant {
   mode: number;
 }
 
-/** What is looked at in a stack that was read again. */
+/** The checked fields of a parsed stack. */
 interface Parsed {
   services: Record<
     string,
@@ -44,12 +44,12 @@ function read(plan: ServicePlan, made = materials): Parsed {
   return parse(textOf(plan, made), { maxAliasCount: 0 }) as Parsed;
 }
 
-describe("a plan with everything", () => {
-  test("is this text", () => {
+describe("a plan with all features", () => {
+  test("matches the golden file", () => {
     assert.equal(textOf(fullPlan), readFileSync(join(import.meta.dirname, "testing", "full-plan.stack.yaml"), "utf8"));
   });
 
-  test("has its files beside it; nobody but Docker's command line reads them", () => {
+  test("has companion files that only the Docker CLI reads", () => {
     assert.deepEqual(
       swarmStack(fullPlan, materials, requests).files.filter(({ path }) => path !== "stack.yaml"),
       [
@@ -66,12 +66,12 @@ describe("a plan with everything", () => {
     );
   });
 
-  test("holds no secret", () => {
+  test("contains no secret", () => {
     const text = textOf(fullPlan);
     for (const secret of secretTexts) assert.ok(!text.includes(secret), secret);
   });
 
-  test("says where services have to live, and what is left unpublished", () => {
+  test("lists the pinned services and the unpublished ports", () => {
     assert.deepEqual(
       labelCommands(fullPlan),
       ["orders-1", "orders-2", "load-balancer"].map(
@@ -94,16 +94,16 @@ describe("names of configs and secrets", () => {
     return { ...fullPlan, services: [{ ...first, files }] };
   };
 
-  test("change with the content: a swarm refuses another content of the same name", () => {
+  test("change with the content, because Swarm rejects new content under the same name", () => {
     assert.deepEqual(named(withContent("x")), named(withContent("x")));
     assert.notDeepEqual(named(withContent("x")), named(withContent("y")));
   });
 
-  test("tell nothing about it to those without the key", () => {
+  test("reveal nothing about the content without the key", () => {
     assert.notDeepEqual(named(withContent("x")), named(withContent("x"), { ...materials, nameKey: "another" }));
   });
 
-  test("are short enough, however long the names of clusters and services are", () => {
+  test("stay within the length limit for long cluster and service names", () => {
     const name = "a".repeat(63);
     const service: PlannedService = { ...first, name };
     for (const each of named({ cluster: "b".repeat(63), services: [service] })) {
@@ -112,7 +112,7 @@ describe("names of configs and secrets", () => {
   });
 });
 
-test("what a swarm can't do is a problem", () => {
+test("reports what Swarm does not support", () => {
   const publish = { address: "10.1.2.3", port: 80, option: "load_balancer.http_port" };
   const variable = { text: "one-half\nother-half", secret: true };
   const plan: ServicePlan = {
@@ -135,7 +135,7 @@ test("what a swarm can't do is a problem", () => {
   assert.ok(!JSON.stringify(swarmProblems(plan)).includes("half"));
 });
 
-test("in any plan each file is one config or secret, and every name is valid", () => {
+test("in any plan, each file is one config or secret and every name is valid", () => {
   fc.assert(
     fc.property(arbitraryPlan, (plan) => {
       const { files } = swarmStack(plan, materials, requests);
@@ -173,7 +173,7 @@ test("in any plan each file is one config or secret, and every name is valid", (
   );
 });
 
-test("backups of several nodes in volumes are warned of, and the nodes stay on machines of their own", () => {
+test("warns if several nodes back up to volumes, and keeps the nodes on separate hosts", () => {
   const volume = { name: "orders-backups", path: "/var/lib/quorumkit-backups", keep: true, backups: true };
   const node = (name: string, shared: boolean): PlannedService => ({
     ...first,
@@ -191,7 +191,7 @@ test("backups of several nodes in volumes are warned of, and the nodes stay on m
   assert.deepEqual(rules(plan.services.slice(0, 1)), []);
 });
 
-test("braces in variables and in paths of mounts are no template for the swarm", () => {
+test("escapes braces in variables and mount paths", () => {
   const environment = { OPEN: { text: "{{.Node.ID}}" }, HIDDEN: { text: "a{{b", secret: true } };
   const service = { ...grafana, environment, hostPaths: [{ host: "/srv/{{a}}", path: "/b" }] };
   const plan = { ...fullPlan, services: [service] };

@@ -1,4 +1,4 @@
-/** A plan of services as a `stack.yaml` for `docker stack deploy`, with the files of its configs and secrets. Pure. */
+/** Renders a service plan as a `stack.yaml` for `docker stack deploy`, with its config and secret files. Pure. */
 import { createHmac } from "node:crypto";
 import { formatDuration, parseDuration, parseSize, show, type Problem } from "@quorumkit/schema";
 import { engines } from "@quorumkit/schema/internal/workloads.ts";
@@ -31,10 +31,9 @@ import {
   type YamlValue,
 } from "./written-files.ts";
 
-/** Name of the file. */
 export const stackFileName = "stack.yaml";
 
-/** A config or secret of a swarm. It can't be changed: other content is another one. */
+/** A Swarm config or secret. It is immutable, so changed content creates a new one. */
 interface SwarmObject {
   kind: "configs" | "secrets";
   key: string;
@@ -43,19 +42,19 @@ interface SwarmObject {
   grant: YamlValue;
 }
 
-/** What a node is given in any case: quantities as in Kubernetes. */
+/** A node's resource requests, as Kubernetes quantities. */
 export type NodeRequests = PlannedService["limits"];
 
 /**
- * Writes a plan for a swarm, where a machine has to have `requests` left for each node. The same plan, materials and
- * requests give the same bytes. See {@link swarmProblems}.
+ * Renders a plan for Swarm, and reserves `requests` for each node. The same inputs yield the same bytes. See {@link
+ * swarmProblems}.
  */
 export function swarmStack(plan: ServicePlan, materials: Materials, requests: NodeRequests): WrittenFiles {
   const { cluster, services } = plan;
   const made = services.map(untemplated).map((service) => ({ service, ...filesOf(cluster, service, materials) }));
   const objects = made.flatMap((service) => service.objects);
   const text = yamlText(comment(plan), {
-    // Older versions of Docker take a file without a version for one of Compose 1.
+    // Older Docker versions treat a file without a version as Compose format 1.
     version: "3.9",
     services: Object.fromEntries(
       made.map(({ service, objects: own, environmentFile }) => [
@@ -74,7 +73,7 @@ export function swarmStack(plan: ServicePlan, materials: Materials, requests: No
             })),
             ...(service.writtenPaths ?? []).map((path): YamlValue => ({ type: "bind", source: path, target: path })),
             ...volumeMounts(service),
-            // Without a mode they are open to every account, as /tmp is.
+            // Without a mode they are world-writable, like /tmp.
             ...service.temporary.map((directory): YamlValue => ({
               type: "tmpfs",
               target: directory.path,
@@ -87,7 +86,7 @@ export function swarmStack(plan: ServicePlan, materials: Materials, requests: No
       ]),
     ),
     networks: {
-      // What services say to each other crosses the network between machines.
+      // Traffic between services crosses the network between hosts.
       [network]: networkOf(plan, { driver: "overlay", driver_opts: { encrypted: "true" } }),
     },
     volumes: volumesOf(cluster, services),
@@ -101,7 +100,7 @@ export function swarmStack(plan: ServicePlan, materials: Materials, requests: No
   return writtenFiles({ path: stackFileName, text, secret: false }, beside);
 }
 
-/** A swarm reads variables and the paths of mounts as templates. */
+/** Swarm evaluates variables and mount paths as Go templates. */
 function untemplated(service: PlannedService): PlannedService {
   const { environment, hostPaths, writtenPaths = [] } = service;
   return {
@@ -114,7 +113,7 @@ function untemplated(service: PlannedService): PlannedService {
   };
 }
 
-/** What a swarm can't do, and warnings of what it does otherwise. */
+/** Returns errors for what Swarm does not support, and warnings for what it does differently. */
 export function swarmProblems({ subnet, services }: ServicePlan): Problem[] {
   const problems: Problem[] = [];
   if (subnet?.includes(":") === true) {
@@ -156,12 +155,12 @@ export function swarmProblems({ subnet, services }: ServicePlan): Problem[] {
   return problems;
 }
 
-/** The cores that a machine has to have for any service: an engine refuses a limit beyond its own. */
+/** Returns the cores that a host needs to run any service. Docker rejects a limit above the host's core count. */
 export function neededCores({ services }: ServicePlan): number {
   return Math.ceil(Math.max(...services.map(({ limits }) => Number(cores(limits.cpu)))));
 }
 
-/** Ports that Compose publishes on the loopback address: a swarm publishes on every address, so it leaves them out. */
+/** Returns the ports that Compose publishes on loopback. Swarm can only publish on all addresses, so they are omitted. */
 export function unpublishedPorts({ services }: ServicePlan): { service: string; port: number }[] {
   return services.flatMap(({ name: service, ports }) =>
     ports.flatMap(({ port, publish }) =>
@@ -170,7 +169,7 @@ export function unpublishedPorts({ services }: ServicePlan): { service: string; 
   );
 }
 
-/** Commands that say on which machine of the swarm a service lives, one for each that can't live anywhere. */
+/** Returns the commands that assign each pinned service to a Swarm host. */
 export function labelCommands({ cluster, services }: ServicePlan): string[] {
   const labels = services.filter(isPinned).map((service) => machineLabel(cluster, service));
   return [...new Set(labels)].map((label) => `docker node update --label-add ${label}=true MACHINE`);
@@ -240,13 +239,13 @@ function definitionsOf(objects: readonly SwarmObject[], kind: SwarmObject["kind"
   return Object.fromEntries(own.map(({ key, name, file }) => [key, { name, file: `./${file.path}` }]));
 }
 
-/** Whom a published port reaches: everybody, one address, or the host alone. */
+/** Classifies a published port: all addresses, one address, or loopback only. */
 function reachOf({ address }: NonNullable<ServicePort["publish"]>): "everybody" | "one" | "host" {
   if (address === "0.0.0.0" || address === "::") return "everybody";
   return address === "::1" || address === "localhost" || address.startsWith("127.") ? "host" : "one";
 }
 
-/** On the machine itself, not through the swarm's mesh: that would hide the addresses of clients. */
+/** Uses host mode, because the routing mesh would hide client addresses. */
 function portsOf({ ports }: PlannedService): YamlValue[] {
   return ports.flatMap(({ port, publish }): YamlValue[] =>
     publish === undefined || reachOf(publish) !== "everybody"
@@ -260,7 +259,7 @@ function isPinned({ volumes, hostPaths, writtenPaths = [], ports }: PlannedServi
   return volumes.length > 0 || hostPaths.length > 0 || writtenPaths.length > 0 || published;
 }
 
-/** Services with one volume live on one machine: that of the service which comes first. Members stay apart all the same. */
+/** Services that share a volume run on the host of the first one. The backup volume is exempt, so members stay apart. */
 function machineLabel(cluster: string, { name, after, volumes }: PlannedService): string {
   const [first = name] = volumes.some(({ shared, backups }) => shared === true && backups !== true) ? after : [];
   return `quorumkit.${cluster}.${first}`;
@@ -271,15 +270,15 @@ function deployOf(cluster: string, service: PlannedService, requests: NodeReques
   const change = {
     parallelism: 1,
     delay: "10s",
-    // As long as it may take until a service that doesn't come up is known to be unwell.
+    // The longest time until a service that fails to start is marked unhealthy.
     monitor: formatDuration(parseDuration(startPeriod) + retries * parseDuration(interval)),
-    // Two of one service would share a volume, or a port of the machine.
+    // Two instances would share a volume or a host port.
     order: "stop-first",
   };
   return {
     mode: "replicated",
     replicas: 1,
-    // Other services get the address of the container itself: nodes tell each other apart by it.
+    // Resolve to the container's own address, because nodes identify each other by it.
     endpoint_mode: "dnsrr",
     placement: {
       ...(isPinned(service) ? { constraints: [`node.labels.${machineLabel(cluster, service)} == true`] } : {}),
@@ -295,7 +294,7 @@ function deployOf(cluster: string, service: PlannedService, requests: NodeReques
   };
 }
 
-/** What a machine has to have left. What stands around nodes seldom needs more than a part of what it may use. */
+/** Supporting services rarely need their full limit, so they reserve only a part of it. */
 function reservationsOf(service: PlannedService, nodeRequests: NodeRequests): YamlValue {
   const { kind, limits, gpus } = service;
   const requests = kind === "node" ? nodeRequests : service.requests;
@@ -309,7 +308,7 @@ function reservationsOf(service: PlannedService, nodeRequests: NodeRequests): Ya
   return { cpus: String(Number(cores(limits.cpu)) / 10), memory: memorySize(parseSize(limits.memory) / 2) };
 }
 
-/** A swarm knows no device requests: machines offer their GPUs under this name (`node-generic-resources`). */
+/** Swarm has no device requests. Hosts advertise their GPUs under this name (`node-generic-resources`). */
 function genericResource({ driver, devices }: ServiceGpus): YamlValue {
   const value = "count" in devices ? devices.count : devices.ids.length;
   return { discrete_resource_spec: { kind: `${driver.toUpperCase()}-GPU`, value } };

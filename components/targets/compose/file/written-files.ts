@@ -1,36 +1,34 @@
-/** What a compose file or a swarm stack is written from, and the files that come out of it. */
+/** The inputs and output files of the Compose and Swarm renderers. */
 import { documentText } from "@quorumkit/schema";
 import { Document, isMap, isScalar, isSeq, type Node, Scalar } from "yaml";
 import type { PlannedService, ServiceFile } from "../../../plan/service.ts";
 
-/** A file to write. */
 export interface WrittenFile {
-  /** Below the output directory, with `/`. */
+  /** Relative to the output directory, with `/` as separator. */
   path: string;
   text: string;
-  /** Only its owner may read it. */
+  /** If true, only the file's owner may read it. */
   secret: boolean;
-  /** The account in a container that reads it from the host; undefined where only Docker's command line does. */
+  /** The container user that reads it from the host. Undefined if only the Docker CLI reads it. */
   reader?: { uid: number; gid: number };
 }
 
-/** All files of one output. */
 export interface WrittenFiles {
-  /** Path of the file that Docker is given; it is among `files`. */
+  /** Path of the file that is passed to Docker. It is included in `files`. */
   main: string;
-  /** In the order of their paths. */
+  /** Sorted by path. */
   files: WrittenFile[];
 }
 
-/** What a plan refers to and doesn't hold: it exists only when the cluster does. */
+/** Values that a plan refers to but that are generated at deployment. */
 export interface Materials {
-  /** Contents of files by the name that the plan has for them, for example `join-token`. All are secret. */
+  /** Secret file contents by their name in the plan, for example `join-token`. */
   texts: Readonly<Record<string, string>>;
-  /** Keys the hashes in the names of a swarm's secrets, so that nobody can guess a secret from its name. */
+  /** HMAC key for the hashes in Swarm secret names, so that a secret cannot be guessed from its name. */
   nameKey: string;
 }
 
-/** The content of a planned file. Throws where the materials lack it: whoever made them doesn't know this plan. */
+/** Returns a planned file's content. Throws if the materials lack it, which means that they are for a different plan. */
 export function contentOf(
   { name: service }: Pick<PlannedService, "name">,
   { name, content }: ServiceFile,
@@ -42,7 +40,7 @@ export function contentOf(
   return { text, secret: true };
 }
 
-/** Sorts the files, and refuses two of one path: one of them would be lost. */
+/** Sorts the files. Rejects duplicate paths, because one file would overwrite the other. */
 export function writtenFiles(main: WrittenFile, beside: readonly WrittenFile[]): WrittenFiles {
   const files = [main, ...beside].sort((a, b) => (a.path < b.path ? -1 : 1));
   for (const [index, { path }] of files.entries()) {
@@ -51,29 +49,26 @@ export function writtenFiles(main: WrittenFile, beside: readonly WrittenFile[]):
   return { main: main.path, files };
 }
 
-/**
- * Where a file or directory of a container lies below the output directory. Throws where the plan would have it
- * elsewhere.
- */
+/** Joins parts into a path below the output directory. Throws if a part could escape it. */
 export function pathBelow(...parts: readonly string[]): string {
   const names = parts.flatMap((part) => part.split("/")).filter((name) => name !== "");
   if (names.some((name) => name === "." || name === "..")) throw new Error(`not a path to write: ${parts.join("/")}`);
   return names.join("/");
 }
 
-// YAML that Docker reads as it is meant: its readers take `on` for a truth, `1:30` for a number, `$x` for a variable.
+// YAML output that is safe for Docker, whose parsers read `on` as a boolean, `1:30` as a number and `$x` as a variable.
 
-/** What a file holds. `undefined` is left out. */
+/** `undefined` values are omitted. */
 export type YamlValue = string | number | boolean | Scalar | YamlValue[] | { [key: string]: YamlValue | undefined };
 
-/** A number that is written in octal, as file modes are. */
+/** A number that is written in octal, for file modes. */
 export function octal(mode: number): Scalar {
   const scalar = new Scalar(mode);
   scalar.format = "OCT";
   return scalar;
 }
 
-/** The text of a file: comment lines first. Every `$` of a value is doubled, so that Docker puts nothing in its place. */
+/** Renders a YAML file with a header comment. Doubles every `$` in values to prevent interpolation. */
 export function yamlText(comment: readonly string[], value: YamlValue): string {
   const document = new Document(value, { aliasDuplicateObjects: false });
   quote(document.contents);
@@ -81,7 +76,7 @@ export function yamlText(comment: readonly string[], value: YamlValue): string {
   return `${lines.join("\n")}\n${documentText(document, { lineWidth: 0 })}`;
 }
 
-/** Texts that no reader takes for anything else; `e0` and `e-0` are numbers to some. */
+/** Strings that are safe without quotes. Some parsers read `e0` and `e-0` as numbers. */
 const plain = /^(?:\.?\/|--?)?(?![eE][-+]?\d)[A-Za-z][A-Za-z0-9_./:-]*[A-Za-z0-9]$/;
 const words = new Set(["no", "yes", "on", "off", "true", "false", "null"]);
 

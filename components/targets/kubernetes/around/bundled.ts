@@ -1,4 +1,4 @@
-/** The Prometheus, Alertmanager and Grafana of a cluster's own. Pure. */
+/** The bundled Prometheus, Alertmanager and Grafana. Pure. */
 import { type ClusterSpec, jobs as jobNames, nodeJobs } from "@quorumkit/schema";
 import { objectName, serviceFqdn } from "../../../plan/kubernetes-names.ts";
 import type { PlannedService, ServiceFile } from "../../../plan/service.ts";
@@ -20,9 +20,8 @@ import { makeObject } from "../common.ts";
 import { planWorkload } from "./workload.ts";
 
 /**
- * The spec as rules and dashboards are to see it: machines of Kubernetes have exporters of somebody else's, and where the
- * operator's Prometheus watches, its Alertmanager is somebody else's too. An alert about the absence of either would fire
- * for ever.
+ * Returns the spec for rules and dashboards. The kit does not run node exporters on Kubernetes, nor Alertmanager if the
+ * Prometheus operator is used. An alert on their absence would fire permanently.
  */
 export function watchedSpec({ spec, monitoring }: Layout): ClusterSpec {
   const { observability } = spec;
@@ -36,10 +35,9 @@ export function watchedSpec({ spec, monitoring }: Layout): ClusterSpec {
   };
 }
 
-/** Dashboards are ConfigMaps with the label that the sidecar of Grafana's chart goes by: others look for them by it. */
+/** The label by which the sidecar of Grafana's Helm chart discovers dashboard ConfigMaps. */
 const dashboardLabel = { grafana_dashboard: "1" };
 
-/** The Grafana of a cluster, with everything that it reads. */
 function grafanaOf(layout: Layout): PlannedService {
   const spec = watchedSpec(layout);
   const { prometheus, alertmanager } = spec.observability;
@@ -51,7 +49,7 @@ function grafanaOf(layout: Layout): PlannedService {
   return planGrafana(spec, sources, grafanaPassword(spec), { keepData: spec.target.kubernetes.keepData });
 }
 
-/** Plans them, one for each dashboard: together they would come near to what one may hold. */
+/** Plans one ConfigMap per dashboard, because together they would approach the size limit. */
 export function planDashboards(layout: Layout): PlannedObject[] {
   if (presenceOf(layout.spec).grafana !== true) return [];
   return dashboardFiles(grafanaOf(layout)).map((file) =>
@@ -67,7 +65,7 @@ function dashboardFiles({ files }: PlannedService): ServiceFile[] {
   return files.flatMap((directory) => (directory.reload?.kind === "watches" ? directory.files : []));
 }
 
-/** `dashboard-quorumkit-coordinator-cluster`; uids may have what names of objects may not. */
+/** For example `dashboard-quorumkit-coordinator-cluster`. Uids allow characters that object names do not. */
 function keyOf({ name }: ServiceFile): string {
   return `dashboard-${name
     .replace(/\.json$/, "")
@@ -75,10 +73,10 @@ function keyOf({ name }: ServiceFile): string {
     .replaceAll("_", "-")}`;
 }
 
-/** Volume of the Prometheus, and how much of it series may take: the rest is for its log and what it is merging. */
+/** Prometheus's volume size, and the share for series. The rest is for the WAL and compaction. */
 const prometheusVolume = { size: "10Gi", series: "8GB" };
 
-/** Plans what of them the spec asks for. */
+/** Plans the bundled services that the spec enables. */
 export function planBundled(layout: Layout): PlannedObject[] {
   if (layout.monitoring !== "bundled") return [];
   const spec = watchedSpec(layout);
@@ -87,7 +85,7 @@ export function planBundled(layout: Layout): PlannedObject[] {
   const objects: PlannedObject[] = [];
   if (present.alertmanager === true) {
     const config = alertmanagerConfig(spec);
-    // What kind of object holds it shall not depend on whether a receiver has an address.
+    // Always use a Secret, so that the object's kind does not depend on whether a receiver has a URL.
     const service = planAlertmanager(spec, { ...config, secret: true }, placeOf(spec, "alertmanager"));
     objects.push(...planWorkload(layout, service, { ports: { ui: alertmanager.port } }));
   }
@@ -129,15 +127,15 @@ function prometheusOf(layout: Layout): PlannedService {
   };
 }
 
-/** Links in alerts lead to the Service: whoever is in the cluster, or has its network, can open them. */
+/** Links in alerts point to the Service, so they work from within the cluster's network. */
 function placeOf(spec: ClusterSpec, name: "prometheus" | "alertmanager") {
   const { keepData } = spec.target.kubernetes;
   return { keepData, externalUrl: `http://${serviceFqdn(spec, name)}:${spec.observability[name].port}/` };
 }
 
 /**
- * Members have names that stay, so that a lost one is seen to be down. Gateways that come and go, and load balancers, are
- * found by the names of their Service.
+ * Members are static targets, so a lost one shows as down. Autoscaled gateways and load balancers are discovered through
+ * their Service's DNS records.
  */
 function scrapeJobs(layout: Layout, authority: string | undefined): ScrapeJob[] {
   const spec = watchedSpec(layout);
@@ -145,7 +143,7 @@ function scrapeJobs(layout: Layout, authority: string | undefined): ScrapeJob[] 
   const fixed = layout.plan.nodes.filter(({ role }) => role === "member" || !autoscaling.enabled);
   const targets = targetsByName(spec, fixed);
   const around: ClusterTargets["around"] = {
-    // Through its Service it would be a stranger to itself.
+    // Through its Service, the traffic would not be recognized as its own.
     prometheus: `localhost:${metricsPorts.prometheus}`,
     ...(targets.around.alertmanager === undefined
       ? {}
@@ -174,7 +172,7 @@ function scrapeJobs(layout: Layout, authority: string | undefined): ScrapeJob[] 
   ];
 }
 
-/** Gateways of an autoscaler; they have the name of the Service in common with the members. */
+/** Discovers autoscaled gateways, which share a Service with the members. */
 function gateways(layout: Layout): ScrapeDiscovery {
   const { spec, plan } = layout;
   const [first] = plan.nodes.filter(({ role }) => role === "gateway");

@@ -1,7 +1,4 @@
-/**
- * Files of a service: its own as ConfigMaps and Secrets, one for each directory, and those of users out of their mounts.
- * Pure.
- */
+/** Plans a service's files: a ConfigMap and Secret per directory for its own, and mounts for user-provided ones. Pure. */
 import { scryptSync } from "node:crypto";
 import { posix } from "node:path";
 import type { types } from "@pulumi/kubernetes";
@@ -14,20 +11,17 @@ import { fileMode, makeObject } from "../common.ts";
 type Volume = types.input.core.v1.Volume;
 type VolumeMount = types.input.core.v1.VolumeMount;
 
-/** What the files of a pod become. */
 interface PlannedFiles {
   objects: PlannedObject[];
   volumes: Volume[];
   mounts: VolumeMount[];
-  /** Changes when a running container can't take over what is new; undefined where it always can. */
+  /** Changes if the pod must restart to pick up new files. Undefined if it never has to. */
   checksum?: string;
 }
 
 /**
- * Plans the files of a service. `elsewhere` names the ConfigMaps that have a file already, under its own name.
- *
- * A container of Kubernetes gets no signal from outside: unless a program looks for changes by itself, changed files make
- * new pods.
+ * `elsewhere` maps file names to the ConfigMaps that already contain them. Kubernetes cannot signal a container, so changed
+ * files recreate the pods unless the program watches them.
  */
 export function planFiles(
   layout: Layout,
@@ -77,7 +71,7 @@ export function planFiles(
   };
 }
 
-/** The first of several has no number. */
+/** The first item has no suffix. */
 function numbered(position: number): string {
   return position === 1 ? "" : `-${position}`;
 }
@@ -113,14 +107,14 @@ function itemsOf(files: readonly ServiceFile[]): { key: string; path: string }[]
   return files.map((file) => ({ key: keyOf(file), path: file.name }));
 }
 
-/** Keys of ConfigMaps know no folders. */
+/** ConfigMap keys cannot contain slashes. */
 function keyOf({ name }: ServiceFile): string {
   return name.replaceAll("/", ".");
 }
 
 /**
- * What the checksum of a directory is made from. It is there for all to see who see pods, so that a secret takes part as
- * what costs a guess much; one that a program takes at its first start alone doesn't take part at all.
+ * Returns the input for a directory's checksum. Anyone who can read pods sees the checksum, so secrets are hashed with
+ * scrypt. A secret that the program reads only on first start is excluded.
  */
 function fingerprint({ spec }: Layout, { directory, files, reload }: ServiceFiles): unknown {
   const contents = files.map(({ name, content }) => {
@@ -136,7 +130,6 @@ function fingerprint({ spec }: Layout, { directory, files, reload }: ServiceFile
 
 type Mount = ClusterSpec["target"]["kubernetes"]["mounts"][number];
 
-/** Where a file of a user is. */
 interface MountedFile {
   path: string;
   /** Key of the Secret or ConfigMap. */
@@ -144,7 +137,7 @@ interface MountedFile {
   mount: Mount;
 }
 
-/** Where the file at a path comes from; undefined where no mount has it. */
+/** Returns the mount that provides the file at a path, if any. */
 export function mountOf({ target }: Pick<ClusterSpec, "target">, path: string): MountedFile | undefined {
   const directory = posix.dirname(path);
   const mount = target.kubernetes.mounts.find(
@@ -155,7 +148,7 @@ export function mountOf({ target }: Pick<ClusterSpec, "target">, path: string): 
   return mount === undefined ? undefined : { path, key: posix.basename(path), mount };
 }
 
-/** Volumes that hold these files and no others, and where a container sees them. Files without a mount are left out. */
+/** Returns volumes that contain only these files, and their mounts. Skips files without a mount. */
 export function planMounts(
   spec: Pick<ClusterSpec, "target">,
   paths: readonly string[],
@@ -175,7 +168,7 @@ export function planMounts(
   };
 }
 
-/** A problem for each file that an option names and no mount has. */
+/** Returns a problem for each file that an option refers to but no mount provides. */
 export function mountProblems(
   spec: Pick<ClusterSpec, "target">,
   reader: string,

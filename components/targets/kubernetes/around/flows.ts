@@ -1,4 +1,4 @@
-/** Who may talk to whom in a cluster on Kubernetes. Everything else is denied. Pure. */
+/** The allowed network flows of a cluster on Kubernetes. Everything else is denied. Pure. */
 import { isIP } from "node:net";
 import { metricsPorts } from "../../../services/prometheus/service.ts";
 import { presenceOf } from "../../../services/watcher.ts";
@@ -14,39 +14,37 @@ import { regionFlows, witnessClients } from "./region-flows.ts";
 
 /** One side of a flow. */
 export type Party =
-  /** Pods of the cluster; every pod of it where none are named. */
+  /** The cluster's pods with these components, or all its pods if the list is empty. */
   | { pods: readonly PodComponent[] }
-  /** The nodes of another cluster in the same namespace, by its name. */
+  /** The nodes of the named cluster in the same namespace. */
   | { nodesOf: string }
-  /** Pods of namespaces, this one among them only where it is named. */
+  /** Pods in these namespaces. The cluster's own namespace is included only if it is listed. */
   | { namespaces: readonly string[] }
-  /** Pods of every namespace. */
   | { everyNamespace: true }
-  /** Addresses outside of Kubernetes. */
+  /** Addresses outside Kubernetes. */
   | { networks: readonly string[] }
   | { everybody: true };
 
-/** A port; TCP where nothing is said. */
+/** The protocol defaults to TCP. */
 interface FlowPort {
   port: number;
   protocol?: "TCP" | "UDP";
 }
 
-/** Who may talk to whom. */
+/** An allowed network flow. */
 export interface Flow {
-  /** Of its policies: a part of their names. */
+  /** Used in the names of its policies. */
   name: string;
-  /** For people who read the policy. */
+  /** Shown in the policy's annotation. */
   description: string;
   from: readonly Party[];
   to: Party;
-  /** Every port where none is named. */
+  /** Default: all ports. */
   ports?: readonly FlowPort[];
 }
 
 const dnsPort = 53;
 
-/** All flows of a cluster. */
 export function listFlows(layout: Layout): Flow[] {
   return [
     ...nodeFlows(layout),
@@ -58,7 +56,6 @@ export function listFlows(layout: Layout): Flow[] {
   ];
 }
 
-/** How nodes reach each other. */
 function nodeFlows(layout: Layout): Flow[] {
   if (layout.plan.nodes.length < 2) return [];
   const components = nodeComponents(layout);
@@ -72,7 +69,7 @@ function nodeFlows(layout: Layout): Flow[] {
   }));
 }
 
-/** Clients of the API: those that the spec names, and everybody where it names none. */
+/** API clients: those that the spec lists, or anyone if it lists none. */
 function clientFlows(layout: Layout): Flow[] {
   const { spec } = layout;
   const { clientNamespaces, clientNetworks } = spec.target.kubernetes.networkPolicies;
@@ -87,7 +84,7 @@ function clientFlows(layout: Layout): Flow[] {
     to: { pods: balanced ? ["load-balancer"] : nodeComponents(layout) },
     ports: numbers(publicPorts(layout).map(({ number }) => number)),
   };
-  // Past the load balancer only pods get, by the Service of the nodes.
+  // Only pods can bypass the load balancer, through the nodes' Service.
   const inside: Party[] = open ? [{ everyNamespace: true }] : pods;
   const direct: Flow = {
     name: "clients-nodes",
@@ -115,7 +112,6 @@ function clientFlows(layout: Layout): Flow[] {
   return [front, ...beside, ...(spec.backup.enabled ? [backup] : [])];
 }
 
-/** Who collects metrics. */
 function metricsFlows(layout: Layout): Flow[] {
   const { spec } = layout;
   const { monitoringNamespaces } = spec.target.kubernetes.networkPolicies;
@@ -144,7 +140,7 @@ function metricsFlows(layout: Layout): Flow[] {
   return [...(spec.monitoring.enabled ? [nodes] : []), ...(spec.loadBalancer.enabled ? [balancers] : [])];
 }
 
-/** What the cluster's own Prometheus, Alertmanager and Grafana need of each other, and who may open their pages. */
+/** Traffic between the bundled Prometheus, Alertmanager and Grafana, and access to their UIs. */
 function watcherFlows(layout: Layout): Flow[] {
   if (layout.monitoring !== "bundled") return [];
   const spec = watchedSpec(layout);
@@ -186,7 +182,6 @@ function watcherFlows(layout: Layout): Flow[] {
   ];
 }
 
-/** What leaves the cluster. */
 function outward(layout: Layout): Flow[] {
   const { spec } = layout;
   const { egressNetworks } = spec.target.kubernetes.networkPolicies;
@@ -201,8 +196,8 @@ function outward(layout: Layout): Flow[] {
   return [
     {
       name: "dns",
-      // Which address answers depends on the cluster: pods of kube-system, a cache of the machine on a link-local address,
-      // or the address of the Service kept by that cache. All are reached at this port, and nothing else is at it.
+      // The DNS address depends on the cluster: kube-system pods, a node-local cache on a link-local address, or the Service
+      // address served by that cache. All of them use this port, and nothing else does.
       description: "names are looked up, wherever the Kubernetes cluster answers them",
       from: [{ pods: [] }],
       to: { everybody: true },
@@ -216,7 +211,7 @@ function outward(layout: Layout): Flow[] {
   ];
 }
 
-/** Where backups go. Policies know no names of hosts: without an address it is every one, at the port of the service. */
+/** Policies cannot match host names, so unless the endpoint is an IP address, any address is allowed on its port. */
 function bucketFlows(layout: Layout): Flow[] {
   const { backup, restore } = layout.spec;
   const { enabled, storage } = backup;

@@ -26,7 +26,7 @@ function keysOf(more = {}, monitoring: "bundled" | "operator" = "bundled"): stri
   return planServices(layoutOf(more, monitoring)).map(({ key }) => key);
 }
 
-test("what exists follows the spec, as on a Docker host", () => {
+test("plans the services that the spec enables, as on a Docker host", () => {
   assert.deepEqual(keysOf(), [...balancer, "public", ...dashboards, ...alertmanager, ...prometheus, ...grafana]);
   assert.deepEqual(keysOf({}, "operator"), [...balancer, "public", ...dashboards, ...monitors]);
   assert.deepEqual(keysOf({ load_balancer: { enabled: false }, monitoring: { alerting_enabled: false } }), [
@@ -45,7 +45,7 @@ test("what exists follows the spec, as on a Docker host", () => {
   assert.deepEqual(keysOf(withoutGrafana, "operator"), [...balancer, "public", ...monitors]);
 });
 
-test("every object comes after what it needs, and no two are the same", () => {
+test("every object is unique and comes after its dependencies", () => {
   for (const monitoring of ["bundled", "operator"] as const) {
     const layout = layoutOf(
       { gateways: 1, ...onKubernetes({ ingress: { kind: "ingress", host: "a.example.com" } }) },
@@ -69,7 +69,7 @@ test("every object comes after what it needs, and no two are the same", () => {
   }
 });
 
-test("load balancers spread over machines, with an exporter that only its own pod's nginx answers", () => {
+test("load balancers are spread over nodes, and only the exporter in the same pod can read nginx's status", () => {
   const objects = planServices(layoutOf());
   assert.equal(objectOf(objects, "load-balancer").spec["replicas"], 2);
   const pod = podOf(objects, "load-balancer");
@@ -92,7 +92,7 @@ test("load balancers spread over machines, with an exporter that only its own po
     (pod["topologySpreadConstraints"] as { topologyKey: string }[]).map(({ topologyKey }) => topologyKey),
     ["topology.kubernetes.io/zone", "kubernetes.io/hostname"],
   );
-  // It takes 35 s to end by itself, and goes on for 5 s while others hear of it.
+  // 35 s for its own shutdown, plus 5 s for draining.
   assert.equal(pod["terminationGracePeriodSeconds"], 40);
   const { nodes } = parse(objectOf(objects, "load-balancer-config").data?.["balancer.yaml"] ?? "") as {
     nodes: { host: string; port: number }[];
@@ -114,7 +114,7 @@ test("load balancers spread over machines, with an exporter that only its own po
   ]);
 });
 
-test("clients have one address, of the type that is asked for", () => {
+test("clients get one Service of the requested type", () => {
   const publicOf = (load_balancer = {}, more = {}, api = {}) =>
     objectOf(planServices(layoutOf({ load_balancer, api, ...onKubernetes(more) })), "public");
   const port = (name: string, number: number, targetPort = name) => ({
@@ -155,7 +155,7 @@ interface ScrapeConfig {
   dns_sd_configs?: { names: string[]; type: string }[];
 }
 
-test("Prometheus finds members by name, and what comes and goes by its Service", () => {
+test("Prometheus scrapes members by name and discovers dynamic pods through their Service", () => {
   const jobsOf = (more = {}) => {
     const text = objectOf(planServices(layoutOf(more)), "prometheus-config").data?.["prometheus.yml"] ?? "";
     return (parse(text) as { scrape_configs: ScrapeConfig[] }).scrape_configs.map((job) => [
@@ -185,7 +185,7 @@ test("Prometheus finds members by name, and what comes and goes by its Service",
   ]);
 });
 
-test("metrics over HTTPS are trusted by the authority of the spec, out of its mount alone", () => {
+test("HTTPS metrics are verified with the spec's CA, which is the only file mounted", () => {
   const tls = { enabled: true, cert_file: "/etc/o/tls.crt", key_file: "/etc/o/tls.key", ca_file: "/etc/o/ca.crt" };
   const more = {
     api: { tls },
@@ -224,7 +224,7 @@ test("metrics over HTTPS are trusted by the authority of the spec, out of its mo
   assert.ok((nodes?.["ports"] as { name: string }[]).some(({ name }) => name === "metrics"));
 });
 
-test("rules are those of every target, without alerts about what others run", () => {
+test("uses the same rules as other targets, without alerts for services that the kit does not run", () => {
   const alertsOf = (groups: { rules: { alert?: string; expr: string; labels?: Record<string, string> }[] }[]) =>
     groups.flatMap(({ rules }) => rules.filter(({ alert }) => alert !== undefined));
   const bundled = objectOf(planServices(layoutOf()), "prometheus-config").data?.["rules.orders.yaml"] ?? "";
@@ -244,7 +244,7 @@ test("rules are those of every target, without alerts about what others run", ()
   assert.deepEqual(alertsOf(silent.spec["groups"] as Parameters<typeof alertsOf>[0]), []);
 });
 
-test("a dashboard has a ConfigMap, found by its label and mounted by the cluster's own Grafana", () => {
+test("each dashboard has a labelled ConfigMap that the bundled Grafana mounts", () => {
   const objects = planServices(layoutOf());
   const [first = ""] = dashboards;
   const { metadata, data } = objectOf(objects, first);
@@ -263,7 +263,7 @@ test("a dashboard has a ConfigMap, found by its label and mounted by the cluster
   for (const { key, manifest } of holders) assert.ok(JSON.stringify(manifest["data"]).length < 500_000, key);
 });
 
-test("a password of the kit's own is put in where it is made, one of the spec is in its Secret alone", () => {
+test("a generated password is substituted at creation, and one from the spec appears only in its Secret", () => {
   const grafanaOf = (more = {}) => planServices(layoutOf(more));
   assert.deepEqual(objectOf(grafanaOf(), "grafana-secret").stringData, {
     "admin-password": deferred("grafana-password"),
@@ -276,7 +276,7 @@ test("a password of the kit's own is put in where it is made, one of the spec is
   );
 });
 
-test("whom alerts go to is in a Secret, whether it names an address or not", () => {
+test("alert receivers are in a Secret, whether or not they have a URL", () => {
   const url = "https://example.com/hook-1234";
   const receivers = [{ name: "a", url }];
   for (const more of [{}, { observability: { alertmanager: { receivers } } }]) {

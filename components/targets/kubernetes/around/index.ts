@@ -1,4 +1,4 @@
-/** Everything of a cluster on Kubernetes that stands around its nodes. Pure. */
+/** The add-ons of a cluster on Kubernetes: everything except the nodes. Pure. */
 import type { Layout, PlannedObject } from "../object.ts";
 import { planBundled, planDashboards } from "./bundled.ts";
 import { planBalancers } from "./load-balancer.ts";
@@ -6,7 +6,7 @@ import { planPolicies } from "./network-policies.ts";
 import { planMonitors } from "./operator.ts";
 import { planIngress, planPublic } from "./public-service.ts";
 
-/** Plans it, in an order in which it can be made. */
+/** Plans the supporting services in dependency order. */
 export function planServices(layout: Layout): PlannedObject[] {
   return [
     ...planBalancers(layout),
@@ -21,7 +21,7 @@ export { publicOpenings } from "./public-service.ts";
 export { aroundProblems } from "./problems.ts";
 export { policyProblems } from "./policy-problems.ts";
 
-/** Plans it, in an order in which it can be made. */
+/** Plans all add-ons in dependency order. */
 export function planAround(layout: Layout): PlannedObject[] {
   return [...planPolicies(layout), ...planServices(layout), ...planIngress(layout)];
 }

@@ -1,4 +1,4 @@
-/** The load balancers of a cluster, with the exporter of each nginx in the same pod. Pure. */
+/** The load balancers of a cluster, each with an nginx exporter sidecar. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { planNginxExporter, stubStatusUrl } from "../../../services/exporters.ts";
@@ -13,13 +13,13 @@ import { hostOfNode } from "../place.ts";
 import { makeObject } from "../common.ts";
 import { planWorkload } from "./workload.ts";
 
-/** nginx's own figures: for the exporter beside it, which is in the same pod, and for nobody else. */
+/** nginx's status endpoint, which only the exporter in the same pod can reach. */
 const status = { address: "127.0.0.1", port: 8088, networks: ["127.0.0.0/8"] };
 
-/** How long a load balancer goes on taking connections when it stops: so long others may send to it. */
+/** How long a stopping load balancer keeps accepting connections, because clients may still be routed to it. */
 const drainSeconds = 5;
 
-/** The ports of a load balancer's pod that others reach, by their names. */
+/** Returns the exposed ports of a load balancer pod, by name. */
 export function balancerPorts({ loadBalancer, ...spec }: ClusterSpec): Record<string, number> {
   return {
     http: loadBalancer.httpPort,
@@ -30,8 +30,8 @@ export function balancerPorts({ loadBalancer, ...spec }: ClusterSpec): Record<st
 }
 
 /**
- * Every port of the pod, whose containers share one network: first those that nobody sets, by what has them (`the status
- * of nginx has`), then the options that set one.
+ * Returns all ports in the pod's shared network: first the fixed ones, labelled with a phrase for error messages (`the
+ * status of nginx has`), then the configurable ones, labelled with their option.
  */
 export function balancerListeners(spec: ClusterSpec): { option: string; port: number }[] {
   const { http = 0, https, metrics = 0, nginx } = balancerPorts(spec);
@@ -44,7 +44,7 @@ export function balancerListeners(spec: ClusterSpec): { option: string; port: nu
   ];
 }
 
-/** Plans them; nothing where load_balancer.enabled is false. */
+/** Returns nothing if load_balancer.enabled is false. */
 export function planBalancers(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   if (!spec.loadBalancer.enabled) return [];
@@ -55,7 +55,7 @@ export function planBalancers(layout: Layout): PlannedObject[] {
       replicas: spec.target.kubernetes.balancers,
       sidecars: exporter,
       drainSeconds,
-      // Clients have a Service of their own; this one is for whoever collects metrics.
+      // This Service is for metrics scraping. Clients use a separate one.
       headless: true,
       ports: { metrics: metricsPorts.loadBalancer, nginx: metricsPorts.nginx },
     }),
@@ -65,7 +65,7 @@ export function planBalancers(layout: Layout): PlannedObject[] {
       {
         spec: {
           maxUnavailable: 1,
-          // One that isn't ready serves nobody, and shall not hold up the drain of a machine.
+          // An unready pod serves no traffic and must not block a node drain.
           unhealthyPodEvictionPolicy: "AlwaysAllow",
           selector: { matchLabels: selectorLabels(spec, component) },
         } satisfies types.input.policy.v1.PodDisruptionBudgetSpec,

@@ -7,7 +7,7 @@ import { refusedSide, type Endpoint, type Policy } from "./policy-problems.ts";
 import { layoutOf, objectOf, onKubernetes } from "./testing/layouts.ts";
 import { listFlows } from "./flows.ts";
 
-/** Every port that anything of a cluster listens on, that of names, and one that nothing has. */
+/** Every port that a cluster listens on, the DNS port, and an unused one. */
 const ports = [53, 80, 443, 2379, 2380, 3000, 4001, 8080, 8088, 9090, 9093, 9101, 9113, 31_337];
 
 function partiesOf({ spec }: Layout): Record<string, Endpoint> {
@@ -32,7 +32,7 @@ function partiesOf({ spec }: Layout): Record<string, Endpoint> {
   };
 }
 
-/** Who reaches whom on which ports; names are looked up at any address, which is left out but for that of the DNS. */
+/** Returns the allowed ports per pair of endpoints. DNS is allowed to any address but is listed only for the DNS server. */
 function matrix(layout: Layout): Record<string, string> {
   const policies = planPolicies(layout).map(({ manifest }) => manifest as unknown as Policy);
   const parties = Object.entries(partiesOf(layout));
@@ -79,7 +79,7 @@ const names = Object.fromEntries(
 const bucket = { enabled: true, storage: { type: "s3", bucket: "orders-backups", endpoint: "http://192.0.2.7:9000" } };
 const whole = { gateways: 1, backup: bucket };
 
-test("without clients named, everybody uses the load balancer, and every pod the API and the pages", () => {
+test("if no clients are listed, anyone reaches the load balancer, and any pod reaches the API and the UIs", () => {
   const pod = (sender: string) => ({
     [`${sender} > orders-1`]: "8080",
     [`${sender} > orders-2`]: "8080",
@@ -105,7 +105,7 @@ test("without clients named, everybody uses the load balancer, and every pod the
   });
 });
 
-test("with clients named, nobody else reaches anything, and what leaves goes to the networks that are named", () => {
+test("if clients are listed, only they have access, and egress is limited to the listed networks", () => {
   const network_policies = {
     client_namespaces: ["shop"],
     client_networks: ["10.0.0.0/8"],
@@ -140,7 +140,7 @@ test("with clients named, nobody else reaches anything, and what leaves goes to 
   });
 });
 
-test("without a load balancer clients reach the nodes, and beside the operator only its namespaces collect", () => {
+test("without a load balancer clients reach the nodes, and with the operator only its namespaces can scrape", () => {
   const layout = layoutOf(
     { load_balancer: { enabled: false }, ...onKubernetes({ network_policies: { client_networks: ["10.0.0.0/8"] } }) },
     "operator",
@@ -156,7 +156,7 @@ test("without a load balancer clients reach the nodes, and beside the operator o
   });
 });
 
-test("a policy says which flow it allows, and covers no more pods than that", () => {
+test("a policy describes its flow and selects only the pods involved", () => {
   const objects = planPolicies(layoutOf());
   assert.deepEqual(
     objects.map(({ key, manifest }) => `${key} ${manifest.metadata.name}`),
@@ -200,11 +200,11 @@ test("a policy says which flow it allows, and covers no more pods than that", ()
   });
 });
 
-test("there are none where they are off", () => {
+test("plans no policies if they are disabled", () => {
   assert.deepEqual(planPolicies(layoutOf(onKubernetes({ network_policies: { enabled: false } }))), []);
 });
 
-test("members reach the bucket of backups: its address where it is one, else its port everywhere", () => {
+test("members reach the backup bucket at its IP address, or else on its port at any address", () => {
   const flowOf = (storage: object) =>
     listFlows(layoutOf({ backup: { enabled: true, storage } })).find(({ name }) => name === "backup-bucket");
   const s3 = { type: "s3", bucket: "orders-backups" };

@@ -1,4 +1,4 @@
-/** The flows of a cluster as network policies: one denies everything, and one allows each side of a flow. Pure. */
+/** Turns a cluster's flows into network policies: a default deny, and an allow for each side of a flow. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import type { types } from "@pulumi/kubernetes";
 import type { Layout, PlannedObject } from "../object.ts";
@@ -10,10 +10,10 @@ import { makeObject } from "../common.ts";
 type Peer = types.input.networking.v1.NetworkPolicyPeer;
 type Spec = types.input.networking.v1.NetworkPolicySpec;
 
-/** Annotation that says what a policy is for. */
+/** Annotation that describes a policy's purpose. */
 const flowAnnotation = "quorumkit.io/flow";
 
-/** Plans them; nothing where target.kubernetes.network_policies.enabled is false. */
+/** Returns nothing if target.kubernetes.network_policies.enabled is false. */
 export function planPolicies(layout: Layout): PlannedObject[] {
   if (!layout.spec.target.kubernetes.networkPolicies.enabled) return [];
   const denied: Spec = { podSelector: selectorOf(layout, []), policyTypes: ["Ingress", "Egress"] };
@@ -23,7 +23,10 @@ export function planPolicies(layout: Layout): PlannedObject[] {
   ];
 }
 
-/** `policy-<flow>` is about who receives, `policy-<flow>-egress` about who sends; one holds both where they are the same pods. */
+/**
+ * `policy-<flow>` covers the receiver and `policy-<flow>-egress` the sender. One policy covers both if they are the same
+ * pods.
+ */
 function flowPolicies(layout: Layout, { name, description, from, to, ports }: Flow): PlannedObject[] {
   const list = ports === undefined ? {} : { ports: ports.map(({ port, protocol = "TCP" }) => ({ port, protocol })) };
   const everybody = from.some((party) => "everybody" in party);
@@ -72,7 +75,7 @@ function peersOf(layout: Layout, party: Party): Peer[] {
   ];
 }
 
-/** Pods of these components; every pod of the cluster where none are named. */
+/** Selects the pods of these components, or all the cluster's pods if the list is empty. */
 function selectorOf({ spec }: Layout, components: readonly PodComponent[]) {
   const [first, ...others] = components;
   if (others.length === 0) return { matchLabels: selectorLabels(spec, first) };

@@ -11,7 +11,7 @@ import { makeObject, nodeComponents } from "../common.ts";
 import { watchedSpec } from "./bundled.ts";
 import { mountOf } from "./files.ts";
 
-/** Plans them; nothing where the nodes have no metrics, or observability.prometheus.enabled is false. */
+/** Returns nothing if the nodes have no metrics or observability.prometheus.enabled is false. */
 export function planMonitors(layout: Layout): PlannedObject[] {
   const spec = watchedSpec(layout);
   if (layout.monitoring !== "operator" || presenceOf(spec).prometheus !== true) return [];
@@ -68,7 +68,7 @@ export function planMonitors(layout: Layout): PlannedObject[] {
   return objects;
 }
 
-/** The labels that rules and dashboards go by. */
+/** Adds the labels that rules and dashboards rely on. */
 function relabel({ spec }: Layout, job: string): Record<string, unknown>[] {
   return [
     { targetLabel: "cluster", replacement: spec.name },
@@ -78,8 +78,8 @@ function relabel({ spec }: Layout, job: string): Record<string, unknown>[] {
 }
 
 /**
- * The operator's Prometheus reaches pods by their addresses, which no certificate names. All nodes show the same one, so
- * that it is checked for the name of the first.
+ * The operator's Prometheus scrapes pod IPs, which no certificate covers. All nodes present the same certificate, so it is
+ * verified against the first node's name.
  */
 function tlsOf({ spec, plan }: Layout): Record<string, unknown> {
   if (!spec.monitoring.tls) return {};

@@ -10,25 +10,23 @@ type Container = types.input.core.v1.Container;
 type PodSpec = types.input.core.v1.PodSpec;
 type Probe = types.input.core.v1.Probe;
 
-/** How long a program may take until its first good answer: a Prometheus reads the log of its latest hours. */
+/** Startup budget. Prometheus first replays the WAL of its last few hours. */
 const startSeconds = 900;
 
-/** What a pod is made from beside its services. */
 interface PodParts {
   component: PodComponent;
-  /** The service that the pod is for, and those beside it. */
+  /** The main service, followed by its sidecars. */
   services: readonly [PlannedService, ...PlannedService[]];
-  /** Of the first service. */
+  /** Volumes of the main service. */
   volumes: readonly types.input.core.v1.Volume[];
   mounts: readonly types.input.core.v1.VolumeMount[];
   environment?: readonly types.input.core.v1.EnvVar[];
-  /** Seconds that a pod goes on answering when it has been told to stop: others may not know yet. */
+  /** Seconds that a terminating pod keeps serving, because clients may still be routed to it. */
   drainSeconds?: number;
-  /** Whether its pods stand apart from each other. */
+  /** Whether to spread the pods across zones and Kubernetes nodes. */
   spread?: boolean;
 }
 
-/** The spec of such a pod. */
 export function podSpec(layout: Layout, parts: PodParts) {
   const { component, services, volumes, drainSeconds = 0, spread = false } = parts;
   const [{ user, temporary, stopTimeout }] = services;
@@ -38,7 +36,7 @@ export function podSpec(layout: Layout, parts: PodParts) {
     ...confined,
     securityContext: {
       ...securityContext,
-      // It needs no capability to listen there, and restricted pod security allows it.
+      // This allows low ports without a capability, and restricted pod security permits it.
       ...(lowPort ? { sysctls: [{ name: "net.ipv4.ip_unprivileged_port_start", value: "0" }] } : {}),
     },
     terminationGracePeriodSeconds: secondsOf(stopTimeout) + drainSeconds,
@@ -89,8 +87,8 @@ function container(
 }
 
 /**
- * Ready as soon as the check says so and no longer. A container is started again only after twice as many failures: what
- * is slow isn't helped by that.
+ * Readiness follows the health check. Liveness allows twice as many failures, because a restart does not help a slow
+ * container.
  */
 function probesOf(check: PlannedService["healthCheck"]): {
   [probe in `${"startup" | "readiness" | "liveness"}Probe`]?: Probe;
@@ -111,7 +109,7 @@ function probesOf(check: PlannedService["healthCheck"]): {
   };
 }
 
-/** Zones first, then machines; two pods on one machine are better than one pod. */
+/** Spreads over zones, then Kubernetes nodes. It is best effort: two pods on one node are better than one pod. */
 function spreadOver({ spec }: Layout, component: PodComponent): types.input.core.v1.TopologySpreadConstraint[] {
   return ["topology.kubernetes.io/zone", "kubernetes.io/hostname"].map((topologyKey) => ({
     maxSkew: 1,
@@ -122,13 +120,13 @@ function spreadOver({ spec }: Layout, component: PodComponent): types.input.core
   }));
 }
 
-/** What is kept free on a machine: limits are for the worst hour, and these programs idle in most others. */
+/** Requests are a fraction of the limits, because limits cover peak load and these programs are mostly idle. */
 function requestsOf({ cpu, memory }: PlannedService["limits"]): { cpu: string; memory: string } {
   const thousandths = cpu.endsWith("m") ? Number(cpu.slice(0, -1)) : Number(cpu) * 1_000;
   return { cpu: `${Math.ceil(thousandths / 10)}m`, memory: `${Math.ceil(parseSize(memory) / 2 ** 20 / 4)}Mi` };
 }
 
-/** Sizes of directories in memory are those of Docker: `64m` is 64 MiB, where Kubernetes would read 64 thousandths. */
+/** tmpfs sizes use Docker's units: `64m` is 64 MiB, whereas Kubernetes would read it as 0.064. */
 function mebibytes(size: string): number {
   return Math.ceil(
     parseSize(size.replace(/^(\d+)([kmg])$/, (_, number: string, unit: string) => `${number}${unit.toUpperCase()}i`)) /

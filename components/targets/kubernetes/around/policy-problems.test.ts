@@ -6,7 +6,7 @@ import { planAround, policyProblems } from "./index.ts";
 import { type Policy, refusedSide } from "./policy-problems.ts";
 import { layoutOf, onKubernetes } from "./testing/layouts.ts";
 
-/** The messages about a cluster, one of whose objects is changed. */
+/** Returns the error messages for a cluster with one changed object. */
 function messages(key: string, change: (manifest: KubernetesObject) => KubernetesObject | undefined): string[] {
   const layout = layoutOf({ gateways: 1 });
   const objects = [...planNodes(layout), ...planAround(layout)].flatMap((object): PlannedObject[] => {
@@ -21,7 +21,7 @@ const unchanged = (manifest: KubernetesObject) => manifest;
 const without = () => undefined;
 const hint = "; take back the override of policy-* or of the pods' labels";
 
-test("the policies as they are planned cut nobody off, whatever is on", () => {
+test("the planned policies block no required traffic, with any feature enabled", () => {
   const wire = [
     {},
     { members: 1 },
@@ -46,7 +46,7 @@ test("the policies as they are planned cut nobody off, whatever is on", () => {
   assert.deepEqual(messages("none", unchanged), []);
 });
 
-test("a policy that is changed is told with who is cut off from whom", () => {
+test("reports the sender and receiver that a changed policy blocks", () => {
   const onlyApi = (manifest: KubernetesObject) => {
     const spec = manifest["spec"] as { ingress: { from: unknown }[] };
     return {
@@ -68,7 +68,7 @@ test("a policy that is changed is told with who is cut off from whom", () => {
   ]);
 });
 
-test("labels of pods that are changed are found, too", () => {
+test("detects changed pod labels", () => {
   const renamed = (manifest: KubernetesObject) => {
     const spec = manifest["spec"] as { template: { metadata: { labels: Record<string, string> } } };
     const { template } = spec;
@@ -86,13 +86,13 @@ const a = { namespace: "n", labels: { app: "a" } };
 const b = { namespace: "n", labels: { app: "b" }, ports: { web: 80 } };
 const policy = (spec: NonNullable<Policy["spec"]>): Policy => ({ metadata: { name: "p", namespace: "n" }, spec });
 
-test("pods that no policy selects are open, and a policy of another namespace selects none", () => {
+test("pods that no policy selects allow all traffic, and a policy in another namespace selects none", () => {
   assert.equal(refusedSide([], { from: a, to: b, port: 80 }), undefined);
   const elsewhere = { metadata: { name: "p", namespace: "other" }, spec: { podSelector: {} } };
   assert.equal(refusedSide([elsewhere], { from: a, to: b, port: 80 }), undefined);
 });
 
-test("a policy without types denies what comes in, and what goes out only where it has rules for it", () => {
+test("a policy without types denies ingress, and denies egress only if it has egress rules", () => {
   const from = { from: a, to: b, port: 80 };
   assert.equal(refusedSide([policy({ podSelector: {} })], from), "ingress");
   assert.equal(refusedSide([policy({ podSelector: { matchLabels: { app: "a" } }, egress: [] })], from), "egress");
@@ -100,7 +100,7 @@ test("a policy without types denies what comes in, and what goes out only where 
   assert.equal(refusedSide([policy({ podSelector: {}, ingress: [{}] })], from), undefined);
 });
 
-test("ports are met by number, range, name and protocol", () => {
+test("matches ports by number, range, name and protocol", () => {
   const open = (ports: { port?: number | string; endPort?: number; protocol?: string }[], port = 80) =>
     refusedSide([policy({ podSelector: {}, ingress: [{ ports }] })], { from: a, to: b, port }) === undefined;
   assert.deepEqual(
@@ -120,7 +120,7 @@ test("ports are met by number, range, name and protocol", () => {
   );
 });
 
-test("peers are pods of this namespace, of others by their name, or addresses", () => {
+test("matches peers by pod, namespace name or address", () => {
   const open = (peer: object, from: typeof a | { address: string } = a) =>
     refusedSide([policy({ podSelector: {}, ingress: [{ from: [peer] }] })], { from, to: b, port: 80 }) === undefined;
   const other = { namespace: "o", labels: { app: "a" } };

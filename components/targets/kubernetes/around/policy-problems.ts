@@ -1,4 +1,4 @@
-/** Whether the network policies of a cluster let through what it lives on. Pure. */
+/** Verifies that a cluster's network policies allow the traffic that it depends on. Pure. */
 import { BlockList, isIP } from "node:net";
 import type { Problem } from "@quorumkit/schema";
 import { apiEndpoint, listEndpoints } from "../../../plan/endpoints.ts";
@@ -10,14 +10,13 @@ import type { Layout, PlannedObject } from "../object.ts";
 import { componentOf } from "../common.ts";
 import { balancerPorts } from "./load-balancer.ts";
 
-// Evaluates network policies as a plug-in of Kubernetes would, over pods and addresses that are only planned.
+// Evaluates network policies as a Kubernetes network plugin would, for planned pods and addresses.
 
-/** A pod, or an address outside of Kubernetes. */
+/** A pod, or an address outside Kubernetes. */
 export type Endpoint =
   | { namespace: string; labels: Readonly<Record<string, string>>; ports?: Readonly<Record<string, number>> }
   | { address: string };
 
-/** A connection that somebody wants to make. */
 interface Connection {
   from: Endpoint;
   to: Endpoint;
@@ -25,13 +24,11 @@ interface Connection {
   protocol?: "TCP" | "UDP" | "SCTP";
 }
 
-/** A label selector. */
 interface Selector {
   matchLabels?: Readonly<Record<string, string>>;
   matchExpressions?: readonly { key: string; operator: string; values?: readonly string[] }[];
 }
 
-/** One side of a rule. */
 interface Peer {
   podSelector?: Selector;
   namespaceSelector?: Selector;
@@ -42,7 +39,7 @@ interface Rule {
   ports?: readonly { port?: number | string; endPort?: number; protocol?: string }[];
 }
 
-/** A NetworkPolicy as far as it decides. */
+/** The NetworkPolicy fields that affect evaluation. */
 export interface Policy {
   metadata: { name: string; namespace?: string };
   spec?: {
@@ -53,13 +50,13 @@ export interface Policy {
   };
 }
 
-/** Which side of a connection is refused; undefined where none is. */
+/** Returns the side that denies a connection, or undefined if it is allowed. */
 export function refusedSide(policies: readonly Policy[], connection: Connection): "egress" | "ingress" | undefined {
   if (!admits(policies, connection, "egress")) return "egress";
   return admits(policies, connection, "ingress") ? undefined : "ingress";
 }
 
-/** A pod that no policy selects is open; one that some select gets what any of them allows. */
+/** A pod that no policy selects allows all traffic. Otherwise it allows whatever any selecting policy allows. */
 function admits(policies: readonly Policy[], connection: Connection, side: "egress" | "ingress"): boolean {
   const { from, to } = connection;
   const [own, other] = side === "egress" ? [from, to] : [to, from];
@@ -82,7 +79,7 @@ function admits(policies: readonly Policy[], connection: Connection, side: "egre
   });
 }
 
-/** Egress counts only where it is named or there are rules for it. */
+/** Egress applies only if it is listed or, without policyTypes, if there are egress rules. */
 function typesOf({ policyTypes, egress }: NonNullable<Policy["spec"]>): Set<string> {
   const types = policyTypes ?? ["Ingress", ...(egress === undefined ? [] : ["Egress"])];
   return new Set(types.map((type) => type.toLowerCase()));
@@ -98,10 +95,7 @@ function hasPort({ ports = [] }: Rule, { to, port, protocol = "TCP" }: Connectio
   });
 }
 
-/**
- * Addresses of pods aren't known, and policies by address are not meant for them: a pod is met by a block of all
- * addresses alone.
- */
+/** Pod IPs are unknown, and IP blocks are not meant for pods, so only a block of all addresses matches a pod. */
 function isPeer({ podSelector, namespaceSelector, ipBlock }: Peer, other: Endpoint, own: string | undefined): boolean {
   if (ipBlock !== undefined) {
     const { cidr, except = [] } = ipBlock;
@@ -126,23 +120,21 @@ function within(cidr: string, address: string): boolean {
   return blocks.check(address, name);
 }
 
-/** A connection without which something of a cluster doesn't work. */
+/** A connection that the cluster depends on. */
 interface NeededConnection extends Connection {
-  /** What stops working, for people. */
+  /** Describes what breaks without it, for the error message. */
   need: string;
-  /** Who wants it. */
   sender: string;
   receiver: string;
-  /** What the port is for. */
   purpose: string;
 }
 
-/** Pods of a plan: their labels and the names of their ports, as the workloads have them after overrides. */
+/** Returns a planned pod's namespace and labels, after overrides. */
 type Pods = (component: PodComponent, name: string) => { namespace: string; labels: Record<string, string> };
 
 /**
- * A problem for each need of the cluster that its network policies refuse, with the first connection that it concerns.
- * Takes the objects as they are made: overrides of policies and of pods' labels are what breaks them.
+ * Returns a problem for each requirement that the policies block, with the first affected connection. Takes the final
+ * objects, because overrides of policies and pod labels are what breaks them.
  */
 export function policyProblems(layout: Layout & { objects: readonly PlannedObject[] }): Problem[] {
   const policies = layout.objects
@@ -173,7 +165,6 @@ export function policyProblems(layout: Layout & { objects: readonly PlannedObjec
   });
 }
 
-/** All such connections. */
 function neededConnections(layout: Layout, pods: Pods): NeededConnection[] {
   const { spec, plan } = layout;
   const podOf = (node: PlannedNode) => pods(componentOf[node.role], node.id);
@@ -249,7 +240,7 @@ interface PodTemplate {
   metadata?: { labels?: Record<string, string> };
 }
 
-/** Labels of the pods: those of the workload that has the component, which overrides may have changed. */
+/** Takes pod labels from each component's workload, because overrides may have changed them. */
 function podsOf({ spec, objects }: Layout & { objects: readonly PlannedObject[] }): Pods {
   const templates = new Map<string, Record<string, string>>();
   const workloads: Readonly<Record<string, PodComponent>> = {

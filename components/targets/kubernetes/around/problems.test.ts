@@ -8,12 +8,12 @@ function problemsOf(more: Record<string, unknown>, monitoring: "bundled" | "oper
   return aroundProblems(layoutOf(more, monitoring)).map(({ path, message }) => `${path} | ${message}`);
 }
 
-test("a plain cluster has none", () => {
+test("a default cluster has no problems", () => {
   assert.deepEqual(problemsOf({}), []);
   assert.deepEqual(problemsOf({}, "operator"), []);
 });
 
-test("files of the load balancer and of Prometheus lie in a mount", () => {
+test("files of the load balancer and Prometheus must be in a mount", () => {
   const tls = { enabled: true, cert_file: "/etc/o/tls.crt", key_file: "/etc/keys/tls.key" };
   const more = {
     load_balancer: { tls, access: { admin_password_file: "/etc/o/users" } },
@@ -31,7 +31,7 @@ test("files of the load balancer and of Prometheus lie in a mount", () => {
   assert.deepEqual(problemsOf({ ...more, ...onKubernetes({ mounts }) }), []);
 });
 
-test("the containers of a load balancer's pod share its ports", () => {
+test("rejects port conflicts within a load balancer pod", () => {
   assert.deepEqual(problemsOf({ load_balancer: { http_port: 9101 } }), [
     "load_balancer.http_port | load_balancer.http_port must be another port than 9101, which the metrics of the load balancer have in its pod",
   ]);
@@ -43,7 +43,7 @@ test("the containers of a load balancer's pod share its ports", () => {
   assert.deepEqual(problemsOf({ load_balancer: { http_port: 9113 }, ...without }), []);
 });
 
-test("a port of every machine needs the type of Service that has one", () => {
+test("node_port requires a NodePort Service", () => {
   assert.deepEqual(problemsOf(onKubernetes({ node_port: 30_080 })), [
     "target.kubernetes.node_port | target.kubernetes.node_port must have no value where load_balancer.service_type isn't NodePort, got 30080 with service_type LoadBalancer",
   ]);
@@ -53,7 +53,7 @@ test("a port of every machine needs the type of Service that has one", () => {
   );
 });
 
-test("policies that let nobody collect metrics are told", () => {
+test("rejects policies that allow no metrics scraper", () => {
   const more = onKubernetes({ network_policies: { monitoring_namespaces: [] } });
   assert.deepEqual(problemsOf(more), []);
   assert.deepEqual(problemsOf(more, "operator"), [
@@ -61,7 +61,7 @@ test("policies that let nobody collect metrics are told", () => {
   ]);
 });
 
-test("a way in has a host name, and a route its gateway", () => {
+test("an ingress requires a host name, and a route requires a gateway", () => {
   const problems = (ingress: Record<string, unknown>) => problemsOf(onKubernetes({ ingress }));
   const host = "target.kubernetes.ingress.host";
   const want = "a host name in lower case, for example orders.example.com";
@@ -79,7 +79,7 @@ test("a way in has a host name, and a route its gateway", () => {
   ]);
 });
 
-test("a way in leads to the port that answers", () => {
+test("an ingress targets the port that serves requests", () => {
   const ingressOf = (ingress: Record<string, unknown>, load_balancer = {}) =>
     objectOf(planAround(layoutOf({ load_balancer, ...onKubernetes({ ingress }) })), "ingress");
   const host = "orders.example.com";
@@ -93,7 +93,7 @@ test("a way in leads to the port that answers", () => {
     tls: [{ hosts: [host], secretName: "web" }],
     rules: [{ host, http: { paths: [{ path: "/", pathType: "Prefix", backend }] } }],
   });
-  // Its HTTP would send everybody to HTTPS, for ever.
+  // The HTTP port would cause an endless redirect to HTTPS.
   const tls = { enabled: true, cert_file: "/etc/o/tls.crt", key_file: "/etc/o/tls.key" };
   const route = ingressOf({ kind: "http-route", host, gateway: "web", gateway_namespace: "infra" }, { tls });
   assert.equal(route.kind, "HTTPRoute");
@@ -106,7 +106,7 @@ test("a way in leads to the port that answers", () => {
   });
 });
 
-test("a name that is too long for what is made of it is told, and any other fits", () => {
+test("rejects a name whose derived names are too long, and accepts any other", () => {
   const most: Record<string, number> = { Service: 63, StatefulSet: 52 };
   const spec = (length: number) => ({ name: "a".repeat(length) });
   assert.deepEqual(problemsOf(spec(45)), [

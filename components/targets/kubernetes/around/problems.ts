@@ -1,4 +1,4 @@
-/** What a spec asks of the things around the nodes and can't have. Pure. */
+/** Validates the add-on settings of a spec. Pure. */
 import { clusterSpecSchema, listPaths, show, type ClusterSpec, type Problem } from "@quorumkit/schema";
 import { presenceOf } from "../../../services/watcher.ts";
 import type { Layout } from "../object.ts";
@@ -8,7 +8,6 @@ import { balancerListeners } from "./load-balancer.ts";
 import { mountProblems } from "./files.ts";
 import { metricsAuthority } from "../../../services/prometheus/service.ts";
 
-/** All of it. */
 export function aroundProblems(layout: Layout): Problem[] {
   const { spec } = layout;
   return [
@@ -23,8 +22,8 @@ export function aroundProblems(layout: Layout): Problem[] {
 }
 
 /**
- * A problem with the name that is over its limit by most: that of the cluster has to be shorter. The name of a Service is
- * one of DNS; pods of a StatefulSet get a label with its name and a hash of ten characters.
+ * Reports the derived name that exceeds its limit the most. A Service name is a DNS label. StatefulSet pods get a label with
+ * the set's name and a ten-character hash.
  */
 function nameProblems({ spec, monitoring }: Layout): Problem[] {
   const present = presenceOf(spec);
@@ -59,7 +58,7 @@ function authorityFile(spec: ClusterSpec): Problem[] {
   return authority === undefined ? [] : mountProblems(spec, "Prometheus", [authority]);
 }
 
-/** The containers of a load balancer's pod share one network, the loopback address too. */
+/** The containers of a load balancer pod share one network, including loopback. */
 function portProblems(spec: ClusterSpec): Problem[] {
   if (!spec.loadBalancer.enabled) return [];
   const listeners = balancerListeners(spec);
@@ -81,7 +80,7 @@ function nodePortProblems({ loadBalancer, target }: ClusterSpec): Problem[] {
   return [{ severity: "error", path, message, got: nodePort, want, rule: "node-port-needs-its-service-type" }];
 }
 
-/** A policy that lets nobody collect metrics would leave the operator's Prometheus with targets that are all down. */
+/** If the policies allowed no scraper, all targets of the operator's Prometheus would be down. */
 function collectorProblems({ spec, monitoring }: Layout): Problem[] {
   const { enabled, monitoringNamespaces } = spec.target.kubernetes.networkPolicies;
   if (monitoring !== "operator" || !enabled || monitoringNamespaces.length > 0) return [];

@@ -1,4 +1,4 @@
-/** The address of a cluster for its clients. Pure. */
+/** The Service through which clients reach a cluster. Pure. */
 import { isIP } from "node:net";
 import type { types } from "@pulumi/kubernetes";
 import { type ClusterSpec, type Problem, show } from "@quorumkit/schema";
@@ -10,16 +10,15 @@ import { hostnameAnnotation, nodeSelector } from "../nodes/index.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { makeObject, nodePorts } from "../common.ts";
 
-/** A port of the Service. */
 interface PublicPort {
   name: "http" | "https";
   port: number;
-  /** Number and name of the port of the pods. */
+  /** Number and name of the pod port. */
   number: number;
   target: string;
 }
 
-/** Its ports: those of the load balancer, or under the same numbers those of the nodes' API. */
+/** Returns the Service's ports. They target the load balancer or, under the same numbers, the nodes' API. */
 export function publicPorts(layout: Layout): PublicPort[] {
   const { httpPort, httpsPort, enabled, tls } = layout.spec.loadBalancer;
   const plain = { name: "http", port: httpPort } as const;
@@ -34,7 +33,7 @@ export function publicPorts(layout: Layout): PublicPort[] {
   ];
 }
 
-/** The port on which requests are answered; a redirect to HTTPS answers none. */
+/** Returns the port that serves requests, as opposed to redirecting to HTTPS. */
 function answeringPort(layout: Layout): PublicPort {
   const { loadBalancer, api } = layout.spec;
   const redirects = loadBalancer.enabled ? loadBalancer.redirectHttp : api.plainHttp !== "serve";
@@ -46,7 +45,6 @@ function answeringPort(layout: Layout): PublicPort {
   return answering;
 }
 
-/** Plans the Service. */
 export function planPublic(layout: Layout): PlannedObject {
   const { spec } = layout;
   const { nodePort } = spec.target.kubernetes;
@@ -75,7 +73,7 @@ export function planPublic(layout: Layout): PlannedObject {
   );
 }
 
-/** What the cloud of a region needs, and the name of its endpoint where that isn't the way in by an Ingress or a route. */
+/** Returns the settings for the region's cloud, plus the endpoint's host name unless an Ingress or route serves it. */
 function balancerOf({ spec, part }: Layout): Balancer {
   if (part === undefined || spec.loadBalancer.serviceType !== "LoadBalancer") return { annotations: {} };
   const balancer = cloudOf(part.region).balancers[part.region.exposure];
@@ -85,15 +83,15 @@ function balancerOf({ spec, part }: Layout): Balancer {
 }
 
 /**
- * Local keeps the address of the client, by which limits and network policies go, and spares a hop; a cloud's load balancer
- * asks which machines have a pod. A port of every machine has to answer on every machine, unless clients are told apart.
+ * Local preserves the client address, which limits and network policies use, and saves a hop. A cloud load balancer checks
+ * which nodes have a pod. A NodePort must respond on every node, so it uses Cluster unless clients are filtered by address.
  */
 function trafficPolicy({ loadBalancer, target }: ClusterSpec): "Local" | "Cluster" {
   const told = target.kubernetes.networkPolicies.enabled && target.kubernetes.networkPolicies.clientNetworks.length > 0;
   return loadBalancer.serviceType === "LoadBalancer" || told ? "Local" : "Cluster";
 }
 
-/** What clients find at the Service, and at what leads to it by a host name. */
+/** Returns the listeners of the Service, and of the Ingress or HTTPRoute in front of it. */
 export function publicOpenings(layout: Layout): Opening[] {
   const { spec } = layout;
   const { serviceType, enabled } = spec.loadBalancer;
@@ -108,15 +106,12 @@ export function publicOpenings(layout: Layout): Opening[] {
       needs,
     };
   });
-  // The certificate of an HTTPRoute is its Gateway's, which a spec says nothing of.
+  // An HTTPRoute uses its Gateway's certificate, which the spec does not describe.
   const needs = apiNeeds(spec, tlsSecret !== undefined);
   return kind === "none" ? openings : [...openings, { what: kind, host, port: 443, needs }];
 }
 
-/**
- * Plans a way in by host name, an Ingress or an HTTPRoute of the Gateway API; nothing where target.kubernetes.ingress.kind
- * is none.
- */
+/** Plans an Ingress or a Gateway API HTTPRoute. Returns nothing if target.kubernetes.ingress.kind is none. */
 export function planIngress(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   const {
@@ -163,7 +158,6 @@ export function planIngress(layout: Layout): PlannedObject[] {
   ];
 }
 
-/** What such a way in lacks. */
 export function ingressProblems({ target }: Pick<ClusterSpec, "target">): Problem[] {
   const { kind, host, gateway, tlsSecret } = target.kubernetes.ingress;
   if (kind === "none") return [];

@@ -1,11 +1,14 @@
-/** Who of a region talks to whom in the others. Pure. */
+/** The allowed network flows between regions. Pure. */
 import { regionsWithData, witnessesOf } from "@quorumkit/schema";
 import { betweenNodes, nodeComponents, nodePorts } from "../common.ts";
 import type { Layout } from "../object.ts";
 import type { Flow, Party } from "./flows.ts";
 import { publicPorts } from "./public-service.ts";
 
-/** None without a mode. A region's own networks count too: its pods may be led to each other through a load balancer. */
+/**
+ * Empty for a single region. A region's own networks are included, because its pods may reach each other through a load
+ * balancer.
+ */
 export function regionFlows(layout: Layout): Flow[] {
   return [...voterFlows(layout), ...standbyFlows(layout)];
 }
@@ -27,7 +30,7 @@ function voterFlows(layout: Layout): Flow[] {
   ];
 }
 
-/** In the place of the flows of clients, where a part is a witness: only nodes with data ask it. */
+/** Replaces the client flows if the part is a witness, because only data nodes query it. */
 export function witnessClients(layout: Layout): Flow[] | undefined {
   const { spec, part } = layout;
   if (part === undefined || part.multiRegion !== undefined) return undefined;
@@ -57,7 +60,7 @@ function standbyFlows(layout: Layout): Flow[] {
       name: "regions-out",
       description: "nodes reach the endpoints of regions",
       from,
-      // Policies know no names of hosts, and a public endpoint may have any address.
+      // Policies cannot match host names, and a public endpoint may have any address.
       to: withData.some(({ exposure }) => exposure === "public") ? { everybody: true } : networksOf(withData),
       ports: [...endpointPorts].map((number) => ({ port: number })),
     },

@@ -32,7 +32,7 @@ function planned(change: Partial<PlannedService> = {}, options: WorkloadOptions 
   return planWorkload(layoutOf(more), { ...plain, ...change }, options);
 }
 
-test("a service without volumes is a Deployment in restricted pods", () => {
+test("a service without volumes is a Deployment with restricted pods", () => {
   const objects = planned();
   assert.deepEqual(
     objects.map(({ key, after, secret }) => [key, after, secret]),
@@ -110,7 +110,7 @@ test("a service without volumes is a Deployment in restricted pods", () => {
   });
 });
 
-test("one with a volume is a StatefulSet, whose claims stay where data is kept", () => {
+test("a service with a volume is a StatefulSet, whose claims are retained if data is kept", () => {
   const specOf = (keep: boolean, more = {}) => {
     const volumes = [{ name: "prometheus-data", path: "/data", keep }];
     const { kind, spec } = objectOf(planned({ volumes }, { volumeSize: "5Gi" }, more), "prometheus");
@@ -140,7 +140,7 @@ test("one with a volume is a StatefulSet, whose claims stay where data is kept",
   assert.deepEqual(template?.spec.containers[0]?.volumeMounts?.[1], { name: "data", mountPath: "/data" });
 });
 
-test("changed files make new pods, unless the program looks for itself", () => {
+test("changed files recreate the pods unless the program watches them", () => {
   const checksum = (text: string, change: Partial<PlannedService["files"][number]> = {}, secret = false) => {
     const content = { text, secret };
     const files = [{ directory: "/etc/a", files: [{ name: "a", content }], ...change }];
@@ -151,20 +151,20 @@ test("changed files make new pods, unless the program looks for itself", () => {
   assert.notEqual(checksum("1"), checksum("2"));
   assert.notEqual(checksum("1", signal), checksum("2", signal));
   assert.equal(checksum("1", watches), checksum("2", watches));
-  // A secret that is read again takes part, but not so that it could be guessed at no cost; one of the first start doesn't.
+  // A reloaded secret affects the checksum, through a slow hash. A secret that is read only on first start does not.
   assert.notEqual(checksum("1", signal, true), checksum("2", signal, true));
   assert.notEqual(checksum("1", signal, true), checksum("1", signal));
   assert.equal(checksum("1", {}, true), checksum("2", {}, true));
 });
 
-test("hot labels of objects are not those of pods, and new ones make none anew", () => {
+test("custom labels apply to objects but not pods, so changing them restarts nothing", () => {
   const template = (more = {}) => objectOf(planned({}, {}, more), "prometheus").spec.template;
   const labelled = onKubernetes({ labels: { team: "shop" } });
   assert.deepEqual(template(labelled), template());
   assert.equal(objectOf(planned({}, {}, labelled), "prometheus").metadata.labels["team"], "shop");
 });
 
-test("a health check is when a pod is ready, and much later why it is started again", () => {
+test("the health check drives readiness, and liveness with a higher threshold", () => {
   const healthCheck = { command: ["ask"], interval: "10s", timeout: "5s", startPeriod: "60s", retries: 3 };
   const [container] = podOf(planned({ healthCheck }), "prometheus").containers;
   const exec = { command: ["ask"] };
@@ -187,7 +187,7 @@ test("a low port needs no capability", () => {
   ]);
 });
 
-test("variables come as they are, secret ones from a Secret", () => {
+test("passes plain variables directly and secret ones from a Secret", () => {
   const environment = { SHOWN: { text: "1" }, HIDDEN: { text: "hush", secret: true } };
   const objects = planned({ environment });
   assert.deepEqual(objectOf(objects, "prometheus-environment").stringData, { HIDDEN: "hush" });
@@ -197,7 +197,7 @@ test("variables come as they are, secret ones from a Secret", () => {
   ]);
 });
 
-test("of what a user mounts a container sees the files that it reads", () => {
+test("mounts only the user's files that a container reads", () => {
   const mounts = [
     { secret: "api", directory: "/etc/orders/tls" },
     { config_map: "lists", directory: "/etc/orders/lists/" },
@@ -220,13 +220,13 @@ test("of what a user mounts a container sees the files that it reads", () => {
   ]);
 });
 
-test("a program that is no workload of Kubernetes is refused", () => {
+test("rejects a service that has no Kubernetes workload", () => {
   assert.throws(() => planned({ kind: "node-exporter", name: "node-exporter" }), {
     message: "service node-exporter of kind node-exporter has no workload of its own on Kubernetes",
   });
 });
 
-test("Kubernetes finds no variable in the arguments and variables of a service", () => {
+test("escapes variable expansion in a service's arguments and variables", () => {
   const objects = planned({ command: ["--a=$(HOME)", "100$"], environment: { A: { text: "a$$b $$(c)" } } });
   const [container] = podOf(objects, "prometheus").containers;
   assert.deepEqual(container?.args, ["--a=$$(HOME)", "100$"]);

@@ -1,4 +1,4 @@
-/** A planned service as objects of Kubernetes. Pure. */
+/** Turns a planned service into Kubernetes objects. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import { checksumOf } from "@quorumkit/schema";
 import type { PlannedService } from "../../../plan/service.ts";
@@ -8,32 +8,30 @@ import { planFiles, planMounts } from "./files.ts";
 import { claimSpec, makeObject, podLabels, unexpanded } from "../common.ts";
 import { podSpec } from "./pod.ts";
 
-/** Annotation of pods that changes with what they can't take over: of their files, and of what these stand for. */
+/** Pod annotation with a checksum of the service and of the files that it cannot reload. */
 export const filesAnnotation = "quorumkit.io/files";
 
-/** What a service doesn't say itself. */
 export interface WorkloadOptions {
   /** Default 1. */
   replicas?: number;
-  /** Programs in the same pod. */
   sidecars?: readonly PlannedService[];
-  /** ConfigMaps that have files of the service already, by the names of the files, which are their keys. */
+  /** Maps file names to the ConfigMaps that already contain them under that key. */
   elsewhere?: Readonly<Record<string, string>>;
-  /** Of each volume. Default 1Gi. */
+  /** Size of each volume. Default: 1Gi. */
   volumeSize?: string;
-  /** Seconds that a pod goes on answering when it has been told to stop. Default: none. */
+  /** Seconds that a terminating pod keeps serving. Default: 0. */
   drainSeconds?: number;
-  /** Keys of objects that have to be there before it. */
+  /** Keys of the objects that it depends on. */
   after?: readonly string[];
-  /** Ports of its Service, by the names of the service's own. Default: the same numbers. */
+  /** The Service's port numbers, by port name. Default: the container's numbers. */
   ports?: Readonly<Record<string, number>>;
-  /** Whether the Service is a name for each pod instead of one address for all, whether they are ready or not. */
+  /** Whether the Service is headless and resolves to every pod, ready or not. */
   headless?: boolean;
 }
 
 /**
- * Plans the objects of a service, the workload under the key of its kind: a Deployment, or a StatefulSet where it has a
- * volume; `<key>-config` and `<key>-secret` with its files; `<key>-service`.
+ * Plans a service's objects, keyed by its kind: a Deployment, or a StatefulSet if it has a volume; `<key>-config` and
+ * `<key>-secret` for its files; and `<key>-service`.
  */
 export function planWorkload(layout: Layout, service: PlannedService, options: WorkloadOptions = {}): PlannedObject[] {
   const component = componentOf(service);
@@ -75,7 +73,7 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
             spec: {
               replicas,
               selector,
-              // A new pod answers before an old one is told to stop.
+              // A new pod is ready before an old one is stopped.
               strategy: { type: "RollingUpdate", rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } },
               template,
             } satisfies types.input.apps.v1.DeploymentSpec,
@@ -88,7 +86,7 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
             spec: {
               replicas,
               serviceName: objectName(layout.spec, component),
-              // Otherwise a pod that never gets ready would hold back what mends it.
+              // Otherwise a pod that never becomes ready would block the update that fixes it.
               podManagementPolicy: "Parallel",
               selector,
               template,
@@ -106,7 +104,7 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
   return [...before, workload, planService(layout, [service, ...sidecars], options)];
 }
 
-/** It comes after the pods: whoever makes it waits until it leads somewhere. */
+/** The Service comes after the pods, because its creator waits until it has endpoints. */
 function planService(
   layout: Layout,
   services: readonly [PlannedService, ...PlannedService[]],

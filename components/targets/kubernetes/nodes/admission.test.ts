@@ -13,7 +13,7 @@ interface Policy {
 const layout = layoutOf(specOf());
 const policy = specAt(planAdmission(layout), "admission-policy") as unknown as Policy;
 
-/** The value that the policy finds in a file, by the same patterns: CEL's and JavaScript's read these alike. */
+/** Finds a value with the policy's patterns, which CEL and JavaScript interpret identically. */
 function valueIn(file: string, path: string): string | undefined {
   const shared = `\n${file.split(`\n${sharedHeading}\n`).at(-1) ?? ""}`;
   const [section = ""] = path.split(".");
@@ -22,13 +22,12 @@ function valueIn(file: string, path: string): string | undefined {
   return found?.slice(found.lastIndexOf(": ") + 2).trim();
 }
 
-/** The file of the first node. */
 function fileOf(more: Readonly<Record<string, unknown>> = {}): string {
   const data = objectAt(planNodes(layoutOf(specOf(more))), "config")["data"] as Record<string, string>;
   return data["orders-1.yaml"] ?? "";
 }
 
-test("the policy watches over one ConfigMap, and is of no other cluster", () => {
+test("the policy matches one ConfigMap and no other cluster", () => {
   const { matchConstraints, failurePolicy } = policy as unknown as Record<string, unknown>;
   const namespaceSelector = { matchLabels: { "kubernetes.io/metadata.name": "orders" } };
   assert.equal(failurePolicy, "Ignore");
@@ -52,10 +51,10 @@ test("the policy watches over one ConfigMap, and is of no other cluster", () => 
   assert.deepEqual(planAdmission(layoutOf(specOf({}, { admission_policy: false }))), []);
 });
 
-test("each option that the policy checks is found in the file of a node, at its own place", () => {
+test("finds each checked option at the right position in a node's file", () => {
   const file = fileOf();
   const missing = listChecks().filter(({ path }) => valueIn(file, path) === undefined);
-  // What has neither a default nor a value is in no file.
+  // Options without a default or a value are not in the file.
   assert.deepEqual(
     missing.map(({ path }) => path),
     [
@@ -81,7 +80,7 @@ test("each option that the policy checks is found in the file of a node, at its 
   assert.equal(valueIn(other, "monitoring.log_level"), "warn");
 });
 
-test("values are compared with what the schema allows", () => {
+test("checks values against the schema", () => {
   const accepts = Object.fromEntries(listChecks().map((check) => [check.path, check]));
   assert.deepEqual(accepts["monitoring.log_level"], {
     path: "monitoring.log_level",
@@ -105,7 +104,7 @@ test("values are compared with what the schema allows", () => {
   );
 });
 
-test("each option has a check of its own, which names it with what it must be and what it was", () => {
+test("each option has its own validation, which reports the expected and the actual value", () => {
   const found = policy.validations.find(({ message }) => message.startsWith("monitoring.log_level "));
   assert.deepEqual(found, {
     expression: "variables.value_monitoring_log_level.all(v, v in ['debug', 'info', 'warn', 'error'])",
@@ -117,6 +116,6 @@ test("each option has a check of its own, which names it with what it must be an
   const names = policy.variables.map(({ name }) => name);
   assert.equal(new Set(names).size, names.length);
   assert.ok(policy.validations.length < 200, String(policy.validations.length));
-  // Far below the 1.5 MB of an object, and the 256 KiB of the annotation that `kubectl apply` makes of it.
+  // Far below the 1.5 MB object limit and the 256 KiB limit of the annotation that `kubectl apply` adds.
   assert.ok(JSON.stringify(policy).length < 150_000);
 });

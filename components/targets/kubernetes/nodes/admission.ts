@@ -1,6 +1,6 @@
 /**
- * What refuses a bad change of the hot options when it is made, by whomever: `kubectl edit`, GitOps, `pulumi up`. Nodes
- * would refuse it as well, but only say so in their logs. Pure.
+ * An admission policy that rejects invalid changes to hot-reloadable options from any source: `kubectl edit`, GitOps or
+ * `pulumi up`. Nodes would reject them too, but only report it in their logs. Pure.
  */
 import type { types } from "@pulumi/kubernetes";
 import {
@@ -18,25 +18,27 @@ import { votersElsewhere } from "../../../plan/regions/parts.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { mountedNames, ownSections, sharedHeading } from "./config.ts";
 
-// Which hot options an admission policy can judge, and how, in CEL. Made from the schema.
+// The CEL checks for hot-reloadable options are generated from the schema.
 
-/** A check of one option. */
 interface OptionCheck {
-  /** As in files: `monitoring.log_level`. */
+  /** In snake_case: `monitoring.log_level`. */
   path: string;
-  /** A CEL expression that says of the text `v` whether it is a value of the option. */
+  /** A CEL expression that is true if the string `v` is a valid value. */
   accepts: string;
-  /** What it has to be, for people: `one of debug, info`, `a duration from 1s to 5m`. */
+  /** The expected value, for messages: `one of debug, info`, `a duration from 1s to 5m`. */
   want: string;
 }
 
-/** Every hot option that acts, with one value, a range or a list of values, and no secret, in the order of the model. */
+/**
+ * Lists the checks, in schema order, for all implemented, non-secret, hot-reloadable scalar options with a range or fixed
+ * values.
+ */
 export function listChecks(): OptionCheck[] {
   return (
     listOptions(nodeConfigSchema)
       .filter(({ path, details }) => details.apply === "hot" && details.secret !== true && isPlain(path))
       .filter(({ details }) => details.planned === undefined)
-      // Most clusters have none, and each check counts against what a policy may cost.
+      // Most clusters have no regions, and each check counts against the policy's cost budget.
       .filter(({ path }) => path[0] !== "multiRegion")
       .flatMap((option): OptionCheck[] => {
         const check = checkOf(option);
@@ -45,7 +47,7 @@ export function listChecks(): OptionCheck[] {
   );
 }
 
-/** A path without lists and maps, in a section that is checked once for all nodes. */
+/** Whether a path has no lists or maps and is in a section that is checked once for all nodes. */
 function isPlain(path: readonly string[]): boolean {
   const [section = ""] = path;
   return path.length > 1 && !ownSections.includes(section) && path.every((name) => /^[A-Za-z]/.test(name));
@@ -77,7 +79,10 @@ function oneOf(values: readonly string[]): Omit<OptionCheck, "path"> {
   return { accepts: `v in [${values.map((value) => `'${value}'`).join(", ")}]`, want: `one of ${values.join(", ")}` };
 }
 
-/** Conditions that all have to hold; the form comes first, so that a text of another form is refused and no error. */
+/**
+ * Joins conditions with `&&`. The format check comes first, so that a malformed string is rejected and causes no evaluation
+ * error.
+ */
 function all(form: string, conditions: readonly (string | undefined)[]): string {
   return [`v.matches(r'${form}')`, ...conditions.filter((condition) => condition !== undefined)].join(" && ");
 }
@@ -96,7 +101,7 @@ function decimal({ min, max }: Range): string {
 
 const day = 86_400_000;
 
-/** CEL knows no days and weeks: whole days alone are compared, and of other texts with those units only the form. */
+/** CEL has no day or week units. Whole days are range-checked; other values with those units get only the format check. */
 function duration({ min, max }: Range): string {
   const milliseconds = (text: string | undefined) => (text === undefined ? undefined : parseDuration(text));
   const literal = (text: string | undefined) =>
@@ -113,7 +118,7 @@ function duration({ min, max }: Range): string {
   return all("^([0-9]{1,9}([.][0-9]{1,9})?(ms|s|m|h|d|w))+$", [`(v.matches('[dw]') ? ${inDays} : ${exact})`]);
 }
 
-/** Names of units with their bytes: a variable of the policy. */
+/** A policy variable that maps size units to bytes. */
 const unitsExpression = `{${["B", "KB", "MB", "GB", "TB", "Ki", "Mi", "Gi", "Ti", "KiB", "MiB", "GiB", "TiB"]
   .map((unit) => `'${unit}': ${parseSize(`1${unit}`)}.0`)
   .join(", ")}}`;
@@ -131,7 +136,7 @@ function bound(comparison: string, literal: string | undefined): string | undefi
   return literal === undefined ? undefined : `${comparison} ${literal}`;
 }
 
-/** A policy and what puts it in force. Neither is in a namespace, so that their name says whose they are. */
+/** Plans the policy and its binding. Both are cluster-scoped, so their name includes the cluster and namespace. */
 export function planAdmission(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   if (!spec.target.kubernetes.admissionPolicy) return [];
@@ -142,7 +147,7 @@ export function planAdmission(layout: Layout): PlannedObject[] {
     kind: "ValidatingAdmissionPolicy",
     metadata,
     spec: {
-      // What the policy can't judge is left to the nodes: it mustn't stand in the way of a repair.
+      // If evaluation fails, leave validation to the nodes. The policy must not block a repair.
       failurePolicy: "Ignore",
       matchConstraints: {
         namespaceSelector,
@@ -178,15 +183,15 @@ const keys = "(has(object.data) ? object.data : {}).filter(k, k.endsWith('.yaml'
 const heading = `'\\n${sharedHeading}\\n'`;
 
 /**
- * The options of all nodes are checked once for those that have the same: cost is what limits a policy, and one that is out
- * of it refuses nothing. `parts` of a file are what is its node's own and what isn't, `texts` each different text of that.
+ * Identical shared options are checked only once, because a policy that exceeds its cost budget rejects nothing. `parts`
+ * splits each file into its per-node and shared part, and `texts` lists the distinct shared parts.
  */
 const baseVariables = [
   { name: "units", expression: unitsExpression },
   { name: "keys", expression: keys },
   { name: "parts", expression: `variables.keys.map(k, object.data[k].split(${heading}))` },
   { name: "shared", expression: "variables.parts.map(p, '\\n' + p[p.size() - 1])" },
-  // Nodes whose options differ are few: each round puts aside all that have the same as the first one left.
+  // Few nodes differ, so each round removes the duplicates of the first remaining text.
   { name: "rest_1", expression: "variables.shared.filter(t, t != variables.shared[0])" },
   { name: "rest_2", expression: "variables.rest_1.filter(t, t != variables.rest_1[0])" },
   { name: "rest_3", expression: "variables.rest_2.filter(t, t != variables.rest_2[0])" },
@@ -198,7 +203,7 @@ const baseVariables = [
   },
 ];
 
-/** A variable for each section: options are looked for in the lines of theirs alone. */
+/** One variable per section, so that an option is searched only in its own section. */
 function sectionVariables(): { name: string; expression: string }[] {
   const sections = [...new Set(checks.map(({ path }) => path.split(".")[0] ?? ""))];
   return sections.map((section) => ({
@@ -207,12 +212,12 @@ function sectionVariables(): { name: string; expression: string }[] {
   }));
 }
 
-/** Finds the lines of a section in a text that begins with an empty line. */
+/** Matches a section's lines in a text that starts with a newline. */
 export function sectionPattern(section: string): string {
   return `\\n${section}:(?:\\n[ #].*)*`;
 }
 
-/** Finds an option in the lines of its section, its value last. `path` is as in files. */
+/** Matches an option within its section, ending with its value. `path` is in snake_case. */
 export function optionPattern(path: string): string {
   const [, ...names] = path.split(".");
   const lines = names.map((name, depth) => {
@@ -227,7 +232,7 @@ function valueName({ path }: OptionCheck): string {
   return `value_${path.replaceAll(".", "_")}`;
 }
 
-/** The values of an option: one where all nodes have the same, none where it isn't given. */
+/** An option's values: one if all nodes agree, and none if it is unset. */
 function valueVariable(check: OptionCheck): { name: string; expression: string } {
   const [section = ""] = check.path.split(".");
   return {
@@ -250,13 +255,13 @@ function validationOf(check: OptionCheck) {
   };
 }
 
-/** Peers in other regions have their keys there. */
+/** Peers in other regions have their keys in those regions. */
 function withoutOthers({ part }: Layout): string {
   const ids = votersElsewhere(part).map(({ id }) => `'${id}'`);
   return ids.length === 0 ? "" : `.filter(f, !(f.substring(f.lastIndexOf(' ') + 1) in [${ids.join(", ")}]))`;
 }
 
-/** What the files have to be for the nodes to read them. */
+/** The structure that the nodes need in order to read the files. */
 function structure(layout: Layout) {
   const { spec } = layout;
   const labels = selectorLabels(spec);

@@ -1,4 +1,4 @@
-/** The job that asks for backups. Pure. */
+/** The CronJob that requests backups. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
@@ -12,9 +12,8 @@ import { afterFiles } from "./members.ts";
 import { mountsOf, volumesOf } from "./volumes.ts";
 
 /**
- * A CronJob, where backups are on. The leader makes backups by itself, on the same schedule; the job asks for one then as
- * well, and shares the one that is being made. So a cluster whose own schedule has stopped still gets its backups, and
- * Kubernetes shows by the state of jobs whether they succeed.
+ * Plans a CronJob if backups are enabled. The leader takes backups on the same schedule, and the job's request joins the one
+ * in progress. Backups thus continue if the cluster's own scheduler stops, and the job status shows whether they succeed.
  */
 export function planBackup(layout: Layout): PlannedObject[] {
   const { spec } = layout;
@@ -26,7 +25,7 @@ export function planBackup(layout: Layout): PlannedObject[] {
     schedule: spec.backup.schedule,
     timeZone: "Etc/UTC",
     concurrencyPolicy: "Forbid",
-    // A backup that is an hour late is still one; a day later the next is due.
+    // A backup that is an hour late is still useful. After a day, the next one is due.
     startingDeadlineSeconds: 3_600,
     successfulJobsHistoryLimit: 3,
     failedJobsHistoryLimit: 3,
@@ -34,7 +33,7 @@ export function planBackup(layout: Layout): PlannedObject[] {
       metadata: { labels: labelsOf(spec, "backup") },
       spec: {
         backoffLimit: 2,
-        // One that hangs would keep all later ones from starting.
+        // A hung job would block all later ones.
         activeDeadlineSeconds: 21_600,
         template: {
           metadata: { labels: podLabels(spec, "backup") },
@@ -48,7 +47,7 @@ export function planBackup(layout: Layout): PlannedObject[] {
                 name: "backup",
                 image,
                 imagePullPolicy,
-                // The config holds what the node lets the job in by: its admin token, which is drawn where none is given.
+                // The job authenticates with the admin token from the config, which is generated if none is set.
                 args: ["backup-data", ...configArguments(first.id), "--url", addressOf(spec, first)],
                 resources: {
                   requests: { cpu: "50m", memory: "96Mi" },
@@ -69,7 +68,7 @@ export function planBackup(layout: Layout): PlannedObject[] {
   return [makeObject(layout, { ...head, after: [...afterFiles(layout), "client"] }, { spec: job })];
 }
 
-/** Any node that is ready takes the call, and has the leader make the backup. */
+/** Any ready node accepts the request and has the leader take the backup. */
 function addressOf(spec: ClusterSpec, first: PlannedNode): string {
   const { purpose, port } = apiEndpoint(first);
   return `${purpose === "api-tls" ? "https" : "http"}://${serviceHost(spec)}:${port}`;

@@ -7,7 +7,7 @@ import { layoutOf, objectAt, specOf } from "./testing/layouts.ts";
 
 const token = "T6b1uJ0aVq8Zc3XeLm5RfW7s";
 
-test("what a restart applies is in one immutable ConfigMap, named by what is in it", () => {
+test("restart options are in one immutable, content-addressed ConfigMap", () => {
   const planned = (more: Readonly<Record<string, unknown>>) =>
     objectAt(planNodes(layoutOf(specOf(more))), "config-cold");
   const before = planned({});
@@ -18,7 +18,7 @@ test("what a restart applies is in one immutable ConfigMap, named by what is in 
   assert.notEqual(planned({ monitoring: { metrics_port: 9191 } }).metadata.name, before.metadata.name);
 });
 
-test("members and gateways have the same options that a restart applies", () => {
+test("members and gateways have the same restart options", () => {
   const { plan } = layoutOf(specOf({ gateways: 2, placement: { zones: ["a", "b"] } }));
   const [member, gateway] = ["member", "gateway"].map((role) =>
     splitConfigs(plan.nodes.filter((node) => node.role === role)),
@@ -29,7 +29,7 @@ test("members and gateways have the same options that a restart applies", () => 
   assert.deepEqual(gateway.credentials, member.credentials);
 });
 
-test("what nodes take over while they run has a key for each of them, and the files hold the plan", () => {
+test("the hot ConfigMap has a key per node, and the files match the plan", () => {
   const layout = layoutOf(specOf({ gateways: 1 }));
   const objects = planNodes(layout);
   const files = splitConfigs(layout.plan.nodes);
@@ -51,12 +51,12 @@ test("what nodes take over while they run has a key for each of them, and the fi
   );
 });
 
-test("the order of keys in a spec changes no text", () => {
+test("the output does not depend on key order in the spec", () => {
   const dataOf = (labels: object) => objectAt(planNodes(layoutOf(specOf({ placement: { labels } }))), "config")["data"];
   assert.deepEqual(dataOf({ a: "1", b: "2" }), dataOf({ b: "2", a: "1" }));
 });
 
-test("secrets are in Secrets alone", () => {
+test("secrets appear only in Secrets", () => {
   const objects = planNodes(layoutOf(specOf({ security: { admin_token: token } })));
   for (const { key, manifest, secret } of objects) {
     assert.equal(JSON.stringify(manifest).includes(token), key === "credentials");
@@ -72,12 +72,12 @@ test("secrets are in Secrets alone", () => {
   assert.deepEqual(secret["stringData"], { "node.yaml": "{}\n", "join-token": "${quorumkit:join-token}" });
 });
 
-test("a Secret that exists holds the join token", () => {
+test("uses the join token from an existing Secret", () => {
   const objects = planNodes(layoutOf(specOf({}, { join_token_secret: "ours" })));
   assert.deepEqual(objectAt(objects, "secret")["stringData"], { "node.yaml": "{}\n" });
 });
 
-test("a lone node has no join token and no certificates", () => {
+test("a single node has no join token and no certificates", () => {
   const objects = planNodes(layoutOf(specOf({ members: 1 })));
   assert.deepEqual(objectAt(objects, "secret")["stringData"], { "node.yaml": "{}\n" });
   assert.equal(

@@ -1,4 +1,4 @@
-/** Config and secrets of the nodes, as the files that pods see. Pure. */
+/** The nodes' config and secrets, as the files that pods mount. Pure. */
 import { checksumOf, type ClusterSpec, writeYaml } from "@quorumkit/schema";
 import { backupPassword, backupPasswordFile, drawsBackupPassword } from "../../../plan/backups.ts";
 import { adminToken, drawsAdminToken } from "../../../plan/credentials.ts";
@@ -10,36 +10,35 @@ import { certificateFiles, splitConfigs, type ConfigFiles } from "../place.ts";
 import { makeObject, nodesOf, type ObjectHead } from "../common.ts";
 import { hostsFiles } from "./voters.ts";
 
-/** Name of the file with options, in each directory that is the same for all nodes. */
+/** Name of the config file in the directories that all nodes share. */
 export const configFile = "node.yaml";
 
-/** The file in the directory of hot options that says when a node was let in again (node-runtime/cluster/formation). */
+/** The file in the hot directory that records when a node was readmitted (node-runtime/cluster/formation). */
 export function admissionFile(id: string): string {
   return `${id}.admission.json`;
 }
 
-/** Name of the ConfigMap with options that a restart applies. Members and gateways have the same: one spec plans both. */
+/** Name of the ConfigMap with the restart options. Members and gateways share it, because one spec plans both. */
 function coldName({ spec, plan }: Layout): string {
   return objectName(spec, `config-${checksumOf(splitConfigs(plan.nodes.slice(0, 1)).cold).slice(0, 10)}`);
 }
 
-/** Names of what pods mount. */
+/** Names of the objects that pods mount. */
 export const mountedNames = {
-  /** Says what is in it, so that a pod is made anew for another content, and never starts with a mixture. */
+  /** Content-addressed, so a change recreates the pods and none starts with mixed content. */
   cold: coldName,
   hot: ({ spec }: Layout) => objectName(spec, "config"),
   secret: () => deferred("secret-name"),
   credentials: ({ spec }: Layout) => objectName(spec, "credentials"),
-  // What cert-manager has made stays when its certificate is deleted: another source needs another name.
+  // cert-manager's Secret outlives its Certificate, so each source needs its own name.
   tls: ({ spec, certificates }: Layout) => objectName(spec, certificates === "cert-manager" ? "certificate" : "tls"),
 } as const;
 
-/** Whether the kit makes the join token, or the spec names a Secret that has it. */
+/** Whether the kit generates the join token, as opposed to reading it from an existing Secret. */
 export function ownJoinToken(spec: ClusterSpec): boolean {
   return isClustered(spec) && spec.target.kubernetes.joinTokenSecret === undefined;
 }
 
-/** ConfigMaps and Secrets with the files of the nodes. */
 export function planConfig(layout: Layout): PlannedObject[] {
   const { spec, certificates } = layout;
   const files = splitConfigs(layout.plan.nodes);
@@ -68,7 +67,7 @@ export function planConfig(layout: Layout): PlannedObject[] {
       { [configFile]: yamlText(files.secret), ...joinToken },
       { immutable: true },
     ),
-    // It is there even when it is empty: a credential that is added later reaches pods that run already.
+    // Created even if empty, so that a credential that is added later reaches running pods.
     secret("credentials", mountedNames.credentials(layout), {
       [configFile]: yamlText(files.credentials),
       ...(drawsAdminToken(spec) ? { [adminToken]: deferred(adminToken) } : {}),
@@ -82,14 +81,14 @@ export function planConfig(layout: Layout): PlannedObject[] {
 
 function hotData(layout: Layout, files: ConfigFiles): Record<string, string> {
   const options = Object.entries(files.hot).map(([id, hot]) => [`${id}.yaml`, hotText(hot)]);
-  // A gateway keeps nothing by which it would know that it was removed.
+  // Only members need admissions, because a gateway keeps no record of its removal.
   const admissions = isClustered(layout.spec)
     ? nodesOf(layout, "member").map(({ id }) => [admissionFile(id), deferred(`admission/${id}`)])
     : [];
   return Object.fromEntries([...options, ...admissions, ...hostsFiles(layout)]) as Record<string, string>;
 }
 
-/** Certificates of the kit's authority: a key for each node, so that another node changes nothing of a running pod. */
+/** One Secret key per node, so that adding a node changes nothing for running pods. */
 function certificateContents({ plan }: Layout): Record<string, string> {
   const content: Record<string, string> = { [fileNames.caFile]: deferred("certificate-authority") };
   for (const { id } of plan.nodes) {
@@ -100,18 +99,17 @@ function certificateContents({ plan }: Layout): Record<string, string> {
   return content;
 }
 
-/** Sections of a node's hot file that hold what is its own. Everything else in it is the same for all nodes. */
+/** The per-node sections of a hot file. All other sections are the same for every node. */
 export const ownSections: readonly string[] = ["cluster", "node", "p2p"];
 
-/** Stands between the two: the policy checks what follows it once for all nodes that have the same. */
+/** Separates the two parts. The admission policy checks identical shared parts only once. */
 export const sharedHeading = "# Options of all nodes";
 
-/** YAML with sorted keys, an option a line: an immutable ConfigMap can't take the same options in another order. */
+/** Sorted keys and one option per line, because an immutable ConfigMap rejects the same options in another order. */
 function yamlText(value: Readonly<WireMap>): string {
   return writeYaml(value, { sortMapEntries: true, lineWidth: 0 });
 }
 
-/** The text of a hot file. */
 export function hotText(hot: Readonly<WireMap>): string {
   const part = (own: boolean) =>
     Object.fromEntries(Object.entries(hot).filter(([section]) => ownSections.includes(section) === own));

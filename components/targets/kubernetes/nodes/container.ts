@@ -10,10 +10,9 @@ import { containerSecurity, portName, quantityOf, secondsOf } from "../common.ts
 import { admissionFile, configFile } from "./config.ts";
 import { backupsVolume, dataVolume, hasBackupsVolume, type Mounted, mountsOf } from "./volumes.ts";
 
-/** Name of the node's container. */
 export const containerName = "node";
 
-/** The container. `node` stands for all of its role: what it says here is the same for each. */
+/** `node` represents its role, because the container is the same for all nodes of a role. */
 export function nodeContainer(
   spec: ClusterSpec,
   node: PlannedNode,
@@ -42,7 +41,7 @@ export function nodeContainer(
     ...(lifecycle === undefined ? {} : { lifecycle }),
     resources: {
       requests: { cpu: requests.cpu, memory: quantityOf(requests.memory) },
-      // Members that stand still for using up a limit miss heartbeats, and the others elect.
+      // CPU-throttled members miss heartbeats and trigger elections.
       limits: {
         ...(node.role === "gateway" || limitCpu ? { cpu: limits.cpu } : {}),
         memory: quantityOf(limits.memory),
@@ -61,7 +60,7 @@ export function nodeContainer(
   };
 }
 
-/** Options for the files of a node's config; later ones are laid over earlier ones. `pod` is its name, or stands for it. */
+/** Returns the `--config` arguments. Later files override earlier ones. `pod` is the pod name or a variable for it. */
 export function configArguments(pod: string): string[] {
   const { cold, secret, hot, credentials } = directories;
   const files = [
@@ -73,13 +72,13 @@ export function configArguments(pod: string): string[] {
   return files.flatMap((file) => ["--config", file]);
 }
 
-/** All are answered without credentials (node-runtime/api/probes.ts). */
+/** These endpoints require no authentication (node-runtime/api/probes.ts). */
 function probes(node: PlannedNode) {
   const endpoint = apiEndpoint(node);
   const get = (path: string) => ({
     httpGet: { path, port: portName(endpoint), scheme: endpoint.purpose === "api-tls" ? "HTTPS" : "HTTP" },
   });
-  // It is answered while the node waits for others, whom a restart would only keep waiting; and it may take 2 s.
+  // This succeeds while the node waits for peers, because a restart would only delay them. It may take 2 s.
   const alive = { ...get("/api/v1/health"), timeoutSeconds: 5 };
   return {
     startupProbe: { ...alive, periodSeconds: 2, failureThreshold: 150 },
@@ -93,13 +92,13 @@ function probes(node: PlannedNode) {
   };
 }
 
-/** What happens before a node is told to stop. A lone member has nobody to hand anything to. */
+/** Returns the preStop hook. A single member has nothing to transfer. */
 function lifecycleOf(spec: ClusterSpec, { role }: PlannedNode): types.input.core.v1.Lifecycle | undefined {
-  // No new requests come by the time that a gateway stops: Services have forgotten it.
+  // Wait until Services have removed the gateway, so that no new requests arrive when it stops.
   if (role === "gateway") return { preStop: { sleep: { seconds: leastStopSeconds } } };
   if (!isClustered(spec)) return undefined;
   const grace = `${secondsOf(spec.target.kubernetes.stopTimeout)}s`;
   const command = ["quorumkit-node", "pre-stop", ...configArguments("$POD_NAME"), "--grace-period", grace];
-  // Kubernetes puts variables into the arguments of a container, but not into those of a hook: a shell does.
+  // Kubernetes expands variables in container arguments but not in hooks, so use a shell.
   return { preStop: { exec: { command: ["sh", "-c", `exec ${command.join(" ")}`] } } };
 }

@@ -8,7 +8,7 @@ const selector = {
   matchLabels: { "app.kubernetes.io/instance": "orders", "app.kubernetes.io/component": "gateway" },
 };
 
-test("gateways have no volume that lasts, and are scaled by load", () => {
+test("gateways have no persistent volume and are autoscaled", () => {
   const objects = planNodes(layoutOf(specOf({ autoscaling })));
   assert.equal(objectAt(objects, "gateways").metadata.name, "orders-gateway");
   const { template, ...spec } = specAt(objects, "gateways");
@@ -34,7 +34,7 @@ test("gateways have no volume that lasts, and are scaled by load", () => {
   });
 });
 
-test("they are scaled by CPU and memory", () => {
+test("gateways scale on CPU and memory", () => {
   const resource = (name: string, averageUtilization: number) => ({
     type: "Resource",
     resource: { name, target: { type: "Utilization", averageUtilization } },
@@ -51,7 +51,7 @@ test("they are scaled by CPU and memory", () => {
   });
 });
 
-test("a number of gateways that the spec gives is kept", () => {
+test("keeps a fixed number of gateways from the spec", () => {
   const objects = planNodes(layoutOf(specOf({ gateways: 2 })));
   assert.equal(specAt(objects, "gateways")["replicas"], 2);
   assert.equal(
@@ -64,7 +64,7 @@ test("a number of gateways that the spec gives is kept", () => {
   );
 });
 
-test("beside a lone member they make a cluster, also where an autoscaler adds them", () => {
+test("gateways and a single member form a cluster, even if an autoscaler adds them", () => {
   const spec = specOf({ members: 1, autoscaling: { enabled: true } });
   const keys = planNodes(layoutOf(spec)).map(({ key }) => key);
   for (const key of ["gateways", "tls", "secret"]) assert.ok(keys.includes(key), key);

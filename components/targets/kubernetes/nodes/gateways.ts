@@ -1,4 +1,4 @@
-/** The gateways, which hold nothing and don't vote: as many as the load asks for. Pure. */
+/** The gateways: stateless, non-voting nodes that can scale with load. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import { headlessName, objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import { makeObject, nodesOf, quantityOf, secondsOf } from "../common.ts";
@@ -7,12 +7,12 @@ import { afterFiles, nodeSet } from "./members.ts";
 import { podTemplate } from "./pod.ts";
 import { dataVolume } from "./volumes.ts";
 
-/** The StatefulSet of the gateways, its disruption budget, and what scales it. Nothing where there can be none. */
+/** Plans the gateways' StatefulSet, disruption budget and autoscaler. Returns nothing if there can be no gateways. */
 export function planGateways(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   const [first] = nodesOf(layout, "gateway");
   if (first === undefined) return [];
-  // Pods have to be named as the plan names gateways.
+  // Pod names must match the gateway ids in the plan.
   const head = { name: objectName(spec, "gateway"), component: "gateway" } as const;
   const selector = { matchLabels: selectorLabels(spec, "gateway") };
   const data = { name: dataVolume, emptyDir: { sizeLimit: quantityOf(spec.resources.requests.storage) } };
@@ -21,7 +21,7 @@ export function planGateways(layout: Layout): PlannedObject[] {
       layout,
       { ...head, key: "gateways-disruption", kind: "PodDisruptionBudget" },
       {
-        // Nothing is lost with a gateway: one that isn't ready may always go.
+        // Gateways hold no data, so an unready one can always be evicted.
         spec: {
           maxUnavailable: 1,
           selector,
@@ -35,7 +35,7 @@ export function planGateways(layout: Layout): PlannedObject[] {
       {
         spec: {
           serviceName: headlessName(spec),
-          // Where they are scaled by load, a number here would undo it with every apply.
+          // With autoscaling, a replica count here would reset the scale on every apply.
           ...(spec.autoscaling.enabled ? {} : { replicas: spec.gateways }),
           ...nodeSet,
           selector,
@@ -55,7 +55,7 @@ export function planGateways(layout: Layout): PlannedObject[] {
   ];
 }
 
-/** It scales gateways alone: members join and leave by the spec. */
+/** Scales only gateways. The spec determines the members. */
 function scaling({ spec }: Layout, name: string) {
   const { minGateways, maxGateways, targetCpuUtilization, targetMemoryUtilization, scaleUp, scaleDown } =
     spec.autoscaling;

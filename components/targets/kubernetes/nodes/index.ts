@@ -1,4 +1,4 @@
-/** The objects of the nodes, and of everything without which they can't run. Pure. */
+/** The objects of the nodes and their prerequisites. Pure. */
 import type { Layout, PlannedObject } from "../object.ts";
 import { planAccount, planCertificate, planNamespace, planVertical } from "./objects.ts";
 import { planBackup } from "./backup.ts";
@@ -25,7 +25,7 @@ const planners = [
   planBackup,
 ] as const;
 
-/** In an order in which they can be applied. */
+/** Returns the objects in dependency order. */
 export function planNodes(layout: Layout): PlannedObject[] {
   return planners.flatMap((plan) => plan(layout));
 }

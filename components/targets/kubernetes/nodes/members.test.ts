@@ -14,7 +14,7 @@ const templateOf = (spec: ClusterSpec, key = "nodes") =>
   };
 const containerOf = (spec: ClusterSpec, key?: string) => templateOf(spec, key).spec.containers[0] ?? {};
 
-test("the members are one StatefulSet, which starts at once and is rolled from the highest number down", () => {
+test("the members are one StatefulSet that starts in parallel and rolls from the highest ordinal down", () => {
   const { template, ...spec } = specAt(planNodes(layoutOf(specOf({}, { storage_class: "fast-ssd" }))), "nodes");
   assert.ok(template);
   assert.deepEqual(spec, {
@@ -42,7 +42,7 @@ test("the members are one StatefulSet, which starts at once and is rolled from t
   });
 });
 
-test("volumes go with the cluster where they aren't to be kept", () => {
+test("deletes the volumes with the cluster unless keep_data is set", () => {
   const { persistentVolumeClaimRetentionPolicy } = specAt(
     planNodes(layoutOf(specOf({}, { keep_data: false }))),
     "nodes",
@@ -50,7 +50,7 @@ test("volumes go with the cluster where they aren't to be kept", () => {
   assert.deepEqual(persistentVolumeClaimRetentionPolicy, { whenScaled: "Retain", whenDeleted: "Delete" });
 });
 
-test("a pod starts the node with its files, later ones over earlier ones, and has probes", () => {
+test("a pod starts the node with its config files in precedence order, and has probes", () => {
   const { args, env, startupProbe, livenessProbe, readinessProbe, resources, ports } = containerOf(specOf());
   assert.deepEqual(args, [
     "start",
@@ -90,21 +90,21 @@ test("a pod starts the node with its files, later ones over earlier ones, and ha
   );
 });
 
-test("probes ask the API that answers itself", () => {
+test("probes use the port that serves the API", () => {
   const tls = { enabled: true, cert_file: "/etc/orders/tls.crt", key_file: "/etc/orders/tls.key" };
   const portOf = (api: object) => (containerOf(specOf({ api }))["readinessProbe"] as { httpGet: object }).httpGet;
   assert.deepEqual(portOf({ tls }), { path: "/api/v1/ready", port: "api-tls", scheme: "HTTPS" });
   assert.deepEqual(portOf({ tls, plain_http: "serve" }), { path: "/api/v1/ready", port: "api", scheme: "HTTP" });
 });
 
-test("gateways have a CPU limit, and members where the spec says so", () => {
+test("gateways always have a CPU limit, and members only if the spec enables it", () => {
   const limitsOf = (key: string, kubernetes: object = {}) =>
     containerOf(specOf({ gateways: 1 }, kubernetes), key)["resources"] as { limits: object };
   assert.deepEqual(limitsOf("nodes", { limit_cpu: true }).limits, { cpu: "4", memory: "8Gi" });
   assert.deepEqual(limitsOf("gateways").limits, { cpu: "4", memory: "8Gi" });
 });
 
-test("before a member stops it hands over, within its grace period", () => {
+test("a member runs pre-stop within its grace period", () => {
   const files =
     "--config /etc/quorumkit/cold/node.yaml --config /etc/quorumkit/secret/node.yaml " +
     "--config /etc/quorumkit/hot/$POD_NAME.yaml --config /etc/quorumkit/credentials/node.yaml";
@@ -115,7 +115,7 @@ test("before a member stops it hands over, within its grace period", () => {
   assert.equal(containerOf(specOf({ members: 1 }))["lifecycle"], undefined);
 });
 
-test("pods are restricted, and don't use the API of Kubernetes", () => {
+test("pods are restricted and do not use the Kubernetes API", () => {
   const { spec } = templateOf(specOf());
   assert.deepEqual(spec["securityContext"], {
     runAsNonRoot: true,
@@ -136,7 +136,7 @@ test("pods are restricted, and don't use the API of Kubernetes", () => {
   );
 });
 
-test("a pod sees its files, what the spec mounts, and two directories to write to", () => {
+test("a pod mounts its files, the spec's mounts and two writable directories", () => {
   const { spec } = templateOf(
     specOf({}, { mounts: [{ secret: "api", directory: "/etc/api" }], join_token_secret: "our-token" }),
   );
@@ -179,7 +179,7 @@ function coldName(): string {
   return objectAt(planNodes(layoutOf(specOf())), "config-cold").metadata.name;
 }
 
-test("members keep apart as the spec says", () => {
+test("members are spread according to the spec", () => {
   const affinityOf = (spread: string) => templateOf(specOf({}, { scheduling: { spread } })).spec["affinity"];
   const machine = { topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: selector } };
   assert.deepEqual(affinityOf("required"), {
@@ -214,7 +214,7 @@ test("members keep apart as the spec says", () => {
   );
 });
 
-test("the template of a pod stays as it is while nodes come and go and hot options change", () => {
+test("the pod template is unchanged by scaling and by hot-reloadable options", () => {
   const autoscaling = { enabled: true, min_gateways: 1, max_gateways: 3 };
   const token = "T6b1uJ0aVq8Zc3XeLm5RfW7s";
   for (const key of ["nodes", "gateways"]) {
@@ -232,7 +232,7 @@ test("the template of a pod stays as it is while nodes come and go and hot optio
   }
 });
 
-test("the template of a pod changes with everything that a restart applies", () => {
+test("the pod template changes with every option that requires a restart", () => {
   const before = templateOf(specOf());
   const changed: ClusterSpec[] = [
     specOf({ monitoring: { metrics_port: 9191 } }),
@@ -245,7 +245,7 @@ test("the template of a pod changes with everything that a restart applies", () 
   for (const spec of changed) assert.notDeepEqual(templateOf(spec), before);
 });
 
-test("other certificates make other pods", () => {
+test("changing the certificates recreates the pods", () => {
   const files = (name: string) => ({
     p2p: {
       tls: { enabled: true, cert_file: `/etc/o/${name}.crt`, key_file: "/etc/o/k", ca_file: "/etc/o/ca" },
@@ -262,7 +262,7 @@ test("other certificates make other pods", () => {
   assert.notEqual(annotation(specOf(files("a")), "own"), annotation(specOf(files("b")), "own"));
 });
 
-test("one Service gives nodes their names, another leads to those that are ready", () => {
+test("one Service provides the nodes' DNS names, and another routes to ready nodes", () => {
   const objects = planNodes(layoutOf(specOf()));
   const port = (name: string, number: number) => ({ name, port: number, targetPort: name, protocol: "TCP" });
   assert.equal(objectAt(objects, "nodes-headless").metadata.name, "orders-nodes");
@@ -289,7 +289,7 @@ test("one Service gives nodes their names, another leads to those that are ready
   assert.deepEqual(labels, { ...ownLabels, "app.kubernetes.io/component": "node", "quorumkit.io/node": "true" });
 });
 
-test("as many members may be away as the quorum can spare", () => {
+test("the disruption budget allows as many evictions as the quorum tolerates", () => {
   const budgetOf = (members: number) => specAt(planNodes(layoutOf(specOf({ members }))), "nodes-disruption");
   const rest = { selector: { matchLabels: selector }, unhealthyPodEvictionPolicy: "IfHealthyBudget" };
   assert.deepEqual(budgetOf(1), { minAvailable: 0, ...rest });

@@ -1,4 +1,4 @@
-/** The members: their pods, the Services that lead to nodes, and how many may be away at once. Pure. */
+/** The members' StatefulSet, Services and disruption budget. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import { isIssued, quorumOf } from "../../../plan/clustered.ts";
 import { headlessName, objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
@@ -10,14 +10,13 @@ import { nodeSelector, podTemplate } from "./pod.ts";
 import { backupsVolume, dataVolume, hasBackupsVolume } from "./volumes.ts";
 import { ownVoters } from "./voters.ts";
 
-/** Everything that pods of nodes need before they start. */
+/** Returns the keys of the objects that node pods need before they start. */
 export function afterFiles({ spec, certificates }: Layout): string[] {
   const issued = isIssued(spec, certificates === "own") ? [certificates === "kit" ? "tls" : "certificate"] : [];
   const account = spec.target.kubernetes.serviceAccount === undefined ? ["account"] : [];
   return [...account, "config-cold", "config", "secret", "credentials", ...issued];
 }
 
-/** Services of the nodes, the members' StatefulSet and its disruption budget. */
 export function planMembers(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   const [first] = nodesOf(layout, "member");
@@ -35,14 +34,14 @@ export function planMembers(layout: Layout): PlannedObject[] {
         spec: {
           type: "ClusterIP",
           clusterIP: "None",
-          // Every node has a name before it is ready, too: it becomes ready by reaching the others.
+          // A node needs its DNS name before it is ready, because it becomes ready by reaching its peers.
           publishNotReadyAddresses: true,
           selector: nodeSelector(spec),
           ports: servicePorts(first.endpoints),
         } satisfies types.input.core.v1.ServiceSpec,
       },
     ),
-    // Leads to any ready node, for clients inside of Kubernetes.
+    // Routes in-cluster clients to any ready node.
     makeObject(
       layout,
       { key: "client", kind: "Service", name, component: "node" },
@@ -60,20 +59,19 @@ export function planMembers(layout: Layout): PlannedObject[] {
       { key: "nodes-disruption", kind: "PodDisruptionBudget", name, component: "node" },
       {
         spec: {
-          // A lone member has no quorum to keep: a budget that never let it go would keep its machine from being drained.
-          // It is the same field for every size, since a budget with both is refused, and whoever applies it may own one
-          // alone.
+          // A single member has no quorum to protect, and a budget that never allowed its eviction would block node drains.
+          // All sizes use minAvailable, because a budget with both fields is rejected and a field manager may own only one.
           minAvailable: spec.members === 1 ? 0 : leastMembers(layout),
           selector,
-          // AlwaysAllow could cost the quorum: a member that isn't ready votes all the same, and while a leader is elected
-          // none of them is ready. A member that is broken can be evicted anyway as long as the others are enough.
+          // AlwaysAllow could lose the quorum: an unready member still votes, and no member is ready during an election. A
+          // broken member can still be evicted as long as enough others are healthy.
           unhealthyPodEvictionPolicy: "IfHealthyBudget",
         } satisfies types.input.policy.v1.PodDisruptionBudgetSpec,
       },
     ),
     ...(hasBackupsVolume(spec)
       ? [
-          // Apart from the StatefulSet, whose claims never change: backups may be turned on later.
+          // Separate from the StatefulSet, whose claim templates are immutable, so that backups can be enabled later.
           makeObject(
             layout,
             {
@@ -114,7 +112,7 @@ export function planMembers(layout: Layout): PlannedObject[] {
             spec: claimSpec(spec, claim.size),
           })),
           persistentVolumeClaimRetentionPolicy: {
-            // The data of a member that left is what its mark of removal lies in.
+            // A removed member's volume contains its removal record.
             whenScaled: "Retain",
             whenDeleted: keepData ? "Retain" : "Delete",
           },
@@ -124,26 +122,29 @@ export function planMembers(layout: Layout): PlannedObject[] {
   ];
 }
 
-/** A budget sees no other regions: of members that vote across them one may be away, and its own stop minds the quorum. */
+/**
+ * A budget cannot see other regions, so it allows one cross-region voter to be down. The member's own shutdown checks the
+ * quorum.
+ */
 function leastMembers(layout: Layout): number {
   const { members } = layout.spec;
   return ownVoters(layout).length > 0 ? members - 1 : quorumOf(members);
 }
 
-/** How the pods of nodes are numbered and replaced, members and gateways alike. */
+/** StatefulSet settings that members and gateways share. */
 export const nodeSet = {
   ordinals: { start: 1 },
-  // Members form a cluster together, so that none can wait for the one before it.
+  // Members bootstrap the cluster together, so none can wait for its predecessor.
   podManagementPolicy: "Parallel",
-  // From the highest number down, one at a time, each ready before the next. For members Pulumi does better (children.ts).
+  // One pod at a time, from the highest ordinal down. With Pulumi, the kit rolls the members itself (children.ts).
   updateStrategy: { type: "RollingUpdate", rollingUpdate: { partition: 0 } },
-  // One that falls over right after its start stops the roll there.
+  // A pod that crashes right after starting halts the rollout.
   minReadySeconds: 5,
-  // Older ones need a ConfigMap and a Secret that are gone.
+  // Older revisions refer to a ConfigMap and a Secret that have been deleted.
   revisionHistoryLimit: 2,
 } satisfies Partial<types.input.apps.v1.StatefulSetSpec>;
 
-/** Ports of a Service that leads to nodes: a name leads to the port of that name, whatever its number. */
+/** Service ports target the container ports by name. */
 function servicePorts(endpoints: readonly Endpoint[]) {
   const protocols: Partial<Record<Endpoint["purpose"], string>> = { api: "http", "api-tls": "https" };
   return endpoints.map((endpoint) => {

@@ -9,7 +9,7 @@ const everything = {
   backup: { enabled: true, storage: { type: "s3", bucket: "orders-backups" } },
 };
 
-test("every object of a cluster, in an order in which they can be made", () => {
+test("plans all objects in dependency order", () => {
   const layout = layoutOf(specOf(everything));
   const objects = [...planAdmission(layout), ...planNodes(layout)];
   assert.deepEqual(
@@ -42,7 +42,7 @@ test("every object of a cluster, in an order in which they can be made", () => {
   }
 });
 
-test("objects carry the labels of the spec, and are in its namespace", () => {
+test("objects have the spec's labels and namespace", () => {
   const spec = specOf(everything, { namespace: "shop", labels: { team: "orders" } });
   const layout = layoutOf(spec);
   for (const { key, manifest } of [...planAdmission(layout), ...planNodes(layout)]) {
@@ -52,7 +52,7 @@ test("objects carry the labels of the spec, and are in its namespace", () => {
   }
 });
 
-test("what exists already is taken as it is", () => {
+test("does not create objects that already exist", () => {
   const keysOf = (kubernetes: object) => planNodes(layoutOf(specOf({}, kubernetes))).map(({ key }) => key);
   assert.equal(keysOf({ create_namespace: false }).includes("namespace"), false);
   assert.equal(keysOf({ service_account: "ours" }).includes("account"), false);
@@ -60,7 +60,7 @@ test("what exists already is taken as it is", () => {
   assert.equal((template as { spec: Record<string, unknown> }).spec["serviceAccountName"], "ours");
 });
 
-test("the namespace is restricted, and stays as long as its volumes", () => {
+test("the namespace is restricted and is retained with its volumes", () => {
   const namespaceOf = (keepData: boolean) =>
     planNodes(layoutOf(specOf({}, { keep_data: keepData }))).find(({ key }) => key === "namespace");
   assert.deepEqual(namespaceOf(true), {
@@ -87,7 +87,7 @@ test("the namespace is restricted, and stays as long as its volumes", () => {
   assert.equal(namespaceOf(false)?.keep, undefined);
 });
 
-test("cert-manager issues one certificate for all members that there may be, and all gateways", () => {
+test("cert-manager issues one certificate for all possible members and all gateways", () => {
   const kubernetes = { certificates: { issuer: "shop", issuer_kind: "ClusterIssuer", duration: "90d" } };
   const spec = specOf({ gateways: 1 }, kubernetes);
   const { dnsNames, secretTemplate, ...certificate } = specAt(planNodes(layoutOf(spec, "cert-manager")), "certificate");
@@ -108,7 +108,7 @@ test("cert-manager issues one certificate for all members that there may be, and
   assert.deepEqual(dnsNames, [...first, common, ...others.flat(), "localhost"]);
 });
 
-test("a vertical autoscaler recommends, or changes what is made anew anyway", () => {
+test("a vertical autoscaler only recommends, or applies to pods that are recreated anyway", () => {
   const specWith = (mode: string) =>
     specAt(planNodes(layoutOf(specOf({ autoscaling: { vertical: { mode } } }))), "vertical");
   assert.deepEqual(specWith("recommend"), {
@@ -129,7 +129,7 @@ test("a vertical autoscaler recommends, or changes what is made anew anyway", ()
   assert.deepEqual(specWith("auto")["updatePolicy"], { updateMode: "Initial" });
 });
 
-test("the backup's job asks any node for a backup, by the schedule of the nodes", () => {
+test("the backup job requests a backup from any node, on the nodes' schedule", () => {
   const objects = planNodes(layoutOf(specOf(everything)));
   const { jobTemplate, ...schedule } = specAt(objects, "backup");
   assert.deepEqual(schedule, {
@@ -152,7 +152,7 @@ test("the backup's job asks any node for a backup, by the schedule of the nodes"
   ]);
 });
 
-test("the password of backups and the keys of their bucket are in a Secret, and no ConfigMap has them", () => {
+test("the backup password and the bucket keys are in a Secret and in no ConfigMap", () => {
   const keys = { access_key_id: "AKIAEXAMPLE", secret_access_key: "s3cr3t-s3cr3t" };
   const storage = { ...everything.backup.storage, ...keys };
   const objects = planNodes(layoutOf(specOf({ backup: { enabled: true, storage } })));
@@ -165,7 +165,7 @@ test("the password of backups and the keys of their bucket are in a Secret, and 
   assert.match(JSON.stringify(objectAt(objects, "config")), /credentials\/backup-password/);
 });
 
-test("a lone member may keep backups in a volume of their own, and several need a bucket", () => {
+test("a single member may back up to its own volume, and several need a bucket", () => {
   const lone = planNodes(layoutOf(specOf({ members: 1, backup: { enabled: true } })));
   assert.deepEqual(specAt(lone, "backups-claim")["accessModes"], ["ReadWriteOnce"]);
   const { template } = specAt(lone, "nodes") as {
@@ -179,6 +179,6 @@ test("a lone member may keep backups in a volume of their own, and several need 
     name: "backups",
     persistentVolumeClaim: { claimName: "orders-backups" },
   });
-  // The job gets in by the admin token that is drawn.
+  // The job authenticates with the generated admin token.
   assert.ok(lone.some(({ key }) => key === "backup"));
 });

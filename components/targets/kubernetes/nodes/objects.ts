@@ -1,4 +1,4 @@
-/** What the nodes need around them: a namespace, an account, certificates, and what recommends their size. Pure. */
+/** The nodes' supporting objects: namespace, service account, certificate and vertical autoscaler. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import { clusterSpecSchema, formatDuration, parseDuration, rangeOf } from "@quorumkit/schema";
 import { isIssued } from "../../../plan/clustered.ts";
@@ -11,7 +11,7 @@ import { namesOfNode } from "../place.ts";
 import { mountedNames } from "./config.ts";
 import { containerName } from "./container.ts";
 
-/** The namespace, where the kit makes it. It outlives its cluster as long as the volumes in it do. */
+/** Plans the namespace if the kit creates it. It is retained whenever its volumes are. */
 export function planNamespace({ spec }: Layout): PlannedObject[] {
   const { createNamespace, keepData } = spec.target.kubernetes;
   if (!createNamespace) return [];
@@ -28,13 +28,13 @@ export function planNamespace({ spec }: Layout): PlannedObject[] {
   return [{ key: "namespace", manifest, after: [], ...(keepData ? { keep: true } : {}) }];
 }
 
-/** The name of the nodes' service account: one that exists, or the cluster's own. */
+/** Returns the name of the nodes' service account: an existing one, or the cluster's own. */
 export function accountName({ spec, part }: Pick<Layout, "spec" | "part">): string {
-  // That of the whole cluster in every region: roles of a cloud are given to it by its name.
+  // Every region uses the cluster's name, because cloud roles are bound to the account by name.
   return spec.target.kubernetes.serviceAccount ?? part?.cluster ?? objectName(spec);
 }
 
-/** Nodes ask nothing of the API of Kubernetes: the account has no role, and its pods no token. */
+/** Nodes do not use the Kubernetes API, so the account has no role and its pods have no token. */
 export function planAccount(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   if (spec.target.kubernetes.serviceAccount !== undefined) return [];
@@ -42,10 +42,9 @@ export function planAccount(layout: Layout): PlannedObject[] {
   return [makeObject(layout, head, { automountServiceAccountToken: false })];
 }
 
-/** Members that a cluster may have. */
 const mostMembers = Number(rangeOf(clusterSpecSchema.shape.members)?.max);
 
-/** One certificate of cert-manager for all nodes, those to come among them: another node needs no new one. */
+/** One cert-manager certificate covers all current and future nodes, so adding a node needs no new one. */
 export function planCertificate(layout: Layout): PlannedObject[] {
   const { spec, certificates: source } = layout;
   if (source !== "cert-manager" || !isIssued(spec, false)) return [];
@@ -64,7 +63,7 @@ export function planCertificate(layout: Layout): PlannedObject[] {
           secretTemplate: { labels: labelsOf(spec, "node") },
           dnsNames: [...new Set(ids.flatMap((id) => namesOfNode(spec, id))), "localhost"],
           ipAddresses: ["127.0.0.1", "::1"],
-          // Nodes are servers and clients of each other.
+          // Nodes act as both servers and clients.
           usages: ["server auth", "client auth"],
           privateKey: { algorithm: "ECDSA", size: 256, rotationPolicy: "Always" },
           duration: formatDuration(lifetime),
@@ -77,12 +76,12 @@ export function planCertificate(layout: Layout): PlannedObject[] {
 }
 
 /**
- * `auto` is Initial: a member takes the recommendation over when it is made anew anyway. The autoscaler would evict members
- * by itself otherwise, and knows nothing of leaders.
+ * `auto` maps to Initial, so a member applies the recommendation when it is recreated anyway. Otherwise the autoscaler would
+ * evict members regardless of leadership.
  */
 const updateModes = { recommend: "Off", auto: "Initial" } as const;
 
-/** What recommends, or sets, how much the members request, where the spec wants it. */
+/** Plans a VerticalPodAutoscaler for the members' requests, if the spec enables it. */
 export function planVertical(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   const { mode, cpu, memory } = spec.autoscaling.vertical;
@@ -102,7 +101,7 @@ export function planVertical(layout: Layout): PlannedObject[] {
               {
                 containerName,
                 controlledResources: ["cpu", "memory"],
-                // Limits stay those of the spec.
+                // Limits stay as in the spec.
                 controlledValues: "RequestsOnly",
                 minAllowed: { cpu: cpu.min, memory: quantityOf(memory.min) },
                 maxAllowed: { cpu: cpu.max, memory: quantityOf(memory.max) },

@@ -14,17 +14,17 @@ import { hostsFile, ownVoters } from "./voters.ts";
 
 type Toleration = ClusterSpec["target"]["kubernetes"]["scheduling"]["tolerations"][number];
 
-/** Label of members and gateways alike, by which Services find both: selectors of Services know no "one of". */
+/** Label on both members and gateways, because Service selectors cannot match one of several values. */
 const nodeLabel = { "quorumkit.io/node": "true" } as const;
 
-/** Labels that find every node of a cluster, members and gateways. */
+/** Selects all of a cluster's members and gateways. */
 export function nodeSelector(spec: Pick<ClusterSpec, "name">): Record<string, string> {
   return { ...selectorLabels(spec), ...nodeLabel };
 }
 
 /**
- * The template of a role's pods. It is the same however many nodes there are, and whatever their hot options are: those
- * lie in objects that it only names.
+ * Returns a role's pod template. It does not depend on the number of nodes or on hot-reloadable options, which are in
+ * objects that it only refers to.
  */
 export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: readonly types.input.core.v1.Volume[]) {
   const { spec } = layout;
@@ -44,7 +44,7 @@ export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: read
       terminationGracePeriodSeconds: secondsOf(stopTimeout),
       ...placementOf(spec, node.role),
       ...pullSecrets(spec),
-      // Names in other regions would be tried below each domain of the search path first, for every connection.
+      // Otherwise every connection to another region would first try the name in each search domain.
       ...(layout.part === undefined ? {} : { dnsConfig: { options: [{ name: "ndots", value: "2" }] } }),
       ...(Object.keys(machines).length === 0 ? {} : { nodeSelector: machines }),
       ...(tolerations.length === 0 ? {} : { tolerations: tolerations.map(tolerationOf) }),
@@ -56,7 +56,7 @@ export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: read
   } satisfies types.input.core.v1.PodTemplateSpec;
 }
 
-/** A member that votes across regions finds its name in a hosts file of its own. */
+/** A cross-region voter resolves its own name through a dedicated hosts file. */
 function withOwnName(layout: Layout, container: types.input.core.v1.Container): types.input.core.v1.Container {
   if (ownVoters(layout).length === 0) return container;
   const hosts = { name: "hot", mountPath: "/etc/hosts", subPathExpr: hostsFile("$(POD_NAME)"), readOnly: true };
@@ -72,7 +72,7 @@ function tolerationOf({ key, operator, value, effect }: Toleration): types.input
   };
 }
 
-/** Options that a restart applies though a node's hot file has them, since they differ from node to node. */
+/** Covers the options that require a restart but are in the hot file because they differ per node. */
 function annotationsOf(layout: Layout): Record<string, string> {
   const { spec, certificates, part } = layout;
   const { certFile, keyFile } = spec.p2p.tls;
@@ -84,7 +84,7 @@ function annotationsOf(layout: Layout): Record<string, string> {
   };
 }
 
-/** Zones are spread over as far as they go; members keep off each other's machines as the spec says. */
+/** Zone spreading is best effort. The spec determines whether members must be on different hosts. */
 function placementOf(spec: ClusterSpec, role: PlannedNode["role"]) {
   const labelSelector = { matchLabels: selectorLabels(spec, componentOf[role]) };
   const spread = (topologyKey: string) => ({

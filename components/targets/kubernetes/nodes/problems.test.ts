@@ -6,12 +6,12 @@ import { specOf } from "./testing/layouts.ts";
 const messagesOf = (more: Readonly<Record<string, unknown>>, kubernetes: object = {}) =>
   nodeProblems(specOf(more, kubernetes)).map(({ message }) => message);
 
-test("an ordinary cluster has none", () => {
+test("a default cluster has no problems", () => {
   assert.deepEqual(messagesOf({}), []);
   assert.deepEqual(messagesOf({ autoscaling: { enabled: true } }), []);
 });
 
-test("names that Kubernetes would make too long", () => {
+test("rejects names that are too long once Kubernetes extends them", () => {
   const name = "a".repeat(52);
   assert.deepEqual(messagesOf({ name }), []);
   const [longer] = nodeProblems(specOf({ name: `${name}a` }));
@@ -24,13 +24,13 @@ test("names that Kubernetes would make too long", () => {
   ]);
 });
 
-test("a name that Services can't have", () => {
+test("rejects a name that is invalid for a Service", () => {
   assert.deepEqual(messagesOf({ name: "3d-orders" }), [
     'name must be one that begins with a letter, got "3d-orders": Services have it, too',
   ]);
 });
 
-test("backups of several members that have no bucket, and folders that are no volume", () => {
+test("rejects multi-member backups without a bucket, and backup folders outside the volume", () => {
   const backup = { enabled: true };
   assert.deepEqual(messagesOf({ backup }), [
     'backup.storage.type must be s3 on Kubernetes, with a bucket, got "filesystem": any of the 3 members may lead and make backups, and a volume belongs to one pod; a lone member may have "filesystem"',
@@ -42,7 +42,7 @@ test("backups of several members that have no bucket, and folders that are no vo
   ]);
 });
 
-test("mounts that name nothing, or stand in each other's way", () => {
+test("rejects mounts without exactly one source, and overlapping mounts", () => {
   const mounts = [
     { directory: "/etc/a" },
     { secret: "one", config_map: "two", directory: "/etc/b" },
@@ -57,7 +57,7 @@ test("mounts that name nothing, or stand in each other's way", () => {
   ]);
 });
 
-test("files that options name have to be mounted", () => {
+test("requires a mount for files that options refer to", () => {
   const api = { tls: { enabled: true, cert_file: "/etc/orders/tls.crt", key_file: "/etc/orders/tls.key" } };
   const why = "mount the Secret or ConfigMap that has it there";
   assert.deepEqual(messagesOf({ api }), [
@@ -67,14 +67,14 @@ test("files that options name have to be mounted", () => {
   assert.deepEqual(messagesOf({ api }, { mounts: [{ secret: "tls", directory: "/etc/orders" }] }), []);
 });
 
-test("what a node writes has to be on its volume", () => {
+test("requires writable paths to be on the node's volume", () => {
   assert.deepEqual(messagesOf({ monitoring: { log_file: "/var/log/node.log" } }), [
     'monitoring.log_file must be a path below /var/lib/quorumkit, where a pod has its volume, or no value, got "/var/log/node.log"',
   ]);
   assert.deepEqual(messagesOf({ monitoring: { log_file: "/var/lib/quorumkit/node.log" } }), []);
 });
 
-test("what only the kubelet decides", () => {
+test("rejects CPU and memory settings that the kubelet controls", () => {
   const resources = { cpu: { affinity: "0-3" }, memory: { allocation: "hugepages" } };
   const why = "the kubelet decides it there, by its CPU, memory and topology managers";
   assert.deepEqual(messagesOf({ resources }), [
@@ -83,14 +83,14 @@ test("what only the kubelet decides", () => {
   ]);
 });
 
-test("an autoscaler that would leave nothing", () => {
+test("rejects autoscaling to zero gateways", () => {
   const [problem] = nodeProblems(specOf({ autoscaling: { enabled: true, min_gateways: 0 } }));
   assert.equal(problem?.path, "autoscaling.min_gateways");
   assert.equal(problem.want, "at least 1");
   assert.match(problem.message, /the 3 members, of which 2 are the quorum, change by members$/);
 });
 
-test("more nodes than a ConfigMap has room for", () => {
+test("rejects more nodes than fit in a ConfigMap", () => {
   assert.deepEqual(messagesOf({ autoscaling: { enabled: true, max_gateways: 40 } }), []);
   const [problem] = nodeProblems(specOf({ autoscaling: { enabled: true, max_gateways: 100 } }));
   assert.equal(problem?.path, "autoscaling.max_gateways");
@@ -100,7 +100,7 @@ test("more nodes than a ConfigMap has room for", () => {
   );
 });
 
-test("an etcd that others run", () => {
+test("rejects an external etcd", () => {
   const consensus = { mode: "external", endpoints: ["http://etcd:2379"] };
   assert.deepEqual(
     nodeProblems(specOf({ consensus })).map(({ path, want }) => [path, want]),

@@ -1,4 +1,4 @@
-/** What a spec asks for that Kubernetes, or a node on it, would refuse. Found before anything is made. Pure. */
+/** Finds settings that Kubernetes or a node would reject, before anything is created. Pure. */
 import { clusterSpecSchema, listPaths, show, toWire, type ClusterSpec, type Problem } from "@quorumkit/schema";
 import { clusterProblems, mostGateways, quorumOf, userFiles } from "../../../plan/clustered.ts";
 import { sidecarProblems } from "../../../plan/sidecar-problems.ts";
@@ -11,7 +11,7 @@ import { directories, kubernetesPlace, splitConfigs } from "../place.ts";
 import { hotText } from "./config.ts";
 import { hasBackupsVolume } from "./volumes.ts";
 
-/** All problems of a spec that the schema alone can't see. */
+/** Returns the problems that the schema alone cannot detect. */
 export function nodeProblems(spec: ClusterSpec): Problem[] {
   return [
     ...clusterProblems(spec).filter(({ path }) => path === "consensus.mode"),
@@ -41,10 +41,10 @@ function nameProblems(spec: ClusterSpec): Problem[] {
   return [...first, ...lengthProblems(spec)];
 }
 
-/** Names that Kubernetes makes longer, with the most that they may have. */
+/** Checks the length of names that Kubernetes extends. */
 function lengthProblems(spec: ClusterSpec): Problem[] {
   const { backup, name, target } = spec;
-  // A StatefulSet's pods carry its name and a hash of ten characters as a label of at most 63.
+  // StatefulSet pods have a label with the set's name and a ten-character hash, limited to 63 characters.
   const names: { made: string; limit: number; why: string }[] = [
     { made: objectName(spec), limit: 52, why: "pods carry the name of their StatefulSet and a hash in a label" },
     ...(mostGateways(spec) > 0
@@ -66,7 +66,7 @@ function lengthProblems(spec: ClusterSpec): Problem[] {
   return [problem("kubernetes-names-fit", "name", name, want, because)];
 }
 
-/** On Kubernetes the kubelet alone gives out cores and pages. */
+/** On Kubernetes, only the kubelet assigns cores and memory pages. */
 function machineProblems({ resources }: ClusterSpec): Problem[] {
   const { cpu, memory } = resources;
   const rule = "kubernetes-places-on-machines";
@@ -85,7 +85,7 @@ function machineProblems({ resources }: ClusterSpec): Problem[] {
   ];
 }
 
-/** Directories that a mount can't take: the kit's own. */
+/** The kit's own directories, which mounts must not use. */
 const taken = [...Object.values(directories), "/tmp"];
 
 function mountProblems({ target }: ClusterSpec): Problem[] {
@@ -115,15 +115,15 @@ function mountProblems({ target }: ClusterSpec): Problem[] {
   });
 }
 
-/** Whether one directory is the other, or in it. */
+/** Whether one directory equals or contains the other. */
 function meet(a: string, b: string): boolean {
   return isIn(a, b) || isIn(b, a);
 }
 
-/** Files that options name have to be in a mount: a pod sees nothing of its machine. */
+/** Files that options refer to must be in a mount, because a pod cannot see its host's files. */
 function fileProblems(spec: ClusterSpec): Problem[] {
   const { mounts } = spec.target.kubernetes;
-  // Without a place a node has no files but those that the spec names.
+  // Without a placement, a node's only files are those in the spec.
   const named = new Set(
     planCluster({ ...spec, members: 1, gateways: 0 }).nodes.flatMap(({ config }) =>
       userFiles(config, directories.cold),
@@ -137,7 +137,7 @@ function fileProblems(spec: ClusterSpec): Problem[] {
   });
 }
 
-/** The first option that has a value, as in files. */
+/** Returns the snake_case path of the first option with the given value. */
 function optionWith(value: unknown, wanted: string, path: readonly string[] = []): string | undefined {
   if (value === wanted) return path.join(".");
   if (typeof value !== "object" || value === null) return undefined;
@@ -148,7 +148,7 @@ function optionWith(value: unknown, wanted: string, path: readonly string[] = []
   return undefined;
 }
 
-/** Options that name what a node writes: its volume alone lasts, and the rest is read-only. */
+/** A node must write to its volume, because only that persists and the rest is read-only. */
 function writtenProblems(spec: ClusterSpec): Problem[] {
   const want = `a path below ${directories.data}, where a pod has its volume, or no value`;
   return listPaths(clusterSpecSchema, spec, "writes")
@@ -156,7 +156,7 @@ function writtenProblems(spec: ClusterSpec): Problem[] {
     .map(({ option, path }) => problem("kubernetes-writes-to-its-volume", option, path, want));
 }
 
-/** Any member may lead and make backups: several need a place that each of their pods reaches. */
+/** Any member may lead and take backups, so several members need storage that all pods can reach. */
 function backupProblems(spec: ClusterSpec): Problem[] {
   const { type, path } = spec.backup.storage;
   if (!backsUpToFolder(spec)) return [];
@@ -170,7 +170,7 @@ function backupProblems(spec: ClusterSpec): Problem[] {
   return [problem("kubernetes-backups-go-to-their-volume", "backup.storage.path", path, want)];
 }
 
-/** A pod has no directory with backups but its own volume for them. */
+/** A pod can restore from a directory only if that is on its own backup volume. */
 function restoreProblems(spec: ClusterSpec): Problem[] {
   const path = restoreDirectory(spec);
   if (path === undefined || (hasBackupsVolume(spec) && isIn(path, directories.backups))) return [];
@@ -178,16 +178,16 @@ function restoreProblems(spec: ClusterSpec): Problem[] {
   return [problem("kubernetes-restores-from-a-bucket", "restore.from", path, want)];
 }
 
-/** What a ConfigMap may hold; some of its 1 MiB is left to names and times of admission. */
+/** A ConfigMap holds 1 MiB. The rest is reserved for keys and admission times. */
 const mostBytes = 1_000_000;
 
-/** All nodes have a key in one ConfigMap, and each names all others. Few nodes always fit. */
+/** All nodes share one ConfigMap, and each entry lists all peers. Small clusters always fit. */
 function sizeProblems(spec: ClusterSpec): Problem[] {
   const { autoscaling, members } = spec;
   const gateways = mostGateways(spec);
   if (members + gateways <= 20) return [];
   const { nodes } = planCluster({ ...spec, gateways }, kubernetesPlace(spec, "kit"));
-  // All files are as long as the first one, but for digits of numbers.
+  // All files have the same length as the first, apart from the digits in numbers.
   const length = Buffer.byteLength(hotText(splitConfigs(nodes.slice(0, 1)).hot[nodes[0]?.id ?? ""] ?? {}));
   const bytes = nodes.length * length;
   if (bytes <= mostBytes) return [];
@@ -196,7 +196,7 @@ function sizeProblems(spec: ClusterSpec): Problem[] {
   return [problem("kubernetes-config-fits", path, gateways, "lower", because)];
 }
 
-/** Kubernetes scales nothing to 0 by load: nothing would be left to measure. */
+/** Kubernetes cannot autoscale to 0, because there would be nothing left to measure. */
 function scalingProblems({ autoscaling, members }: ClusterSpec): Problem[] {
   if (!autoscaling.enabled || autoscaling.minGateways > 0) return [];
   const quorum = quorumOf(members);

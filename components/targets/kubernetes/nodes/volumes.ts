@@ -8,25 +8,24 @@ import type { Layout } from "../object.ts";
 import { directories } from "../place.ts";
 import { configFile, mountedNames, ownJoinToken } from "./config.ts";
 
-/** Name of the volume at the data directory: a claim's for members. */
+/** Name of the data volume, which is a claim for members. */
 export const dataVolume = "data";
 
-/** A volume and where it is seen. */
 export interface Mounted {
   volume: types.input.core.v1.Volume;
   path: string;
   readOnly: boolean;
 }
 
-/** Name of the volume with the backups of a lone member. */
+/** Name of a single member's backup volume. */
 export const backupsVolume = "backups";
 
-/** Whether a volume holds the backups: those of several members go to a bucket (problems.ts). */
+/** Only a single member backs up to a volume. Several members need a bucket (problems.ts). */
 export function hasBackupsVolume(spec: ClusterSpec): boolean {
   return spec.members === 1 && backsUpToFolder(spec);
 }
 
-/** Volumes of a node's pod but the one with its data. */
+/** Returns the volumes of a node's pod, except the data volume. */
 export function volumesOf(layout: Layout): Mounted[] {
   const { spec, certificates } = layout;
   const { cold, hot, credentials, tls } = directories;
@@ -53,14 +52,13 @@ export function volumesOf(layout: Layout): Mounted[] {
   ];
 }
 
-/** `/tmp` in memory. It counts as memory of its container. */
+/** An in-memory `/tmp`, which counts towards the container's memory. */
 const temporary: Mounted = {
   volume: { name: "tmp", emptyDir: { medium: "Memory", sizeLimit: "64Mi" } },
   path: "/tmp",
   readOnly: false,
 };
 
-/** How a container sees volumes. */
 export function mountsOf(mounted: readonly Mounted[]): types.input.core.v1.VolumeMount[] {
   return mounted.map(({ volume, path, readOnly: locked }) => ({
     name: volume.name,
@@ -73,7 +71,7 @@ function readOnly(path: string, volume: types.input.core.v1.Volume): Mounted {
   return { volume, path, readOnly: true };
 }
 
-/** The join token lies beside the other secrets, whoever made it. */
+/** The join token is next to the other secrets, whether it is generated or adopted. */
 function secretVolume(spec: ClusterSpec): types.input.core.v1.Volume {
   const { joinTokenSecret } = spec.target.kubernetes;
   const token = { key: fileNames.joinToken, path: fileNames.joinToken };

@@ -1,4 +1,4 @@
-/** How members that vote across regions are reached from there. Pure. */
+/** Exposes cross-region voters to the other regions. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import { cloudOf } from "../../../plan/regions/clouds.ts";
 import type { Voter } from "../../../plan/regions/parts.ts";
@@ -6,15 +6,14 @@ import { selectorLabels } from "../../../plan/kubernetes-names.ts";
 import { betweenNodes, makeObject, nodesOf, portName } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 
-/** Annotation of a Service by which external-dns gives its address a name. */
+/** The Service annotation from which external-dns creates a DNS record. */
 export const hostnameAnnotation = "external-dns.alpha.kubernetes.io/hostname";
 
-/** Those that stand in this region. */
 export function ownVoters({ part }: Layout): Voter[] {
   return part?.voters.filter(({ region }) => region === part.region.name) ?? [];
 }
 
-/** An internal load balancer for each: names of a headless Service end at the edge of their Kubernetes cluster. */
+/** Plans an internal load balancer per voter, because headless Service names resolve only within one Kubernetes cluster. */
 export function planVoters(layout: Layout): PlannedObject[] {
   const { spec, part } = layout;
   if (part === undefined) return [];
@@ -34,7 +33,7 @@ export function planVoters(layout: Layout): PlannedObject[] {
         spec: {
           type: "LoadBalancer",
           ...(className === undefined ? {} : { loadBalancerClass: className }),
-          // It becomes ready by being reached.
+          // A voter becomes ready only once its peers can reach it.
           publishNotReadyAddresses: true,
           externalTrafficPolicy: "Local",
           selector: { ...selectorLabels(spec, "node"), "statefulset.kubernetes.io/pod-name": id },
@@ -50,14 +49,14 @@ export function planVoters(layout: Layout): PlannedObject[] {
   );
 }
 
-/** Name of the key with a voter's `/etc/hosts`, beside its hot options. */
+/** The key of a voter's `/etc/hosts` in the hot ConfigMap. */
 export function hostsFile(id: string): string {
   return `${id}.hosts`;
 }
 
 /**
- * A node reaches its own etcd by its name, and many load balancers lead nobody back to himself. `hostAliases` would be the
- * same for all pods of a StatefulSet, so each has a file of its own.
+ * A node reaches its own etcd by name, and many load balancers do not support hairpin traffic. `hostAliases` would be the
+ * same for all pods of a StatefulSet, so each pod gets its own file.
  */
 export function hostsFiles(layout: Layout): [string, string][] {
   return ownVoters(layout).map(({ id, host }) => [hostsFile(id), `127.0.0.1 localhost ${host} ${id}\n::1 localhost\n`]);

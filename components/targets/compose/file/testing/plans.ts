@@ -1,22 +1,22 @@
-/** Plans for tests: one with everything that a service can have, and random ones. */
+/** Test plans: one that uses every service feature, and random ones. */
 import fc from "fast-check";
 import type { PlannedService, ServicePlan } from "../../../../plan/service.ts";
 import type { NodeRequests } from "../swarm-stack.ts";
 import type { Materials } from "../written-files.ts";
 
-/** Texts that must not stand in a file that anybody can read. */
+/** Strings that must not appear in a world-readable file. */
 export const secretTexts = ["the-join-token", "the-key", "the-pa$$word 'of' grafana", "the-routing-key"] as const;
 
-/** What {@link fullPlan} refers to. */
+/** The materials for {@link fullPlan}. */
 export const materials: Materials = {
   texts: { "join-token": secretTexts[0], "certificate-key/orders-1": secretTexts[1] },
   nameKey: "a-key-for-names",
 };
 
-/** What a node of {@link fullPlan} is given in any case. */
+/** The resource requests of a node in {@link fullPlan}. */
 export const requests: NodeRequests = { cpu: "250m", memory: "256Mi" };
 
-/** A node, a service after it, and one after that; every field has a value somewhere. */
+/** Nodes and a chain of dependent services. Every field is set somewhere. */
 export const fullPlan: ServicePlan = {
   cluster: "orders",
   subnet: "172.20.0.0/16",
@@ -113,7 +113,7 @@ function grafana(): PlannedService {
 }
 
 const label = fc.stringMatching(/^[a-z0-9](?:[a-z0-9-]{0,20}[a-z0-9])?$/);
-/** What YAML or Docker could take for something else, and everything else. */
+/** Strings that YAML or Docker could misread, and arbitrary ones. */
 const text = fc.oneof(
   fc.constantFrom("no", "on", "~", "null", "0o17", "0x1f", "1_000", "1:30", "1e3", ".5", "", " ", "2001-01-01", "<<"),
   fc.constantFrom(
@@ -131,19 +131,19 @@ const text = fc.oneof(
     "\\",
     "'",
   ),
-  // NUL can't stand in a command or a variable.
+  // Commands and variables cannot contain NUL.
   fc.string({ unit: "binary", maxLength: 30 }).map((value) => value.replaceAll("\0", "")),
 );
-/** A secret that can't stand in a file by accident. */
+/** A secret that cannot appear in a file by accident. */
 const secretText = fc
   .tuple(fc.string({ unit: "grapheme", maxLength: 10 }), fc.uuid())
   .map(([start, unique]) => `${start.replaceAll(/[\0\r\n]/g, "")}${unique}`);
-/** Not `_` alone: a shell sets that itself. */
+/** Excludes `_`, which the shell sets. */
 const variable = fc.stringMatching(/^(?:[A-Z]|_[A-Z0-9])[A-Z0-9_]{0,14}$/);
 const path = fc
   .array(fc.stringMatching(/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,8}$/), { minLength: 1, maxLength: 3 })
   .map((names) => `/${names.join("/")}`);
-/** Docker mounts one thing at a place. */
+/** Docker allows only one mount per path. */
 function apart<Mount extends { path: string }>(mounts: Mount[], kind: string): Mount[] {
   return mounts.map((mount, index) => ({ ...mount, path: `/${kind}-${index}${mount.path}` }));
 }
@@ -174,7 +174,7 @@ const service = fc.record({
       directory: path,
       files: fc.uniqueArray(fc.record({ name: path.map((value) => value.slice(1)), content }), {
         maxLength: 3,
-        // A name can't be a file and a folder.
+        // A name cannot be both a file and a folder.
         selector: (file) => file.name.split("/")[0],
       }),
     }),
@@ -228,7 +228,7 @@ const service = fc.record({
   labels: fc.dictionary(fc.stringMatching(/^[a-z][a-z.]{0,10}$/), text, { maxKeys: 3 }),
 }) satisfies fc.Arbitrary<PlannedService>;
 
-/** Plans of services whose names differ; each is after the one before it. */
+/** Plans with uniquely named services, each of which starts after the earlier ones. */
 export const arbitraryPlan: fc.Arbitrary<ServicePlan> = fc.record({
   cluster: label,
   services: fc.uniqueArray(service, { minLength: 1, maxLength: 3, selector: ({ name }) => name }).map((services) =>

@@ -6,7 +6,7 @@ import { planCluster } from "../../../../plan/plan.ts";
 import type { KubernetesObject, Layout, PlannedObject } from "../../object.ts";
 import { kubernetesPlace, type CertificateSource } from "../../place.ts";
 
-/** The spec of three members named orders, with more options as files have them. */
+/** Returns the spec of a three-member cluster named orders, with additional snake_case options. */
 export function specOf(more: Readonly<Record<string, unknown>> = {}, kubernetes: object = {}): ClusterSpec {
   const smallest = { name: "orders", system: "coordinator", members: 3, target: { kind: "kubernetes", kubernetes } };
   const { value, errors } = readClusterSpec({ ...smallest, ...more });
@@ -15,7 +15,7 @@ export function specOf(more: Readonly<Record<string, unknown>> = {}, kubernetes:
   return value;
 }
 
-/** Its layout; gateways are planned up to the most that there may be. */
+/** Plans the maximum number of gateways. */
 export function layoutOf(spec: ClusterSpec, certificates: CertificateSource = "kit"): Layout {
   return {
     spec,
@@ -25,19 +25,17 @@ export function layoutOf(spec: ClusterSpec, certificates: CertificateSource = "k
   };
 }
 
-/** The object with a key. */
 export function objectAt(objects: readonly PlannedObject[], key: string): KubernetesObject {
   const found = objects.find((object) => object.key === key);
   assert.ok(found, `no object ${key}`);
   return found.manifest;
 }
 
-/** The spec of an object, as a test reads it. */
 export function specAt(objects: readonly PlannedObject[], key: string): Record<string, unknown> {
   return objectAt(objects, key)["spec"] as Record<string, unknown>;
 }
 
-/** What the kit puts on every object. */
+/** The labels that the kit adds to every object. */
 export const ownLabels = {
   "app.kubernetes.io/name": "coordinator",
   "app.kubernetes.io/instance": "orders",
