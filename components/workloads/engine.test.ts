@@ -1,4 +1,4 @@
-/** Each target renders the declaration of an engine that it has never seen. */
+/** Every target can render the declaration of an engine that it has no code for. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { types } from "@pulumi/kubernetes";
@@ -50,7 +50,7 @@ const echo: EngineSpec = {
   }),
 };
 
-// Before the targets are loaded, because they read the registry then.
+// Register before importing the targets, because they read the registry on load.
 Object.assign(getWorkload("coordinator"), { engine: echo, volumes: [volume("blobs", "3Gi")] });
 (engines as EngineSpec[]).push(echo);
 const { planSingleNode } = await import("../targets/single-node/spec.ts");
