@@ -1,4 +1,4 @@
-/** Model servers in files for Compose and for a swarm. */
+/** Model servers in Compose and Swarm files. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "yaml";
@@ -42,7 +42,7 @@ function planOf(modelServers: Record<string, unknown> = {}): ServicePlan {
   return value.services;
 }
 
-/** Whatever the files of nodes are from is made up. */
+/** Fake contents for all generated node files. */
 const texts = new Proxy<Record<string, string>>({}, { get: (_made, name) => `made for ${String(name)}` });
 const requests = { cpu: "250m", memory: "256Mi" };
 
@@ -50,7 +50,7 @@ function read({ main, files }: WrittenFiles): Parsed {
   return parse(files.find(({ path }) => path === main)?.text ?? "") as Parsed;
 }
 
-test("Compose starts a model server behind its node, on one volume with it", () => {
+test("Compose starts a model server after its node, and they share a volume", () => {
   const { services, volumes } = read(composeFile(planOf(), { texts }));
   const server = services["models-2-ollama"];
   assert.ok(server);
@@ -66,7 +66,7 @@ test("Compose starts a model server behind its node, on one volume with it", () 
   assert.deepEqual(server.deploy.resources, { limits: { memory: "16g", pids: 1024 } });
 });
 
-test("Compose asks for GPUs by number, or for certain ones", () => {
+test("Compose requests GPUs by count or by id", () => {
   const reserved = (gpus: object) =>
     read(composeFile(planOf({ gpus }), { texts })).services["models-1-ollama"]?.deploy.resources["reservations"];
   assert.deepEqual(reserved({ count: 2 }), { devices: [{ driver: "nvidia", count: 2, capabilities: ["gpu"] }] });
@@ -76,7 +76,7 @@ test("Compose asks for GPUs by number, or for certain ones", () => {
   assert.equal(reserved({}), undefined);
 });
 
-test("an update takes a model server with its node, one after the other", () => {
+test("an update replaces each model server together with its node, one pair at a time", () => {
   const commands = updateCommands(planOf(), "compose.yaml");
   assert.deepEqual(
     commands.map((command) => / --no-deps ([^&]+?)(?: &&|$)/.exec(command)?.[1]),
@@ -84,7 +84,7 @@ test("an update takes a model server with its node, one after the other", () => 
   );
 });
 
-test("in a swarm both are on one machine, which keeps what the model server asks for", () => {
+test("in Swarm, both run on one host, which reserves the model server's requests", () => {
   const plan = planOf({ gpus: { count: 1 } });
   const { services } = read(swarmStack(plan, { texts, nameKey: "a-key" }, requests));
   const label = ["node.labels.quorumkit.models.models-2 == true"];
@@ -100,7 +100,7 @@ test("in a swarm both are on one machine, which keeps what the model server asks
   assert.deepEqual(services["models-2"]?.deploy.resources["reservations"], { cpus: "0.25", memory: "256m" });
 });
 
-test("a swarm chooses devices itself", () => {
+test("Swarm rejects device ids", () => {
   assert.deepEqual(
     swarmProblems(planOf({ gpus: { deviceIds: ["0"] } })).map(({ path, message }) => [path, message]),
     [

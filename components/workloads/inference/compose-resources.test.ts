@@ -1,4 +1,4 @@
-/** Model servers beside nodes as resources of Pulumi: what there is, in which order, on which volumes. */
+/** The Pulumi resources of model server sidecars: which exist, their order and their volumes. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
@@ -36,7 +36,7 @@ async function make(more: Partial<ComposeClusterArgs> = {}): Promise<ComposeClus
   return made;
 }
 
-test("a node and its model server are these children", async () => {
+test("creates the children of a node and its model server", async () => {
   await make();
   const own = resources.filter(({ name }) => name.startsWith("models-models-2"));
   assert.deepEqual(own.map(({ type, name }) => `${type} ${name}`).sort(), [
@@ -55,7 +55,7 @@ test("a node and its model server are these children", async () => {
   assert.ok(others.every(({ name }) => !name.includes("ollama") && !name.endsWith("-models")));
 });
 
-test("model servers start behind the containers of their nodes, one after the other", async () => {
+test("model servers start one at a time, each after its node's container", async () => {
   await make();
   const order = resources.map(({ name }) => name);
   const at = (name: string) => {
@@ -68,7 +68,7 @@ test("model servers start behind the containers of their nodes, one after the ot
     assert.ok(at(`models-models-${number}-ollama-ready`) < at(`models-models-${number + 1}-ollama`));
 });
 
-test("both have the volume with the models, and nobody publishes the model server", async () => {
+test("both mount the model volume, and the model server is not published", async () => {
   await make();
   const mountsOf = (name: string) =>
     (inputsOf(resources, name)["mounts"] as { type: string; source: string; target: string }[]).filter(
@@ -95,7 +95,7 @@ test("both have the volume with the models, and nobody publishes the model serve
   ]);
 });
 
-test("GPUs are asked for, and another image rolls the model servers and no node", async () => {
+test("requests GPUs, and a new image replaces the model servers but no node", async () => {
   await make();
   const checksums = () =>
     ["models-models-1", "models-models-1-ollama"].map((name) => labelsOf(resources, name)["quorumkit.checksum"]);

@@ -19,7 +19,7 @@ function serviceOf(name: string, more: Record<string, unknown> = {}): PlannedSer
 }
 
 describe("a model server", () => {
-  test("is there for each member, and starts after it", () => {
+  test("exists for each member and starts after it", () => {
     assert.deepEqual(
       servicesOf()
         .filter(({ kind }) => kind === "node" || kind === "model-server")
@@ -35,7 +35,7 @@ describe("a model server", () => {
     );
   });
 
-  test("isn't there where models are elsewhere, or the system has none", () => {
+  test("does not exist if model servers are external or the system has none", () => {
     for (const more of [{ modelServers: { placement: "external" } }, { system: "coordinator" }]) {
       assert.ok(servicesOf(more).every(({ kind }) => kind !== "model-server"));
       assert.deepEqual(
@@ -45,7 +45,7 @@ describe("a model server", () => {
     }
   });
 
-  test("has no rights, limits of its own, and the volume that its node makes", () => {
+  test("is unprivileged, has its own limits, and mounts the volume that its node creates", () => {
     const limits = { cpu: "2", memory: "3Gi" };
     const environment = { OLLAMA_NUM_PARALLEL: "2" };
     const { checksum, ...service } = serviceOf("models-2-ollama", {
@@ -85,7 +85,7 @@ describe("a model server", () => {
     ]);
   });
 
-  test("is given GPUs, by number or certain ones, and sees no others", () => {
+  test("gets GPUs by count or by id, and sees no others", () => {
     const given = (gpus: Record<string, unknown>) => serviceOf("models-1-ollama", { modelServers: { gpus } });
     const some = given({ count: 2 });
     assert.deepEqual(some.gpus, { driver: "nvidia", devices: { count: 2 } });
@@ -97,7 +97,7 @@ describe("a model server", () => {
     assert.equal(given({}).gpus, undefined);
   });
 
-  test("is another container for another image, limit or device, and not for what its volume is to become", () => {
+  test("is replaced if its image, limits or devices change, but not if volume retention does", () => {
     const checksum = (modelServers: Record<string, unknown>) => serviceOf("models-1-ollama", { modelServers }).checksum;
     const before = checksum({});
     assert.equal(checksum({ keepModels: false }), before);
@@ -105,7 +105,7 @@ describe("a model server", () => {
     for (const change of changes) assert.notEqual(checksum(change), before, JSON.stringify(change));
   });
 
-  test("and its volume are known before anything is made", () => {
+  test("and its volume are known before anything is created", () => {
     const shapesOf = (modelServers: Record<string, unknown>) => {
       const value = decide({ ...smallest, modelServers });
       return new Map((value?.shapes ?? []).map(({ name, volumes }) => [name, volumes]));

@@ -17,7 +17,7 @@ const setOf = (spec: ClusterSpec, key = "nodes") => specAt(planNodes(layoutOf(sp
 const podOf = (spec: ClusterSpec, key?: string) => (setOf(spec, key)["template"] as Template).spec;
 
 describe("the model server of a pod", () => {
-  test("listens inside of the pod, is asked there, and has the rights that the node has", () => {
+  test("listens and is probed inside the pod, with the node's privileges", () => {
     const model_servers = { requests: { cpu: "500m", memory: "1GB" }, limits: { cpu: 2, memory: "4Gi" } };
     const [, container] = podOf(models({ model_servers })).containers;
     assert.deepEqual(container, {
@@ -57,7 +57,7 @@ describe("the model server of a pod", () => {
     });
   });
 
-  test("has a volume of its own for its models, which the node sees too", () => {
+  test("has its own model volume, which the node also mounts", () => {
     const spec = models({ model_servers: { requests: { storage: "200Gi" } } }, { storage_class: "fast-ssd" });
     const claims = setOf(spec)["volumeClaimTemplates"] as { metadata: { name: string }; spec: object }[];
     assert.deepEqual(
@@ -78,7 +78,7 @@ describe("the model server of a pod", () => {
     assert.deepEqual(podOf(spec).volumes.at(-1), { name: "ollama-tmp", emptyDir: { sizeLimit: "1Gi" } });
   });
 
-  test("is given GPUs, under the name and in the runtime class that the spec says", () => {
+  test("gets GPUs with the spec's resource name and runtime class", () => {
     const gpus = { count: 2, resource: "amd.com/gpu", runtime_class: "rocm" };
     const spec = podOf(models({ model_servers: { gpus } }));
     const [, container] = spec.containers;
@@ -92,7 +92,7 @@ describe("the model server of a pod", () => {
     assert.equal(podOf(models())["runtimeClassName"], undefined);
   });
 
-  test("is beside members alone, of this system alone, where the spec has it made", () => {
+  test("runs only beside members of this system, and only if the spec deploys it", () => {
     const autoscaling = { enabled: true, min_gateways: 1, max_gateways: 2, vertical: { mode: "recommend" } };
     const spec = models({ autoscaling, model_servers: { gpus: { count: 1, runtime_class: "nvidia" } } });
     const names = (pod: Template["spec"]) => pod.containers.map(({ name }) => name);
@@ -110,7 +110,7 @@ describe("the model server of a pod", () => {
     assert.deepEqual(resourcePolicy.containerPolicies.at(-1), { containerName: "ollama", mode: "Off" });
   });
 
-  test("leaves the pod as it is for what is hot", () => {
+  test("leaves the pod unchanged if hot-reloadable options change", () => {
     const before = podOf(models());
     for (const more of [
       { inference: { queue: { max_length: 3 } } },
@@ -122,7 +122,7 @@ describe("the model server of a pod", () => {
   });
 });
 
-test("Kubernetes finds no variable in a variable of the model server", () => {
+test("escapes variable expansion in the model server's variables", () => {
   const inference = { model_server: { environment: { OLLAMA_ORIGINS: "$(HOME)" } } };
   const [, container] = podOf(models({ inference })).containers;
   assert.deepEqual((container?.["env"] as unknown[])[0], { name: "OLLAMA_ORIGINS", value: "$$(HOME)" });

@@ -21,7 +21,7 @@ const configsOf = (spec: ClusterSpec, place: Place = beside): NodeConfig[] =>
   planCluster(spec, place).nodes.map(({ config }) => config);
 
 describe("the backends of nodes", () => {
-  test("are the model server beside each member, and none of a gateway", () => {
+  test("are each member's sidecar, and none for a gateway", () => {
     assert.deepEqual(
       configsOf(specOf({ gateways: 1 })).map(({ inference }) => inference.backends),
       [
@@ -39,7 +39,7 @@ describe("the backends of nodes", () => {
     );
   });
 
-  test("take over what the spec says of the one beside, and keep further ones", () => {
+  test("apply the spec's settings to the sidecar and keep additional backends", () => {
     const further = { name: "farm", url: "http://10.0.0.9:11434", weight: 5, max_concurrent: 32 };
     const local = { name: "local", url: "http://127.0.0.1:11434", weight: 2, max_concurrent: 8 };
     for (const backends of [
@@ -57,13 +57,13 @@ describe("the backends of nodes", () => {
     }
   });
 
-  test("have what the schema gives where the spec names others only", () => {
+  test("use the schema defaults for the sidecar if the spec lists only other backends", () => {
     const [usual] = configsOf(specOf());
     const [named] = configsOf(specOf({ inference: { backends: [{ name: "farm", url: "http://10.0.0.9:11434" }] } }));
     assert.deepEqual(named?.inference.backends[0], usual?.inference.backends[0]);
   });
 
-  test("are those of the spec where the model servers are there already, or the system has none", () => {
+  test("are those of the spec if the model servers are external or the system has none", () => {
     for (const more of [{ model_servers: { placement: "external" } }, { system: "coordinator" }]) {
       const spec = specOf(more);
       for (const { inference } of configsOf(spec)) assert.deepEqual(inference, spec.inference);
@@ -81,11 +81,11 @@ test("planCluster still accepts a placement as modelServer", () => {
   );
 });
 
-describe("a model server that its node keeps running", () => {
+describe("a model server that its node manages", () => {
   const target = { kind: "local-cluster" };
   const managed: Place = { of: (_identity, position) => ({ sidecar: "process", portShift: position * 10 }) };
 
-  test("has a port of its own on a machine of several nodes, on the loopback address", () => {
+  test("has its own loopback port on a host with several nodes", () => {
     const plan = planCluster(specOf({ target, model_servers: { placement: "beside" } }), managed);
     assert.deepEqual(
       plan.nodes.map(({ config, endpoints }) => [
@@ -101,7 +101,7 @@ describe("a model server that its node keeps running", () => {
     );
   });
 
-  test("is moved also where the spec itself asks for it", () => {
+  test("has its port shifted even if the spec itself enables it", () => {
     const plan = planCluster(specOf({ target, inference: { model_server: { managed: true } } }), managed);
     assert.deepEqual(
       plan.nodes.map(({ config }) => [config.inference.modelServer.port, config.inference.backends[0]?.url]),
@@ -110,7 +110,7 @@ describe("a model server that its node keeps running", () => {
   });
 });
 
-describe("what can't be made is refused", () => {
+describe("rejects a model server", () => {
   const problemsOf = (more: Record<string, unknown>) =>
     sidecarProblems(specOf(more)).map(({ path, message }) => [path, message]);
   const single = (runOn: string) => ({
@@ -122,7 +122,7 @@ describe("what can't be made is refused", () => {
     model_servers: { placement: "beside" },
   });
 
-  test("beside a node in a container or a unit of systemd", () => {
+  test("beside a node in a container or a systemd unit", () => {
     for (const runOn of ["container", "systemd"]) {
       assert.deepEqual(problemsOf(single(runOn)), [
         [
@@ -135,7 +135,7 @@ describe("what can't be made is refused", () => {
     assert.deepEqual(problemsOf(single("process")), []);
   });
 
-  test("by a node in a container", () => {
+  test("that a node in a container would manage", () => {
     const inference = { model_server: { managed: true } };
     for (const kind of ["compose", "kubernetes"]) {
       assert.deepEqual(problemsOf({ target: { kind }, inference }), [
@@ -148,7 +148,7 @@ describe("what can't be made is refused", () => {
     assert.deepEqual(problemsOf({ target: { kind: "local-cluster" }, inference }), []);
   });
 
-  test("in the place of another local one", () => {
+  test("that conflicts with another local backend", () => {
     const backends = [{ name: "local", url: "http://10.0.0.9:11434" }];
     assert.deepEqual(
       problemsOf({ inference: { backends } }).map(([path]) => path),
@@ -164,7 +164,7 @@ describe("what can't be made is refused", () => {
     assert.deepEqual(problemsOf({ inference: { backends }, model_servers: { placement: "external" } }), []);
   });
 
-  test("with requests above limits, devices in two ways, or a name that gets too long", () => {
+  test("with requests above limits, both a GPU count and ids, or a name that is too long", () => {
     const paths = (model_servers: object, more: Record<string, unknown> = {}) =>
       problemsOf({ model_servers, ...more }).map(([path]) => path);
     assert.deepEqual(paths({ requests: { cpu: "9", memory: "32Gi" } }), [
@@ -186,7 +186,7 @@ describe("what can't be made is refused", () => {
     assert.deepEqual(problemsOf({ name: "a".repeat(54) }), []);
   });
 
-  test("with models that are to have another fate than the data that they lie with", () => {
+  test("whose models have a different retention than the data that they are stored with", () => {
     const problemsFor = (kind: string, section: string, keep_data: boolean, keep_models: boolean) =>
       problemsOf({
         ...(kind === "single-node" ? { members: 1 } : {}),
