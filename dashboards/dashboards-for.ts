@@ -14,20 +14,20 @@ import { dashboardOf } from "./kit/dashboard.ts";
 import { selectorsOf } from "./kit/query.ts";
 import { workloadBoards } from "./workloads/index.ts";
 
-/** What dashboards depend on. */
+/** The settings that the dashboards depend on. */
 export interface DashboardOptions {
   system: SystemName;
-  /** `observability.alerts` of the spec: the lines in panels are where its alerts fire. */
+  /** `observability.alerts` of the spec. Panels draw its thresholds as lines. */
   alerts: AlertSettings;
   /** Base URL of the runbooks; `/<Alert>.md` is appended. */
   runbooks: string;
-  /** What gives metrics beside the nodes, and libp2p in them; all of it where nothing is said. */
+  /** Which supporting services export metrics, and whether the nodes run libp2p. Each defaults to true. */
   parts?: { loadBalancer?: boolean; nginxExporter?: boolean; nodeExporter?: boolean; peerToPeer?: boolean };
-  /** Whether the cluster has standbys in other regions. Default: it has none. */
+  /** Whether the cluster has standbys in other regions. Default: false. */
   standbys?: boolean;
 }
 
-/** The dashboards of a system, the overview first. Equal options give equal dashboards; uids stay as they are. */
+/** Returns a system's dashboards, the overview first. The result is deterministic and the uids are stable. */
 export function dashboardsFor({ system, alerts, runbooks, parts = {}, standbys }: DashboardOptions): Dashboard[] {
   const { loadBalancer = true, nginxExporter = true, nodeExporter = true, peerToPeer = true } = parts;
   const context: BoardContext = {

@@ -11,7 +11,7 @@ for (const system of systemNames) {
   const dashboards = dashboardsFor(options);
 
   describe(`dashboards of ${system}`, () => {
-    it("have uids that never change", () => {
+    it("have stable uids", () => {
       const around = ["load-balancer", "fault-tolerance", "backups", "regions", "slo"];
       const names = ["cluster", "consensus", "node", ...workloadBoards(system), ...around];
       assert.deepEqual(
@@ -20,7 +20,7 @@ for (const system of systemNames) {
       );
     });
 
-    it("name only metrics of the registry, with the labels that they have", () => {
+    it("use only registered metrics and their labels", () => {
       const known = seriesOf(system);
       for (const { dashboard, title, expression } of queriesOf(dashboards)) {
         const place = `${dashboard}, ${title}: ${expression}`;
@@ -30,7 +30,7 @@ for (const system of systemNames) {
       }
     });
 
-    it("name in legends only labels that the series have", () => {
+    it("use only result labels in legends", () => {
       const known = seriesOf(system);
       for (const { title, targets = [] } of panelsOf(dashboards)) {
         for (const target of targets as unknown as { expr: string; legendFormat?: string }[]) {
@@ -42,7 +42,7 @@ for (const system of systemNames) {
       }
     });
 
-    it("say of each panel what it shows, and in which unit", () => {
+    it("give every panel a description and a unit", () => {
       for (const panel of panelsOf(dashboards)) {
         const { title = "", description = "", fieldConfig, targets = [], gridPos, links = [] } = panel;
         assert.match(title, /^\S/);
@@ -56,7 +56,7 @@ for (const system of systemNames) {
       }
     });
 
-    it("have panels that don't lie upon each other, and ids that differ", () => {
+    it("have non-overlapping panels with unique IDs", () => {
       for (const { uid, panels = [] } of dashboards) {
         const ids = panels.map(({ id }) => id);
         assert.equal(new Set(ids).size, ids.length, uid);
@@ -76,7 +76,7 @@ for (const system of systemNames) {
       }
     });
 
-    it("can be given another source, cluster and nodes", () => {
+    it("have variables for the data source, cluster and nodes", () => {
       for (const { templating, annotations, tags, links = [] } of dashboards) {
         const [source, cluster, node] = templating.list ?? [];
         assert.deepEqual(
@@ -94,7 +94,7 @@ for (const system of systemNames) {
       }
     });
 
-    it("show every metric of the workload, of fault tolerance, of backups and of regions", () => {
+    it("show every workload, fault tolerance, backup and region metric", () => {
       const shown = queriesOf(dashboards).flatMap(({ expression }) =>
         metricsIn(expression).map((metric) => metric.replace(/_(?:bucket|count|sum)$/, "")),
       );
@@ -111,16 +111,16 @@ for (const system of systemNames) {
       );
     });
 
-    it("are equal for equal options", () => {
+    it("are deterministic", () => {
       assert.equal(JSON.stringify(dashboardsFor(options)), JSON.stringify(dashboards));
     });
   });
 }
 
-describe("options of dashboards", () => {
+describe("dashboard options", () => {
   const text = (options: ReturnType<typeof optionsOf>): string => JSON.stringify(dashboardsFor(options));
 
-  it("leave out what there is nothing to collect from", () => {
+  it("omit panels for services that are disabled", () => {
     const parts = { loadBalancer: false, nginxExporter: false, nodeExporter: false };
     const without = dashboardsFor({ ...optionsOf("coordinator"), parts });
     const named = without
@@ -133,20 +133,20 @@ describe("options of dashboards", () => {
     assert.ok(!without.some(({ uid }) => uid?.endsWith("load-balancer") === true || uid?.endsWith("regions")));
   });
 
-  it("move the lines in panels to where alerts fire", () => {
+  it("move threshold lines to match the alerts", () => {
     const moved = optionsOf("coordinator", { alerts: { thresholds: { fsync: "37ms" } } });
     assert.ok(!text(optionsOf("coordinator")).includes('"value":0.037'));
     assert.ok(text(moved).includes('"value":0.037'));
   });
 
-  it("decide about objectives", () => {
+  it("set the SLOs", () => {
     const fast = text(optionsOf("coordinator", { alerts: { objectives: { latency: "1s", availability: 0.99 } } }));
     assert.ok(fast.includes(String.raw`le=~\"1(\\\\.0)?\"`));
     assert.ok(fast.includes("99 % of requests"));
     assert.ok(text(optionsOf("coordinator")).includes(String.raw`le=\"0.25\"`));
   });
 
-  it("are refused by a query with a variable that is not there", () => {
+  it("throw for a query with an unknown variable", () => {
     const [dashboard] = dashboardsFor(optionsOf("coordinator"));
     assert.ok(dashboard !== undefined);
     const [panel] = panelsOf([dashboard]);
@@ -170,7 +170,7 @@ function panelsOf(dashboards: readonly Dashboard[]): Panel[] {
   return dashboards.flatMap(({ panels = [] }) => panels.filter(isPanel));
 }
 
-/** The labels of every series that a cluster of a system has. */
+/** Returns the labels of every series of a system. */
 function seriesOf(system: SystemName): Map<string, ReadonlySet<string>> {
   return knownMetrics(system).set(alertSeries.name, new Set(["cluster", "job", "instance", ...alertSeries.labels]));
 }

@@ -1,17 +1,16 @@
-/** What a dashboard shows, as plain data. kit/panel.ts turns it into Grafana's panels. */
+/** Dashboard definitions as plain data. kit/panel.ts converts them to Grafana panels. */
 import type { ClusterSpec, SystemMetrics, SystemName } from "@quorumkit/schema";
 import type { Selectors } from "./kit/query.ts";
 
-/** Units, by what they say. The values are Grafana's. */
+/** Grafana's unit IDs by descriptive name. */
 export const units = {
-  /** A plain number. */
   number: "none",
-  /** A large number, shortened: 12.5 K. */
+  /** Abbreviated, for example 12.5 K. */
   count: "short",
   seconds: "s",
   bytes: "bytes",
   bytesPerSecond: "binBps",
-  /** 0 to 1, shown as percent. */
+  /** 0 to 1, displayed as a percentage. */
   share: "percentunit",
   requestsPerSecond: "reqps",
   perSecond: "ops",
@@ -19,22 +18,22 @@ export const units = {
 
 export type Unit = (typeof units)[keyof typeof units];
 
-/** Colors with a meaning. The values are Grafana's names. */
+/** Grafana color names. */
 export type Color = "green" | "yellow" | "orange" | "red" | "blue" | "purple" | "text";
 
-/** From which value on something has a color; the first has no value. */
+/** The color for values at or above `from`. The first threshold has null. */
 export interface Threshold {
   from: number | null;
   color: Color;
 }
 
-/** A query, and what its series are called: a text with labels as `{{instance}}`. */
+/** A query and its legend, which may contain labels such as `{{instance}}`. */
 export interface Query {
   expression: string;
   legend: string;
 }
 
-/** What a value means. */
+/** The text and color displayed for a value. */
 export interface Meaning {
   text: string;
   color: Color;
@@ -42,7 +41,7 @@ export interface Meaning {
 
 interface PanelBase {
   title: string;
-  /** What it shows, and what to think of it. */
+  /** Explains what the panel shows and how to interpret it. */
   description: string;
   unit: Unit;
   queries: readonly Query[];
@@ -50,61 +49,57 @@ interface PanelBase {
   minimum?: number;
   maximum?: number;
   decimals?: number;
-  /** Alerts about the same thing; the panel links to their runbooks. */
+  /** Related alerts. The panel links to their runbooks. */
   alerts?: readonly string[];
-  /** Why a healthy cluster under load may have no data here; people read it in the panel. */
+  /** Why a healthy cluster under load may have no data here. Displayed in the empty panel. */
   mayBeEmpty?: string;
-  /** Columns of 24. */
+  /** In grid columns, out of 24. */
   width?: number;
-  /** Lines of 30 pixels. */
+  /** In grid rows of 30 pixels. */
   height?: number;
 }
 
-/** Lines over time. */
 export interface TimeSeriesPanel extends PanelBase {
   kind: "time-series";
-  /** Areas upon each other instead of lines. */
+  /** Stacked areas instead of lines. */
   stacked?: boolean;
 }
 
-/** Large figures. */
 export interface StatPanel extends PanelBase {
   kind: "stat";
-  /** The name of the series instead of its value. */
+  /** `name` displays the series name instead of its value. */
   shows?: "value" | "name";
   meanings?: Readonly<Record<string, Meaning>>;
-  /** The time range as a small line below the figure. */
+  /** Adds a sparkline below the value. */
   trend?: boolean;
 }
 
-/** A figure on a scale. */
 export interface GaugePanel extends PanelBase {
   kind: "gauge";
   minimum: number;
   maximum: number;
 }
 
-/** A bar for each series. */
+/** One bar per series. */
 export interface BarsPanel extends PanelBase {
   kind: "bars";
 }
 
-/** A band for each series, colored by its states. */
+/** A state timeline with one band per series. */
 export interface StatesPanel extends PanelBase {
   kind: "states";
   meanings: Readonly<Record<string, Meaning>>;
 }
 
-/** A line for each set of labels, a column for each query. */
+/** One row per label set and one column per query. */
 export interface TablePanel extends Omit<PanelBase, "queries" | "unit"> {
   kind: "table";
   labels: readonly { name: string; title: string }[];
   columns: readonly TableColumn[];
-  /** Title of the column by which it is sorted, largest first. */
+  /** Title of the column to sort by, in descending order. */
   sortBy?: string;
 }
 
-/** A column of a table. */
 export interface TableColumn {
   title: string;
   expression: string;
@@ -116,17 +111,15 @@ export interface TableColumn {
 
 export type PanelDefinition = TimeSeriesPanel | StatPanel | GaugePanel | BarsPanel | StatesPanel | TablePanel;
 
-/** Panels under a heading. */
 export interface Row {
   title: string;
   panels: readonly PanelDefinition[];
 }
 
-/** A dashboard. */
 export interface Board {
-  /** Last part of its uid: stays as it is, since people keep links. */
+  /** The uid suffix. It must not change, because users bookmark it. */
   name: string;
-  /** Without the name of the system. */
+  /** Without the system name. */
   title: string;
   description: string;
   rows: readonly Row[];
@@ -135,16 +128,16 @@ export interface Board {
 /** `observability.alerts` of a spec. */
 export type AlertSettings = ClusterSpec["observability"]["alerts"];
 
-/** What a dashboard is made from. */
+/** The input for dashboard definitions. */
 export interface BoardContext {
   system: SystemName;
   metrics: SystemMetrics;
   select: Selectors;
-  /** Lines in panels are where alerts fire. */
+  /** Panels draw the alert thresholds as lines. */
   alerts: AlertSettings;
-  /** Whether there are metrics of the machine. */
+  /** Whether host metrics are available. */
   machine: boolean;
-  /** Whether there are metrics of nginx. */
+  /** Whether nginx metrics are available. */
   nginx: boolean;
   /** Whether nodes run libp2p. */
   peerToPeer: boolean;

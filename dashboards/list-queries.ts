@@ -1,18 +1,18 @@
-/** Every query of a dashboard, as Prometheus would get it. */
+/** Lists a dashboard's queries as Prometheus would receive them. */
 import type { Dashboard, Panel, RowPanel, VariableModel } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { dataquery } from "@grafana/grafana-foundation-sdk/prometheus";
 import { alertSeries } from "./kit/annotations.ts";
 
-/** What stands for the variables of a dashboard. */
+/** Values for the dashboard variables. */
 export interface VariableValues {
   cluster: string;
-  /** A regular expression of node ids; all nodes where none is given. */
+  /** A regular expression for node IDs. Defaults to all nodes. */
   node?: string;
-  /** Window of rates; Grafana computes it from the scrape interval. Default `1m`. */
+  /** The rate window, which Grafana computes from the scrape interval. Default `1m`. */
   rateInterval?: string;
 }
 
-/** A query. */
+/** A query and its origin. */
 export interface ListedQuery {
   /** Uid of the dashboard. */
   dashboard: string;
@@ -22,17 +22,17 @@ export interface ListedQuery {
   /** Id of the panel. */
   panel?: number;
   refId?: string;
-  /** An expression of PromQL. */
+  /** The PromQL expression. */
   expression: string;
-  /** Over a time range, or only at its end. */
+  /** True for an instant query, false for a range query. */
   instant: boolean;
-  /** The label whose values a variable takes from the series. */
+  /** For a variable, the label that provides its values. */
   label?: string;
   /** Why a healthy cluster may have no data here. */
   mayBeEmpty?: string;
 }
 
-/** Every query of panels, variables and annotations. Data sources are no queries. */
+/** Lists the queries of all panels, variables and annotations. Data source variables have no query. */
 export function listQueries(dashboard: Dashboard, values: VariableValues): ListedQuery[] {
   const uid = dashboard.uid ?? "";
   const panels = (dashboard.panels ?? []).flatMap((panel) => (isRow(panel) ? panel.panels : [panel]));
@@ -63,7 +63,7 @@ function isRow(panel: Panel | RowPanel): panel is RowPanel {
 }
 
 function panelQueries({ id, title = "", targets = [], fieldConfig }: Panel): Found[] {
-  // The SDK's type of any data source's query; this kit's are all of Prometheus.
+  // The SDK types queries for any data source; all of ours are Prometheus queries.
   return (targets as dataquery[]).map(({ expr, refId, instant }) => ({
     from: "panel",
     title,

@@ -5,7 +5,7 @@ import { dashboardsFor } from "./index.ts";
 import { checkSchema } from "./testing/check-schema.ts";
 import { optionsOf } from "./testing/options.ts";
 
-/** Changes of one field each, that Grafana would ignore or fail at. */
+/** Single-field mutations that Grafana would ignore or reject. */
 const mistakes: Readonly<Record<string, [RegExp, string]>> = {
   "misspelt-field": [/"refresh":/, '"refreshes":'],
   "wrong-type": [/"schemaVersion":41/, '"schemaVersion":"41"'],
@@ -19,7 +19,7 @@ const mistakes: Readonly<Record<string, [RegExp, string]>> = {
   "wrong-threshold": [/"steps":\[\{"value":null/, '"steps":[{"value":"none"'],
 };
 
-describe("the JSON of dashboards", () => {
+describe("the dashboard JSON", () => {
   let messages: Record<string, string[]> = {};
 
   before(() => {
@@ -38,13 +38,13 @@ describe("the JSON of dashboards", () => {
     messages = checkSchema(Object.fromEntries([...right, ...wrong]) as Record<string, string>);
   });
 
-  it("is what the SDK's types want", () => {
+  it("matches the SDK's types", () => {
     const unexpected = Object.entries(messages).filter(([name]) => !(name in mistakes));
     assert.deepEqual(unexpected, []);
   });
 
   for (const name of Object.keys(mistakes)) {
-    it(`is refused with a ${name}`, () => {
+    it(`is rejected with a ${name}`, () => {
       assert.ok((messages[name]?.length ?? 0) > 0, `${name} was not found`);
     });
   }

@@ -1,4 +1,4 @@
-/** The rows of the board `backups` about what lies in the storage, and about restores that were tried. */
+/** The rows of the `backups` dashboard for storage and restore drills. */
 import { units, type BoardContext, type Row } from "../definition.ts";
 import { increase, maximum, minimum, orZero, sum } from "../kit/query.ts";
 import { badFrom, plain, yesOrNo } from "../kit/thresholds.ts";
@@ -6,9 +6,9 @@ import { badFrom, plain, yesOrNo } from "../kit/thresholds.ts";
 const noBackup = "there was no backup yet";
 const noDrill = "there was no drill yet";
 
-/** Sizes, times, counts and failures. */
+/** Backup sizes, durations, counts and failures. */
 export function storageRow({ metrics: { node }, select: { nodes, chosen } }: BoardContext): Row {
-  // Every node shows what the cluster knows.
+  // Every node reports the cluster-wide value.
   const byKind = (metric: string) => [{ expression: maximum(nodes(metric), "kind"), legend: "{{kind}}" }];
   return {
     title: "Storage",
@@ -69,7 +69,7 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Boa
   };
 }
 
-/** What drills have measured. */
+/** Results of restore drills. */
 export function drillRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
   const last = maximum(nodes(node.drillLastRun));
   return {

@@ -1,13 +1,12 @@
-/** Backups: whether there are any, how old they are, and whether they could be restored. */
+/** The backups dashboard: whether backups exist, their age, and whether they can be restored. */
 import { units, type Board, type BoardContext, type Row, type Threshold } from "../definition.ts";
 import { maximum, minimum } from "../kit/query.ts";
 import { plain, secondsOf, yesOrNo } from "../kit/thresholds.ts";
 import { drillRow, storageRow } from "./backup-storage.ts";
 
-/** The age that stands for a backup that was never made. */
+/** Sentinel age for a backup that was never taken. */
 const never = -1;
 
-/** The board `backups`. */
 export function backupsBoard(context: BoardContext): Board {
   return {
     name: "backups",
@@ -17,12 +16,12 @@ export function backupsBoard(context: BoardContext): Board {
   };
 }
 
-/** Age in seconds of what happened last at a time since the epoch; `never` where the time is 0. */
+/** Returns the age of a Unix timestamp in seconds, or `never` if the timestamp is 0. */
 function ageOf(time: string): string {
   return `(time() - (${time} > 0)) or (0 * ${time} + ${never})`;
 }
 
-/** Green up to the limit; red beyond it and where there is none. */
+/** Green, then yellow from half the limit; red above the limit or for `never`. */
 function fresh(limit: number): Threshold[] {
   return [
     { from: null, color: "red" },
@@ -36,7 +35,7 @@ const neverMade = { [never]: { text: "never", color: "red" } } as const;
 
 function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds } }: BoardContext): Row {
   const limit = secondsOf(thresholds.backupAge);
-  // A backup that one node has made is one of the cluster's.
+  // A backup by any node counts for the cluster.
   const latest = maximum(nodes(node.backupLastSuccess));
   const verified = maximum(nodes(node.backupLastVerified));
   const enabled = maximum(nodes(node.backupEnabled));

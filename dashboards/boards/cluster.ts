@@ -1,10 +1,9 @@
-/** The cluster at a glance. */
+/** The cluster overview dashboard. */
 import { units, type Board, type BoardContext, type PanelDefinition, type Row } from "../definition.ts";
 import { alertSeries } from "../kit/annotations.ts";
 import { maximum, median, minimum, orZero, quantile, rate, select, sum } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, plain, secondsOf, yesOrNo } from "../kit/thresholds.ts";
 
-/** The board `cluster`. */
 export function clusterBoard(context: BoardContext): Board {
   return {
     name: "cluster",

@@ -1,10 +1,9 @@
-/** How the members agree: leadership, the log, the disks below it, the network between them. */
+/** The consensus dashboard: leadership, the Raft log, disk latency and the peer network. */
 import { units, type Board, type BoardContext, type Row } from "../definition.ts";
 import { increase, maximum, quantile, rate, sum } from "../kit/query.ts";
 import { databaseRow, engineRow } from "./engine.ts";
 import { badAbove, badFrom, plain, secondsOf, yesOrNo } from "../kit/thresholds.ts";
 
-/** The board `consensus`. */
 export function consensusBoard(context: BoardContext): Board {
   return {
     name: "consensus",

@@ -1,9 +1,8 @@
-/** The engine of the consensus: its database and its process. */
+/** Rows for etcd: its database and its process. */
 import { units, type BoardContext, type Row } from "../definition.ts";
 import { maximum, minimum, rate, sum } from "../kit/query.ts";
 import { badFrom, yesOrNo } from "../kit/thresholds.ts";
 
-/** Panels about the database. */
 export function databaseRow({
   metrics: { node, engine },
   select: { nodes, chosen },
@@ -62,7 +61,6 @@ export function databaseRow({
   };
 }
 
-/** Panels about the program. */
 export function engineRow({ metrics: { engine }, select: { chosen } }: BoardContext): Row {
   return {
     title: "Engine",

@@ -1,4 +1,4 @@
-/** Fault tolerance: what the nodes foresee, what they mend, and what their limits refuse. */
+/** The fault tolerance dashboard: predictions, self-healing, and actions blocked by its limits. */
 import { units, type Board, type BoardContext, type Row } from "../definition.ts";
 import { increase, maximum, minimum, orZero, quantile, sum } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, plain, yesOrNo } from "../kit/thresholds.ts";
@@ -6,7 +6,6 @@ import { foresightRow } from "./foresight.ts";
 
 const notHealed = "nothing had to be healed";
 
-/** The board `fault-tolerance`. */
 export function faultToleranceBoard(context: BoardContext): Board {
   return {
     name: "fault-tolerance",

@@ -1,14 +1,13 @@
-/** The row of the board `fault-tolerance` about what the nodes foresee and whom they suspect. */
+/** The row of the `fault-tolerance` dashboard for fault predictions and suspected nodes. */
 import { units, type BoardContext, type Row } from "../definition.ts";
 import { increase, maximum, orZero, sum } from "../kit/query.ts";
 import { badAbove, badFrom } from "../kit/thresholds.ts";
 
 const detectionOff = "predictive detection is switched off";
 
-/** Confidence from which predictions count unless the spec says otherwise, and suspicion that alerts tell of. */
+/** The default confidence threshold of a spec, and the suspicion level at which the alert fires. */
 const [confident, suspicious] = [0.8, 8];
 
-/** Predictions and suspicion. */
 export function foresightRow({ metrics: { node }, select: { nodes, chosen } }: BoardContext): Row {
   return {
     title: "Foresight",

@@ -1,10 +1,9 @@
-/** The load balancer: which nodes get requests, what clients get, what nginx does. */
+/** The load balancer dashboard: backends, client requests and nginx. */
 import { units, type Board, type BoardContext, type Row } from "../definition.ts";
 import { increase, maximum, minimum, orZero, quantile, rate, sum } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, plain, secondsOf, yesOrNo } from "../kit/thresholds.ts";
 import { failedStatus } from "../kit/requests.ts";
 
-/** The board `load-balancer`. */
 export function loadBalancerBoard(context: BoardContext): Board {
   return {
     name: "load-balancer",

@@ -1,13 +1,12 @@
-/** The machine below the nodes, as the node exporter sees it. */
+/** The row for host metrics from the node exporter. */
 import { units, type BoardContext, type Row } from "../definition.ts";
 import { maximum, rate, sum, type Matchers } from "../kit/query.ts";
 import { badFrom } from "../kit/thresholds.ts";
 
-/** File systems that hold nothing for long. */
+/** Excludes ephemeral file systems. */
 const realFileSystems: Matchers = { fstype: "!~tmpfs|ramfs|overlay|squashfs|devtmpfs|fuse.*|nsfs" };
 const realDevices: Matchers = { device: "!~lo|veth.*|docker.*|br-.*" };
 
-/** Panels about the machine. */
 export function machineRow({ metrics: { exporter }, select: { machine }, alerts: { thresholds } }: BoardContext): Row {
   const idle = sum(rate(machine(exporter.machineCpu, { mode: "=idle" })), "instance");
   const all = sum(rate(machine(exporter.machineCpu)), "instance");

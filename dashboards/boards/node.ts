@@ -1,10 +1,9 @@
-/** The nodes one by one: process, disk, neighbours, self-healing, machine. */
+/** The per-node dashboard: process, disk, peers, self-healing and host. */
 import { units, type Board, type BoardContext, type PanelDefinition, type Row } from "../definition.ts";
 import { increase, maximum, mean, orZero, quantile, rate, sum } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, plain, secondsOf } from "../kit/thresholds.ts";
 import { machineRow } from "./machine.ts";
 
-/** The board `node`. */
 export function nodeBoard(context: BoardContext): Board {
   return {
     name: "node",
@@ -89,7 +88,7 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: BoardCo
     ],
   };
 
-  /** With the version and the engine of the node as labels. */
+  /** Adds the node's version and engine as labels. */
   function withBuild(expression: string): string {
     return `${expression} * on (instance) group_left (version, engine) ${maximum(chosen(node.buildInfo), "instance", "version", "engine")}`;
   }
@@ -242,7 +241,7 @@ function neighbourRow(context: BoardContext): Row {
   };
 }
 
-/** Of libp2p, where nodes run it. */
+/** Panels for libp2p. */
 function peerPanels({ metrics: { p2p }, select: { chosen } }: BoardContext): PanelDefinition[] {
   const perNode = (name: string): string => sum(rate(chosen(name)), "instance");
   return [

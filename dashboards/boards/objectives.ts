@@ -1,27 +1,25 @@
-/** Objectives (SLO): what was promised, what was kept, and how fast the rest of the error budget is used up. */
+/** The SLO dashboard: targets, attainment and error budget burn rates. */
 import { units, type Board, type BoardContext, type PanelDefinition, type Row, type Threshold } from "../definition.ts";
 import { orZero, rate, sum } from "../kit/query.ts";
 import { boundMatcher, clientRequests, failedStatus, timedRequests } from "../kit/requests.ts";
 import { badBelow, badFrom } from "../kit/thresholds.ts";
 
-/** The time over which objectives hold. */
+/** The SLO window. */
 const period = "30d";
 
-/** Windows of the alerts about burn rates. */
+/** The windows of the burn-rate alerts. */
 const burnWindows = ["5m", "30m", "1h", "6h", "1d", "3d"] as const;
 
-/** One promise. */
 interface Objective {
   title: string;
-  /** Share of requests that must be good. */
+  /** Required fraction of good requests. */
   target: number;
   good: string;
-  /** Share of requests that were bad within a window. */
+  /** Returns the expression for the fraction of bad requests in a window. */
   badShare: (window: string) => string;
   alerts: readonly string[];
 }
 
-/** The board `slo`. */
 export function objectivesBoard(context: BoardContext): Board {
   const objectives = [availability(context), latency(context)];
   return {
@@ -179,7 +177,7 @@ function detailRow({ metrics: { node }, select: { nodes }, alerts: { objectives 
   };
 }
 
-/** Without what binary fractions add: 1 - 0.999 is 0.001. */
+/** Removes floating-point noise, so that 1 - 0.999 is 0.001. */
 function round(value: number): number {
   return Number(value.toPrecision(10));
 }

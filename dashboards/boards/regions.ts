@@ -1,11 +1,10 @@
-/** A cluster with standbys in other regions, as this region sees it. */
+/** The dashboard for a cluster with standby regions, as seen from this region. */
 import { units, type Board, type BoardContext, type PanelDefinition, type Row } from "../definition.ts";
 import { maximum, minimum } from "../kit/query.ts";
 import { badFrom, plain, yesOrNo } from "../kit/thresholds.ts";
 
 const noDrill = "No failover has been drilled yet.";
 
-/** The board `regions`. */
 export function regionsBoard(context: BoardContext): Board {
   return {
     name: "regions",

@@ -1,4 +1,4 @@
-/** What happened, as marks over time in every panel: deployments, elections, alerts. */
+/** Annotations that appear in every panel: deployments, elections and alerts. */
 import { AnnotationQueryBuilder, type AnnotationQuery } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Builder } from "@grafana/grafana-foundation-sdk/cog";
 import type { BoardContext, Color } from "../definition.ts";
@@ -6,7 +6,7 @@ import type { PrometheusAnnotation } from "./prometheus-annotation.ts";
 import { maximum, rateWindow, select, sum } from "./query.ts";
 import { source } from "./source.ts";
 
-/** The series that Prometheus makes of its own alerts, with the labels that the kit's alerts have. */
+/** The series in which Prometheus records its alerts, with the labels that quorumkit's alerts have. */
 export const alertSeries = { name: "ALERTS", labels: ["alertname", "alertstate", "severity"] } as const;
 
 interface Mark {
@@ -19,7 +19,6 @@ interface Mark {
   valueIsTime?: boolean;
 }
 
-/** The marks of every dashboard of a system. */
 export function annotations({ metrics, select: { nodes } }: BoardContext): Builder<AnnotationQuery>[] {
   const { node, process } = metrics;
   const starts = maximum(nodes(process.startTime), "cluster", "instance");

@@ -1,4 +1,4 @@
-/** Grafana's dashboards from boards. */
+/** Builds Grafana dashboards from their definitions. */
 import {
   DashboardBuilder,
   DashboardCursorSync,
@@ -13,7 +13,7 @@ import { place } from "./layout.ts";
 import { panelOf } from "./panel.ts";
 import { variables } from "./variables.ts";
 
-/** The dashboard of a board. @param runbooks base URL of the runbooks */
+/** @param runbooks base URL of the runbooks */
 export function dashboardOf(board: Board, context: BoardContext, runbooks: string): Dashboard {
   const { system } = context;
   const { title } = systems[system];

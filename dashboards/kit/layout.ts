@@ -1,10 +1,10 @@
-/** Where panels stand. Grafana's grid has 24 columns. */
+/** Positions panels on Grafana's 24-column grid. */
 import { RowBuilder, type GridPos } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { PanelDefinition, Row } from "../definition.ts";
 
 const columns = 24;
 
-/** Sizes where a panel names none. */
+/** Default sizes by panel kind. */
 const defaults: Readonly<Record<PanelDefinition["kind"], { width: number; height: number }>> = {
   "time-series": { width: 8, height: 8 },
   stat: { width: 4, height: 4 },
@@ -14,13 +14,12 @@ const defaults: Readonly<Record<PanelDefinition["kind"], { width: number; height
   table: { width: 12, height: 8 },
 };
 
-/** A heading, and the panels below it with their places. */
 interface PlacedRow {
   heading: RowBuilder;
   panels: { definition: PanelDefinition; id: number; grid: GridPos }[];
 }
 
-/** Fills lines from left to right; a panel that has no room begins a line below the highest of the one before. */
+/** Places panels from left to right. A panel that does not fit starts a new line below the tallest panel of the previous one. */
 export function place(rows: readonly Row[]): PlacedRow[] {
   let id = 0;
   let y = 0;

@@ -1,4 +1,4 @@
-/** Grafana's panels from definitions. */
+/** Builds Grafana panels from their definitions. */
 import type { Builder, Dataquery } from "@grafana/grafana-foundation-sdk/cog";
 import {
   DashboardLinkBuilder,
@@ -14,15 +14,13 @@ import { source } from "./source.ts";
 import { mappingOf, thresholdsOf } from "./thresholds.ts";
 import { visualization } from "./visualization.ts";
 
-/** What a panel needs to know beside its definition. */
 interface PanelPlace {
   id: number;
   grid: GridPos;
-  /** Base URL of the runbooks, without a slash at the end. */
+  /** Base URL of the runbooks, without a trailing slash. */
   runbooks: string;
 }
 
-/** The panel of a definition. */
 export function panelOf(definition: PanelDefinition, { id, grid, runbooks }: PanelPlace): Builder<Panel> {
   const { title, description, alerts = [], mayBeEmpty, minimum, maximum, decimals } = definition;
   const builder = visualization(definition)
@@ -36,7 +34,7 @@ export function panelOf(definition: PanelDefinition, { id, grid, runbooks }: Pan
   if (minimum !== undefined) builder.min(minimum);
   if (maximum !== undefined) builder.max(maximum);
   if (decimals !== undefined) builder.decimals(decimals);
-  // Grafana shows it where there is no data.
+  // Grafana displays this text if there is no data.
   if (mayBeEmpty !== undefined) builder.noValue(mayBeEmpty);
   if ("meanings" in definition) builder.mappings([mappingOf(definition.meanings)]);
   if (alerts.length > 0) builder.links(alerts.map((alert) => runbookLink(runbooks, alert)));
@@ -44,7 +42,7 @@ export function panelOf(definition: PanelDefinition, { id, grid, runbooks }: Pan
   return builder;
 }
 
-/** Series have colors of their own where they are told apart by them, else what their values mean. */
+/** Colors by series if color distinguishes the series, and otherwise by threshold. */
 function colorMode({ kind, thresholds }: PanelDefinition): FieldColorModeId {
   const apart = kind === "time-series" || (kind === "bars" && thresholds === undefined);
   return apart ? FieldColorModeId.PaletteClassicByName : FieldColorModeId.Thresholds;

@@ -1,13 +1,13 @@
-/** What the SDK has no type for. */
+/** A type that the Grafana SDK lacks. */
 import type { AnnotationQuery } from "@grafana/grafana-foundation-sdk/dashboard";
 
-/** A query for marks: what the SDK knows of it, and what Grafana's Prometheus source reads beside that. */
+/** An annotation query with the extra fields that Grafana's Prometheus data source reads. */
 export interface PrometheusAnnotation extends AnnotationQuery {
-  /** Texts with labels, as `{{instance}}`. */
+  /** May contain labels, such as `{{instance}}`. */
   titleFormat: string;
   textFormat: string;
-  /** Labels, with commas between them. */
+  /** Comma-separated label names. */
   tagKeys: string;
-  /** The value is the time of the mark, in milliseconds since the epoch; else every sample of 1 is a mark. */
+  /** If true, the value is the annotation's time in milliseconds since the epoch. Otherwise each sample of 1 is an annotation. */
   useValueForTime: boolean;
 }

@@ -1,30 +1,28 @@
-/** Expressions of PromQL, made from parts: no metric, label or window is written twice. */
+/** Builds PromQL expressions from parts, so that no metric, label or window is repeated. */
 import { jobs, nodeJobs, type SystemName } from "@quorumkit/schema";
 
-/** An operator of PromQL and what it compares with: `=ready`, `=~5..`, `!=idle`. */
+/** A PromQL operator followed by its value: `=ready`, `=~5..`, `!=idle`. */
 export type Matcher = `=${string}` | `!=${string}` | `!~${string}`;
 
-/** What series must have, by label. */
+/** Matchers by label name. */
 export type Matchers = Readonly<Record<string, Matcher>>;
 
-/** Takes the series of a metric, as far as a dashboard's variables and a panel want them. */
+/** Selects a metric's series, filtered by the dashboard variables and the given matchers. */
 type Selector = (metric: string, matchers?: Matchers) => string;
 
-/** The selectors of a system's dashboards. */
 export interface Selectors {
-  /** Every node of the cluster. */
+  /** All nodes of the cluster. */
   nodes: Selector;
-  /** The nodes that are chosen above the panels. */
+  /** The nodes selected in the `$node` variable. */
   chosen: Selector;
   loadBalancer: Selector;
   nginx: Selector;
   machine: Selector;
 }
 
-/** Window of a rate: Grafana makes it as wide as the scrape interval and the time range need. */
+/** Grafana derives this window from the scrape interval and the time range. */
 export const rateWindow = "$__rate_interval";
 
-/** The series of a metric that match. */
 export function select(metric: string, matchers: Matchers): string {
   const texts = Object.entries(matchers).map(([label, matcher]) => {
     const operator = /^(?:=~|!=|!~|=)/.exec(matcher)?.[0] ?? "=";
@@ -33,7 +31,7 @@ export function select(metric: string, matchers: Matchers): string {
   return `${metric}{${texts.join(", ")}}`;
 }
 
-/** The selectors of a system. `$cluster` and `$node` are variables of its dashboards. */
+/** `$cluster` and `$node` are dashboard variables. */
 export function selectorsOf(system: SystemName): Selectors {
   const of =
     (matchers: Matchers): Selector =>
@@ -49,17 +47,15 @@ export function selectorsOf(system: SystemName): Selectors {
   };
 }
 
-/** Increase per second of a counter. */
 export function rate(series: string, window = rateWindow): string {
   return `rate(${series}[${window}])`;
 }
 
-/** Increase of a counter within a window. */
 export function increase(series: string, window: string): string {
   return `increase(${series}[${window}])`;
 }
 
-/** One value for each group, and one for all where no label is named. */
+/** Aggregates by the given labels, or over all series if there are none. */
 function aggregate(
   operator: "sum" | "min" | "max" | "avg" | "count",
   expression: string,
@@ -80,14 +76,14 @@ export function minimum(expression: string, ...by: readonly string[]): string {
   return aggregate("min", expression, by);
 }
 
-/** The middle value: where one node starts again and counts from 0, the others still say what is so. */
+/** The median is unaffected by a single node that restarts and counts from 0. */
 export function median(expression: string): string {
   return `quantile(0.5, ${expression})`;
 }
 
 /**
- * A quantile of a histogram.
- * @param series takes the series of a metric; it is given the name of the buckets
+ * Returns a quantile of a histogram.
+ * @param series returns the selector for the bucket metric's name
  */
 export function quantile(
   share: number,
@@ -99,16 +95,15 @@ export function quantile(
   return `histogram_quantile(${share}, ${buckets})`;
 }
 
-/** Mean of a histogram. */
+/** Returns the mean of a histogram. */
 export function mean(metric: string, series: (metric: string) => string, ...by: readonly string[]): string {
   const part = (suffix: string): string => sum(rate(series(`${metric}_${suffix}`)), ...by);
   return `${part("sum")} / ${part("count")}`;
 }
 
 /**
- * Zero where an expression gives nothing, although what it counts could happen: a counter has no series before its first
- * event.
- * @param present an expression that always has values, with the labels that the zero is to have
+ * Falls back to zero, because a counter has no series before its first event.
+ * @param present an expression that always has values, with the labels for the zero
  */
 export function orZero(expression: string, present: string): string {
   return `(${expression} or 0 * ${present})`;

@@ -1,8 +1,8 @@
-/** Where the data of every panel comes from. */
+/** The data source of all panels. */
 import type { DataSourceRef } from "@grafana/grafana-foundation-sdk/dashboard";
 
-/** Uid of the data source that the kit provisions; people may choose another one above the panels. */
+/** Uid of the data source that quorumkit provisions. Users can select another in the dashboard variable. */
 export const datasourceUid = "quorumkit-prometheus";
 
-/** The one chosen above the panels. */
+/** The data source selected in the dashboard variable. */
 export const source: DataSourceRef = { type: "prometheus", uid: "${datasource}" };

@@ -1,4 +1,4 @@
-/** What values mean: thresholds and names. */
+/** Thresholds and value mappings. */
 import {
   MappingType,
   ThresholdsConfigBuilder,
@@ -8,7 +8,7 @@ import {
 import { parseDuration } from "@quorumkit/schema";
 import type { Color, Meaning, Threshold } from "../definition.ts";
 
-/** Green, then the color from a value on. */
+/** Green below `value`, otherwise `color`. */
 export function badFrom(value: number, color: Color = "red"): Threshold[] {
   return [
     { from: null, color: "green" },
@@ -16,7 +16,7 @@ export function badFrom(value: number, color: Color = "red"): Threshold[] {
   ];
 }
 
-/** Green, orange on the way to the limit, red from it on. */
+/** Green, orange from `warning`, and red from `limit`. */
 export function badAbove(limit: number, warning = limit / 2): Threshold[] {
   return [
     { from: null, color: "green" },
@@ -25,7 +25,7 @@ export function badAbove(limit: number, warning = limit / 2): Threshold[] {
   ];
 }
 
-/** Red, orange from `low` on, green from `good` on. */
+/** Red, orange from `low`, and green from `good`. */
 export function badBelow(good: number, low?: number): Threshold[] {
   return [
     { from: null, color: "red" },
@@ -34,29 +34,26 @@ export function badBelow(good: number, low?: number): Threshold[] {
   ];
 }
 
-/** A plain figure: neither good nor bad. */
+/** A single color, for values that are neither good nor bad. */
 export function plain(color: Color = "blue"): Threshold[] {
   return [{ from: null, color }];
 }
 
-/** Meanings of 0 and 1. */
+/** Value mappings for 0 and 1. */
 export function yesOrNo(no: Meaning, yes: Meaning): Record<string, Meaning> {
   return { "0": no, "1": yes };
 }
 
-/** A duration of a spec in seconds. */
 export function secondsOf(duration: string): number {
   return parseDuration(duration) / 1000;
 }
 
-/** Thresholds as Grafana has them. */
 export function thresholdsOf(thresholds: readonly Threshold[]): ThresholdsConfigBuilder {
   return new ThresholdsConfigBuilder()
     .mode(ThresholdsMode.Absolute)
     .steps(thresholds.map(({ from, color }) => ({ value: from, color })));
 }
 
-/** Meanings of values as Grafana has them. */
 export function mappingOf(meanings: Readonly<Record<string, Meaning>> = {}): ValueMap {
   const options = Object.entries(meanings).map(([value, { text, color }], index) => [value, { text, color, index }]);
   return { type: MappingType.ValueToText, options: Object.fromEntries(options) as ValueMap["options"] };

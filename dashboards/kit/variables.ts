@@ -1,4 +1,4 @@
-/** What can be chosen above the panels: data source, cluster, nodes. */
+/** The dashboard variables: data source, cluster and nodes. */
 import {
   DatasourceVariableBuilder,
   QueryVariableBuilder,
@@ -12,7 +12,6 @@ import type { BoardContext } from "../definition.ts";
 import { select } from "./query.ts";
 import { datasourceUid, source } from "./source.ts";
 
-/** The variables of every dashboard of a system. */
 export function variables({ system, metrics, select: selectors }: BoardContext): Builder<VariableModel>[] {
   const clusters = select(metrics.exporter.up, { job: `=${nodeJobs[system]}` });
   return [
@@ -25,7 +24,7 @@ export function variables({ system, metrics, select: selectors }: BoardContext):
     listOf("node", "Node", "The nodes that panels by node show.", selectors.nodes(metrics.exporter.up), "instance")
       .multi(true)
       .includeAll(true)
-      // Also nodes that are gone by now, but were there in the time that is shown.
+      // Includes nodes that no longer exist but did in the displayed time range.
       .allValue(".+")
       .current({ selected: true, text: ["All"], value: ["$__all"] }),
   ];

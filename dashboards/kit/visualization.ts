@@ -1,4 +1,4 @@
-/** How each kind of panel is drawn: the same everywhere. */
+/** The shared display options for each kind of panel. */
 import { PanelBuilder as BarGaugeBuilder } from "@grafana/grafana-foundation-sdk/bargauge";
 import {
   BarGaugeDisplayMode,
@@ -46,7 +46,6 @@ import {
 } from "../definition.ts";
 import { mappingOf, thresholdsOf } from "./thresholds.ts";
 
-/** Any of the builders. */
 type VisualizationBuilder =
   | TimeSeriesBuilder
   | StatBuilder
@@ -55,7 +54,7 @@ type VisualizationBuilder =
   | StateTimelineBuilder
   | TableBuilder;
 
-/** A builder with everything that the kind of a panel sets. */
+/** Returns a builder with the options for the panel's kind. */
 export function visualization(definition: PanelDefinition): VisualizationBuilder {
   switch (definition.kind) {
     case "time-series":
@@ -107,7 +106,7 @@ function stat({ unit, shows = "value", trend = false }: StatPanel): StatBuilder 
       .reduceOptions(lastValue())
       .colorMode(BigValueColorMode.Value)
       .graphMode(trend ? BigValueGraphMode.Area : BigValueGraphMode.None)
-      // The name stands beside the value where there are several.
+      // Auto displays the name next to the value if there are several series.
       .textMode(shows === "name" ? BigValueTextMode.Name : BigValueTextMode.Auto)
       .orientation(VizOrientation.Auto)
       .wideLayout(true)
@@ -152,7 +151,7 @@ function states({ unit }: StatesPanel): StateTimelineBuilder {
     .tooltip(new VizTooltipOptionsBuilder().mode(TooltipDisplayMode.Single).sort(SortOrder.None));
 }
 
-/** Columns are named after the query that gives them; Grafana numbers them where there are several. */
+/** Grafana names a column `Value`, followed by the query's refId if there are several queries. */
 function table({ columns, labels, sortBy }: TablePanel): TableBuilder {
   const fieldOf = (index: number): string =>
     columns.length === 1 ? "Value" : `Value #${String.fromCharCode("A".charCodeAt(0) + index)}`;

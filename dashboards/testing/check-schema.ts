@@ -1,11 +1,11 @@
-/** Checks JSON of dashboards by the compiler: as a literal of the SDK's types, in which a wrong field is an error. */
+/** Validates dashboard JSON by compiling it as a literal of the SDK's types, so that a wrong field is a compile error. */
 import { join } from "node:path";
 import ts from "typescript";
 
 const directory = import.meta.dirname;
 const types = join(directory, "emitted-json.ts");
 
-/** What the compiler says of each text of JSON, by its name; nothing of those that are right. */
+/** Returns the compiler's diagnostics by document name. Valid documents have no entry. */
 export function checkSchema(texts: Readonly<Record<string, string>>): Record<string, string[]> {
   const files = new Map(
     Object.entries(texts).map(([name, text]) => [

@@ -1,6 +1,6 @@
 /**
- * The form of dashboards in files, by the SDK's types: without functions, enums as their values, and what the SDK leaves
- * open (`any`) filled in by the types that it has for it elsewhere.
+ * The SDK's types as serialized JSON: without methods, with enums as their values, and with the SDK's `any` fields replaced
+ * by its specific types.
  */
 import type * as bargauge from "@grafana/grafana-foundation-sdk/bargauge";
 import type {
@@ -20,7 +20,6 @@ import type { PrometheusAnnotation } from "../kit/prometheus-annotation.ts";
 
 type Method = (...values: never[]) => unknown;
 
-/** A value as JSON. */
 type Plain<Value> = 0 extends 1 & Value
   ? Value
   : Value extends string
@@ -51,7 +50,6 @@ type AnyPanel =
   | PanelOf<"table", table.Options, table.FieldConfig>
   | Plain<RowPanel>;
 
-/** A dashboard as JSON. */
 export type EmittedDashboard = Plain<Omit<Dashboard, "panels" | "annotations">> & {
   panels: AnyPanel[];
   annotations: { list: Plain<PrometheusAnnotation>[] };

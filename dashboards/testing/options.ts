@@ -1,8 +1,8 @@
-/** Options of dashboards as tests have them. */
+/** Dashboard options for tests. */
 import { readClusterSpec, type SystemName } from "@quorumkit/schema";
 import type { DashboardOptions } from "../index.ts";
 
-/** Of a system with the defaults of a spec. */
+/** Returns the options for a system with the spec defaults. */
 export function optionsOf(system: SystemName, observability: Readonly<Record<string, unknown>> = {}): DashboardOptions {
   const { value, errors } = readClusterSpec({ name: "test", system, members: 3, observability });
   if (value === undefined) throw new Error(errors.map(({ message }) => message).join("; "));

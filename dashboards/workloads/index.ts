@@ -4,7 +4,6 @@ import type { Board, BoardContext } from "../definition.ts";
 import { inferenceBoard } from "./inference/board.ts";
 import { tasksBoard } from "./tasks/board.ts";
 
-/** The dashboards of each workload that has any. */
 export const workloadBoards: Readonly<Partial<Record<WorkloadName, readonly ((context: BoardContext) => Board)[]>>> = {
   inference: [inferenceBoard],
   tasks: [tasksBoard],

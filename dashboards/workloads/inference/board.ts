@@ -1,17 +1,16 @@
-/** The workload `inference`: what is asked of models, how soon they answer, and which model servers do it. */
+/** The dashboard of the `inference` workload: requests, latency and model servers. */
 import { units, type Board, type BoardContext, type Row } from "../../definition.ts";
 import { maximum, mean, orZero, quantile, rate, sum } from "../../kit/query.ts";
 import { badAbove, badBelow, badFrom, plain, secondsOf } from "../../kit/thresholds.ts";
 import { refusalRow } from "./rejections.ts";
 import { copiesRow, serversRow } from "./model-servers.ts";
 
-/** Shares from which on alerts fire; see alerts/workloads/inference/requests.ts. */
+/** The alert thresholds from alerts/workloads/inference/requests.ts. */
 const [failing, nearlyFull] = [0.05, 0.8];
 
-/** Seconds that the gateway itself may add to 99 of 100 requests. */
+/** The p99 latency that the gateway itself may add. */
 const overhead = 0.025;
 
-/** The board `inference`. */
 export function inferenceBoard(context: BoardContext): Board {
   return {
     name: "inference",

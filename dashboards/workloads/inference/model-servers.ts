@@ -1,9 +1,8 @@
-/** Rows of the board `inference` about model servers and the copies of models on them. */
+/** The rows of the `inference` dashboard for model servers and model replicas. */
 import { units, type BoardContext, type Row } from "../../definition.ts";
 import { maximum, orZero, rate, sum } from "../../kit/query.ts";
 import { badFrom, yesOrNo } from "../../kit/thresholds.ts";
 
-/** Which model servers there are, how they are, and what they do. */
 export function serversRow({ metrics: { inference }, select: { nodes, chosen } }: BoardContext): Row {
   const healthy = maximum(nodes(inference.backendHealthy), "backend");
   const drained = orZero(`${maximum(nodes(inference.backendDraining), "backend")} * ${healthy}`, healthy);
@@ -74,7 +73,7 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
   };
 }
 
-/** Where models are, where they should be, and how they get there. */
+/** Actual and desired model replicas, and their transfers. */
 export function copiesRow({ metrics: { inference }, select: { nodes, chosen } }: BoardContext): Row {
   const copies = maximum(nodes(inference.modelCopies), "model");
   const wanted = maximum(nodes(inference.modelCopiesWanted), "model");

@@ -1,12 +1,11 @@
-/** The row of the board `inference` about requests that were refused, tried again or broken off. */
+/** The row of the `inference` dashboard for rejected, retried and aborted requests. */
 import { units, type BoardContext, type Row } from "../../definition.ts";
 import { orZero, rate, sum } from "../../kit/query.ts";
 import { badAbove, badFrom } from "../../kit/thresholds.ts";
 
-/** Shares from which on alerts fire; see alerts/workloads/inference/requests.ts. */
+/** The alert thresholds from alerts/workloads/inference/requests.ts. */
 const [refusing, cutting] = [0.01, 0.01];
 
-/** What goes wrong with requests to models. */
 export function refusalRow({ metrics: { inference }, select: { nodes } }: BoardContext): Row {
   const all = sum(rate(nodes(inference.requests)));
   const byReason = (name: string, reasons: readonly string[], label = "reason") =>

@@ -1,9 +1,8 @@
-/** The workload `tasks`: the queue, what becomes of tasks, and how long they take. */
+/** The dashboard of the `tasks` workload: the queue, task outcomes and durations. */
 import { units, type Board, type BoardContext, type Row } from "../../definition.ts";
 import { maximum, orZero, quantile, rate, sum } from "../../kit/query.ts";
 import { badAbove, badFrom, plain, secondsOf, yesOrNo } from "../../kit/thresholds.ts";
 
-/** The board `tasks`. */
 export function tasksBoard(context: BoardContext): Board {
   return {
     name: "tasks",
@@ -14,7 +13,7 @@ export function tasksBoard(context: BoardContext): Board {
 }
 
 function queueRow({ metrics: { tasks }, select: { nodes } }: BoardContext): Row {
-  // Every node knows the figures of the whole cluster; one that just starts may not yet.
+  // Every node reports cluster-wide values, but a node that is starting may not have them yet.
   const inStatus = (status: string): string => maximum(nodes(tasks.tasks, { status: `=${status}` }));
   const full = `${inStatus("pending")} / ${maximum(nodes(tasks.queueLimit))}`;
   return {
