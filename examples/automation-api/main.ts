@@ -1,4 +1,4 @@
-/** Makes a node, has it answer, and takes it down again, as a test of another program would. */
+/** Creates a node, sends it a request and destroys it, as another program's test would. */
 import { LocalWorkspace } from "@pulumi/pulumi/automation/index.js";
 import { SingleNode } from "quorumkit";
 

@@ -9,4 +9,4 @@ const orders = new ComposeCluster("orders", {
 export const address = orders.address;
 export const prometheus = orders.prometheusAddress;
 export const grafana = orders.grafanaAddress;
-export const password = orders.grafanaPassword; // secret, of the account admin
+export const password = orders.grafanaPassword; // secret, for the admin user

@@ -1,4 +1,4 @@
-/** A queue that several teams share: three coordinators, and a key of its own for each team. */
+/** A queue that several teams share: three coordinators, and a separate API key for each team. */
 import * as pulumi from "@pulumi/pulumi";
 import { LocalCluster, RandomToken } from "quorumkit";
 
@@ -8,7 +8,7 @@ interface TeamQueueArgs {
 
 export class TeamQueue extends pulumi.ComponentResource {
   readonly address: pulumi.Output<string>;
-  /** By team; secret. */
+  /** API keys by team. Secret. */
   readonly keys: pulumi.Output<Record<string, string>>;
 
   constructor(name: string, { teams }: TeamQueueArgs, options?: pulumi.ComponentResourceOptions) {
