@@ -1,4 +1,4 @@
-/** Figures of one node for its operators: `/admin/{stats,slow-queries}`, and the paths of shards that only vectors have. */
+/** Node statistics for operators (`/admin/{stats,slow-queries}`), and the shard routes, which need the vectors workload. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";

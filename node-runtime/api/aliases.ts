@@ -1,4 +1,4 @@
-/** Paths that give the answer of another one. Those under /admin are for operators, and need their credential. */
+/** Route aliases. Those under /admin require the admin credential. */
 import type { FastifyInstance } from "fastify";
 import { problemAnswers } from "../http/problem.ts";
 
@@ -16,10 +16,10 @@ const aliases: Readonly<Record<string, readonly string[]>> = {
   "/api/v1/cluster/transfer-leadership": ["/admin/cluster/transfer-leadership"],
 };
 
-/** Adds them along with the routes that they stand for. Comes before all hooks that change a route. */
+/** Registers each alias together with its route. Must run before all hooks that modify a route. */
 export function registerAliases(app: FastifyInstance): void {
   app.addHook("onRoute", function (route) {
-    // Fastify adds the HEAD of each alias itself.
+    // Fastify adds the HEAD route of each alias automatically.
     if (route.method === "HEAD") return;
     for (const url of aliases[route.url] ?? []) {
       const { schema } = route;

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { call, startTestNode } from "../node/testing/in-process-node.ts";
 import { problemCodes } from "../http/problem.ts";
 
-/** Sends bytes and returns what comes back until the connection ends. */
+/** Sends raw bytes and returns everything received until the connection closes. */
 function raw(port: number, text: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
@@ -52,7 +52,7 @@ test("every error is a problem document with a stable code", async (t) => {
   }
 });
 
-test("locates each field that is wrong", async (t) => {
+test("reports the location of each invalid field", async (t) => {
   const { url } = await startTestNode(t);
   const { body } = await call(url, "/api/v1/kv?limit=5000&consistency=maybe");
   assert.deepEqual(body["errors"], [
@@ -61,13 +61,13 @@ test("locates each field that is wrong", async (t) => {
   ]);
 });
 
-test("a wrong method says which ones are right", async (t) => {
+test("lists the allowed methods if the method is wrong", async (t) => {
   const { url } = await startTestNode(t);
   const { headers } = await call(url, "/api/v1/kv/some/key", { method: "PATCH" });
   assert.equal(headers.get("allow"), "DELETE, GET, HEAD, PUT");
 });
 
-test("takes a sane request id and makes its own for any other", async (t) => {
+test("accepts a valid request ID and replaces an invalid one", async (t) => {
   const { url } = await startTestNode(t);
   const idOf = async (id: string) =>
     (await call(url, "/api/v1/version", { headers: { "x-request-id": id } })).headers.get("x-request-id");
@@ -76,7 +76,7 @@ test("takes a sane request id and makes its own for any other", async (t) => {
   for (const id of ["a b", "x".repeat(129), '"quoted"', "-dash"]) assert.match((await idOf(id)) ?? "", uuid);
 });
 
-test("broken HTTP is answered as a problem, too", async (t) => {
+test("responds to malformed HTTP with a problem document", async (t) => {
   const { apiPort } = await startTestNode(t);
   const broken = await raw(apiPort ?? 0, "NONSENSE\r\n\r\n");
   assert.match(broken, /^HTTP\/1\.1 400 Bad Request\r\n/);
@@ -86,7 +86,7 @@ test("broken HTTP is answered as a problem, too", async (t) => {
   assert.match(wide, /"code":"headers-too-large"/);
 });
 
-test("a request that does not arrive in time is answered 408", async (t) => {
+test("responds with 408 if a request does not arrive in time", async (t) => {
   const { apiPort } = await startTestNode(t, { api: { request_timeout: "1s" } });
   const answer = await raw(
     apiPort ?? 0,
@@ -96,7 +96,7 @@ test("a request that does not arrive in time is answered 408", async (t) => {
   assert.match(answer, /application\/problem\+json/);
 });
 
-test("sends the headers that protect a browser", async (t) => {
+test("sends browser security headers", async (t) => {
   const { url } = await startTestNode(t);
   const { headers } = await call(url, "/");
   assert.match(headers.get("content-security-policy") ?? "", /default-src 'none'/);
@@ -105,7 +105,7 @@ test("sends the headers that protect a browser", async (t) => {
   assert.equal(value.headers.get("x-content-type-options"), "nosniff");
 });
 
-test("the status page and the OpenAPI document can be switched off", async (t) => {
+test("the status page and the OpenAPI document can be disabled", async (t) => {
   const on = await startTestNode(t);
   assert.equal((await call(on.url, "/")).status, 200);
   const document = await call(on.url, "/api/v1/openapi.json");
@@ -115,7 +115,7 @@ test("the status page and the OpenAPI document can be switched off", async (t) =
   assert.equal((await call(off.url, "/api/v1/openapi.json")).status, 404);
 });
 
-test("the files of the status page come with their type and the headers for browsers, and only when they have changed", async (t) => {
+test("serves status page files with their content type and security headers, and only if they have changed", async (t) => {
   const { url } = await startTestNode(t);
   const types = {
     "/": "text/html",
@@ -134,7 +134,7 @@ test("the files of the status page come with their type and the headers for brow
   for (const path of ["/answers.d.ts", "/format.test.mjs"]) assert.equal((await call(url, path)).status, 404);
 });
 
-test("label-refusals: a label's name and a body that are too long are told their limits", async (t) => {
+test("label-refusals: reports the limit if a label name or a body is too long", async (t) => {
   const { url } = await startTestNode(t, { api: { body_limit: "300Ki" } });
   const submit = (more: object) => call(url, "/api/tasks", { method: "POST", body: { type: "report", ...more } });
   const label = await submit({ labels: { ["a".repeat(64)]: "v" } });

@@ -1,4 +1,4 @@
-/** The API: plug-ins, then routes. Pure wiring; nothing listens yet. */
+/** Wires up the API: plugins, then routes. Does not start listening. */
 import fastify, {
   LogController,
   type FastifyInstance,
@@ -51,7 +51,7 @@ import { statusRoutes } from "./status.ts";
 
 type AddRoutes = (scope: FastifyInstance, deps: AppDeps) => void;
 
-/** Each list has a scope of its own, with its own way to read bodies. */
+/** Each list gets its own Fastify scope, with its own body parsers. */
 const scopes: readonly (readonly AddRoutes[])[] = [
   [
     ...[probeRoutes, healthRoutes, statusRoutes, loadRoutes, loginRoutes, clusterRoutes, consensusRoutes, eventRoutes],
@@ -66,10 +66,10 @@ const scopes: readonly (readonly AddRoutes[])[] = [
   [workloadRoutes],
 ];
 
-/** Fastify's types know only the factories of its own compilers. */
+/** Fastify's types accept only the factories of its own compilers. */
 const zodCompilers = { buildValidator: () => validatorCompiler, buildSerializer: () => serializerCompiler } as object;
 
-/** Builds the app. `serverFactory` makes its HTTP or HTTPS server; without it fastify makes a plain one. */
+/** Builds the app. `serverFactory` creates its HTTP or HTTPS server; the default is plain HTTP. */
 export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFactory): Promise<FastifyInstance> {
   const { api } = deps.config.current;
   const named = api.trustedProxies.some((entry) => !entry.includes("/"));
@@ -77,7 +77,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   const options: FastifyServerOptions = {
     ...(serverFactory === undefined ? {} : { serverFactory }),
     loggerInstance: deps.log,
-    // One line a request would cost more than the request; failures are logged by the error handler.
+    // A log line per request would cost more than the request itself. The error handler logs failures.
     logController: new LogController({ disableRequestLogging: true }),
     childLoggerFactory: requestLog,
     genReqId: requestIdOf,
@@ -87,10 +87,10 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
       proxies === undefined
         ? api.trustedProxies.length > 0 && [...api.trustedProxies]
         : (address: string) => proxies.trusts(address),
-    // Requests on kept connections are still answered while the server closes, and then the connection ends.
+    // During shutdown, requests on keep-alive connections are still served before the connection closes.
     return503OnClosing: false,
     clientErrorHandler: answerClientError,
-    // Given here and not set afterwards, or fastify loads its own compilers first.
+    // If the compilers were set later, Fastify would load its own first.
     schemaController: { compilersFactory: zodCompilers },
     routerOptions: { maxParamLength: 16_384, ignoreTrailingSlash: false },
     frameworkErrors: (error, request, reply) => {
@@ -117,7 +117,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   return app;
 }
 
-/** Paths of a workload that this release doesn't have are answered with 501, which says so; 404 would not. */
+/** Routes of a workload that this release lacks respond with 501, which is more informative than 404. */
 function workloadRoutes(app: FastifyInstance, deps: AppDeps): void {
   const { slot } = deps;
   if (slot.available) {

@@ -1,4 +1,4 @@
-/** `/api/v1/backups`: what is stored, a backup now, and what a restore drill found. Any node can be asked. */
+/** `/api/v1/backups`: lists backups, starts a backup and records restore drill results. Served by any node. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -81,10 +81,10 @@ const backupsQuery = z.object({
   passed_on: passedOnQuery,
 });
 
-/** What the leadership has left meanwhile is not passed on for ever. */
+/** Prevents a request from being forwarded endlessly while the leader changes. */
 const makeQuery = z.object({ passed_on: passedOnQuery });
 
-/** How long a node waits for the one that makes the backups. */
+/** Timeouts for requests that are forwarded to the node that writes the backups. */
 const listTimeoutMilliseconds = 60_000;
 const backupTimeoutMilliseconds = 6 * 3_600_000;
 
@@ -178,7 +178,7 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
 
 const conflictMembers = { timeline_conflict: true };
 
-/** @throws ApiProblem for what backups say is wrong */
+/** @throws ApiProblem if backups are disabled or the operation fails with a BackupError */
 async function attempt<Result>({ config: live, state }: AppDeps, work: () => Promise<Result>): Promise<Result> {
   if (!live.current.backup.enabled) {
     throw new ApiProblem("backups-off", "backup.enabled is false: set it to true, and name a place in backup.storage");
@@ -193,7 +193,7 @@ async function attempt<Result>({ config: live, state }: AppDeps, work: () => Pro
   }
 }
 
-/** Asks the node that makes the backups. @throws ApiProblem */
+/** Forwards a request to the node that writes the backups. @throws ApiProblem */
 async function askMaker<Answer>(
   deps: AppDeps,
   { passed_on: wasPassedOn }: { passed_on?: "true" | undefined },
@@ -210,7 +210,7 @@ async function askMaker<Answer>(
     .nodes()
     .find(({ nodeId }) => nodeId === maker)?.presence?.address;
   const peers = await backups.peers();
-  // One that was passed on already: the leadership moves just now.
+  // If the request was already forwarded, a leader change is in progress.
   if (address === undefined || peers === undefined || wasPassedOn !== undefined) {
     const detail = `${maker} makes the backups of this cluster: ask that node`;
     throw new ApiProblem("not-leader", detail, { members: { leader: maker } });
@@ -224,7 +224,7 @@ async function askMaker<Answer>(
   }
 }
 
-/** What the other node refused with, as this node's own answer. */
+/** Converts the other node's error to this node's error response. */
 function passedOn(maker: string, error: unknown, more: object): unknown {
   const members = { leader: maker, ...more };
   if (error instanceof PeerRefusedError && isProblemCode(error.code)) {

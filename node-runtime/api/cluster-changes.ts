@@ -1,4 +1,4 @@
-/** Changes of the membership and the leadership: `POST /api/v1/cluster/*`, and the same under `/admin/cluster`. */
+/** Membership and leadership changes: `POST /api/v1/cluster/*`, with aliases under `/admin/cluster`. */
 import type { FastifyInstance } from "fastify";
 import { hostAndPortPattern } from "@quorumkit/schema";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -34,7 +34,7 @@ const tags = ["cluster"];
 const config = { access: "admin" } as const;
 const response = { 200: changeAnswer, ...problemAnswers(400, 401, 403, 409, 415, 503) };
 
-/** How long a node counts as being stopped without being told so again. */
+/** A stop announcement expires after this time unless it is repeated. */
 const announcedMilliseconds = 30_000;
 
 export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): void {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { call, startTestNode } from "../node/testing/in-process-node.ts";
 
-test("a lone node is a cluster of one: every route answers for it", async (t) => {
+test("a single node serves every cluster route as a single-member cluster", async (t) => {
   const { url } = await startTestNode(t);
   const get = async (path: string) => {
     const { status, body } = await call(url, path);
@@ -48,7 +48,7 @@ test("a lone node is a cluster of one: every route answers for it", async (t) =>
   assert.ok("peer_id" in ((nodes as Record<string, unknown>[])[0] ?? {}));
 });
 
-test("a lone node has no members to change", async (t) => {
+test("a single node rejects membership changes", async (t) => {
   const { url } = await startTestNode(t);
   const changes: [string, unknown][] = [
     ["leave", undefined],
@@ -66,7 +66,7 @@ test("a lone node has no members to change", async (t) => {
   }
 });
 
-test("refuses changes that name no node, and says which field is wrong", async (t) => {
+test("rejects invalid membership changes and names the invalid field", async (t) => {
   const { url } = await startTestNode(t);
   const add = (body: unknown) => call(url, "/admin/cluster/add-node", { method: "POST", body });
   const { status, body } = await add({ node_id: "Node 4", address: "nowhere", role: "leader" });
@@ -78,7 +78,7 @@ test("refuses changes that name no node, and says which field is wrong", async (
   assert.equal((await call(url, "/admin/cluster/force-recovery", { method: "POST", body: mode })).status, 400);
 });
 
-test("takes a plain curl -d, and no form of a browser", async (t) => {
+test("accepts a plain curl -d but rejects browser forms", async (t) => {
   const { url } = await startTestNode(t, { security: { admin_token: "the-admin-token-of-this-test" } });
   const send = (headers: Record<string, string>, body = '{"target_node": "node-2"}') =>
     call(url, "/admin/cluster/transfer-leadership", {
@@ -95,7 +95,7 @@ test("takes a plain curl -d, and no form of a browser", async (t) => {
   assert.equal((await send({ origin: "null" })).body["code"], "unsupported-media-type");
 });
 
-test("recovery of a cluster that has its quorum is refused; shards are of another workload", async (t) => {
+test("rejects recovery if the cluster has a quorum, and shard routes without the vectors workload", async (t) => {
   const { url } = await startTestNode(t);
   const recovery = await call(url, "/admin/cluster/force-recovery", {
     method: "POST",
@@ -115,7 +115,7 @@ test("recovery of a cluster that has its quorum is refused; shards are of anothe
   }
 });
 
-test("the admin routes of one node answer; a slow request is shown by its route, without its key", async (t) => {
+test("serves the node's admin routes and lists a slow request by its route, without its key", async (t) => {
   const { url } = await startTestNode(t);
   await call(url, "/api/v1/kv/some-key", { method: "PUT", body: 1 });
   const checksum = await call(url, "/admin/checksum");
@@ -128,7 +128,7 @@ test("the admin routes of one node answer; a slow request is shown by its route,
   assert.doesNotMatch(JSON.stringify(slow), /some-key/);
 });
 
-test("admin routes want an admin's credential", async (t) => {
+test("admin routes require an admin credential", async (t) => {
   const { url } = await startTestNode(t, { security: { admin_token: "the-admin-token-of-this-test" } });
   const paths = ["/admin/cluster/status", "/admin/checksum", "/admin/stats", "/admin/slow-queries"];
   for (const path of paths) assert.equal((await call(url, path)).status, 401, path);

@@ -1,4 +1,4 @@
-/** The cluster and its members: `GET /api/v1/cluster/{status,leader,health,members}`. All nodes answer them. */
+/** Cluster and member status: `GET /api/v1/cluster/{status,leader,health,members}`. Served by every node. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";

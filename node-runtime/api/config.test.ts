@@ -6,7 +6,7 @@ import { call, startTestNode, temporaryDirectory } from "../node/testing/in-proc
 
 type Sections = Record<string, Record<string, unknown>>;
 
-test("shows the effective config and no secret, and who may do what to administrators alone", async (t) => {
+test("shows the effective config without secrets, and the security section only to admins", async (t) => {
   const reader = { key: "sk-reader-0123456789abcdef", name: "Billing", permissions: ["data:read"] };
   const token = "the-admin-token-of-this-test";
   const { url } = await startTestNode(t, { security: { admin_token: token, api_keys: [reader] } });
@@ -25,7 +25,7 @@ test("shows the effective config and no secret, and who may do what to administr
   }
 });
 
-test("ready-shows-file: why a reload was refused is told with the config, and not to whoever asks for readiness", async (t) => {
+test("ready-shows-file: shows why a reload was rejected in the config response, but not in the readiness response", async (t) => {
   const { node, file, text } = await nodeWithFile(t);
   const lastReloads = async (headers: Record<string, string> = {}) => {
     const ready = await call(node.url, "/api/v1/ready", { headers });
@@ -48,7 +48,7 @@ test("ready-shows-file: why a reload was refused is told with the config, and no
   assert.doesNotMatch(checks, /ada!/);
 });
 
-test("a secret in the place of its file's path is repeated nowhere", async (t) => {
+test("never echoes a secret that was given instead of its file path", async (t) => {
   const { node, file, text } = await nodeWithFile(t);
   const secret = "pasted-secret-0123456789abcdef0123456789";
   for (const option of [
@@ -79,7 +79,7 @@ async function nodeWithFile(t: TestContext, more = "") {
   return { node, file, text };
 }
 
-test("reloads over the API: hot options apply, others are named and refused", async (t) => {
+test("reloads over the API: applies hot options, and names and rejects others", async (t) => {
   const { node, file, text } = await nodeWithFile(t);
   await writeFile(file, `${text}monitoring: { log_level: error }\n`);
   const applied = await call(node.url, "/api/v1/config/reload", { method: "POST" });
@@ -124,7 +124,7 @@ test("a node without a file has nothing to reload", async (t) => {
   assert.equal(body["code"], "conflict");
 });
 
-test("reset-of-broken-file: every route that reads the file answers 422 with the place", async (t) => {
+test("reset-of-broken-file: every route that reads the file responds with 422 and the error location", async (t) => {
   const { node, file, text } = await nodeWithFile(t);
   const routes = { reset: { component: "fault-tolerance" }, reload: undefined, "fault-tolerance/disable": undefined };
   for (const more of ["tasks: { sweep_interval: 500 }", "tasks: }", undefined]) {

@@ -1,4 +1,4 @@
-/** The config of the node: shown without secrets, read again, and set back section by section. */
+/** Routes that show the node's config without secrets, reload it, and reset a section to its defaults. */
 import { nodeConfigSchema, toWire, withoutSecrets } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -93,7 +93,7 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-/** The config as in files, without secrets. Who the users are, and what opens what, is for administrators. */
+/** Returns the config in file format, without secrets. Only admins see users and permissions. */
 function visibleConfig({ config }: AppDeps, isAdmin: boolean): Record<string, unknown> {
   const shown = toWire(nodeConfigSchema, withoutSecrets(nodeConfigSchema, config.current)) as Record<string, unknown>;
   return Object.fromEntries(Object.entries(shown).filter(([section]) => isAdmin || section !== "security"));
@@ -111,7 +111,7 @@ function requireFile({ configFile }: AppDeps): string | string[] {
   throw new ApiProblem("conflict", "this node was started without a config file, so there is nothing to read again");
 }
 
-/** A section may stand in any of several files, and those of a Kubernetes volume can't be written. */
+/** With several files, any of them may define the section, and files on a Kubernetes volume are read-only. */
 function requireOneFile(deps: AppDeps): string {
   const file = requireFile(deps);
   if (typeof file === "string") return file;

@@ -1,4 +1,4 @@
-/** How far each member has got: the consensus, the replication, and joins under way. */
+/** Routes for the progress of each member: consensus state, replication lag and joins in progress. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -161,7 +161,7 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-/** Entries on their way to a follower, while the cluster works. */
+/** A follower in a busy cluster may lag by this many entries and still count as in sync. */
 const inFlightEntries = 1_000;
 
 function replicationState(report: MemberReport, call: RollCall) {

@@ -1,4 +1,4 @@
-/** `/api/debug/raft_log`: the window of revisions that is kept, with raft's own indexes beside it. */
+/** `/api/debug/raft_log`: the retained revisions, together with the Raft indexes. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";

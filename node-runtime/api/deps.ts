@@ -1,7 +1,4 @@
-/**
- * What the API is made of, and the cluster that it speaks of. Everything comes in from outside, so that an app can be built
- * in a test without a node.
- */
+/** The dependencies of the API. All are injected, so a test can build the app without a node. */
 import type { Logger } from "pino";
 import type { ConfigFiles } from "../config/load.ts";
 import type { LiveConfig } from "../config/live-config.ts";
@@ -30,7 +27,6 @@ import type { Login } from "../http/access/login.ts";
 import type { Quotas } from "../http/access/quotas.ts";
 import { ApiProblem } from "../http/problem.ts";
 
-/** Who the node is. */
 interface NodeIdentity {
   nodeId: string;
   system: string;
@@ -39,13 +35,13 @@ interface NodeIdentity {
   startedAt: Date;
 }
 
-/** The workload of the node, or the reason why there is none. */
+/** The node's workload, or the reason why it is unavailable. */
 export type WorkloadSlot =
   | { available: true; workload: Workload; engine: EngineSupervisor | undefined }
   | {
       available: false;
       name: string;
-      /** Starts of the paths that would be its. */
+      /** The path prefixes that the workload would serve. */
       prefixes: readonly string[];
       reason: string;
     };
@@ -53,14 +49,14 @@ export type WorkloadSlot =
 export interface AppDeps {
   identity: NodeIdentity;
   config: LiveConfig;
-  /** The files that a reload reads; undefined for a node that was started without one. */
+  /** The files that a reload reads. Undefined if the node was started without a config file. */
   configFile: ConfigFiles | undefined;
   log: Logger;
   state: NodeState;
   loop: Pick<EventLoopMonitor, "delay" | "lateMilliseconds" | "stuck">;
-  /** Says instead of the loop itself how late it is, in milliseconds, where new requests are turned away for that. */
+  /** Overrides the event loop lag (in milliseconds) that load shedding uses. */
   pressure?: (() => number) | undefined;
-  /** Raft's term; on a lone node, the number of its starts on this data. */
+  /** The Raft term. On a single node, the number of starts on this data. */
   term: () => number;
   store: LateStore;
   slot: WorkloadSlot;
@@ -73,33 +69,33 @@ export interface AppDeps {
   quotas: Quotas;
   audit: AuditLog;
   certificates: CertificateSet;
-  /** What it shares with other nodes. */
+  /** The credentials that the node shares with other nodes. */
   keys: NodeKeys;
-  /** Undefined on the embedded engine: then the node is a cluster of one. */
+  /** Undefined with the embedded engine, which runs as a single-node cluster. */
   cluster: ClusterHandle | undefined;
   slowRequests: SlowRequests;
   faultTolerance: FaultTolerance;
   backups: Backups;
-  /** Undefined but in mode standby. */
+  /** Defined only in standby mode. */
   regions: Regions | undefined;
   recovery: Pick<RecoveryWatch, "findings">;
   formation: FormationDeps;
   p2p: P2pView;
   /** Aborts when the node drains. */
   drain: AbortSignal;
-  /** Told how many watches are open. */
+  /** Called with the number of open watches. */
   onWatches: (open: number) => void;
   now: () => number;
 }
 
-/** The store as clients have it. */
+/** Returns the store that serves client requests. */
 export function clientStoreOf({ regions, store }: Pick<AppDeps, "regions" | "store">): Store {
   return regions?.store ?? store;
 }
 
 const lone = new WeakMap<AppDeps["identity"], Cluster>();
 
-/** The cluster of a node. @throws ApiProblem `not-ready` while the node has not joined it yet */
+/** Returns the node's cluster. @throws ApiProblem `not-ready` if the node has not joined it yet */
 export function clusterOf(deps: AppDeps): Cluster {
   if (deps.cluster !== undefined) {
     const { current } = deps.cluster;

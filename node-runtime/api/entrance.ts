@@ -1,4 +1,4 @@
-/** What happens to each request first: its id goes into the answer, it is counted, and let in or not. */
+/** Hooks that run first for each request: they set the request ID header, record metrics, and admit or reject it. */
 import { parseDuration } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from "fastify";
 import { admitSignedRequests, isSigned } from "../cluster/peer-auth/peer-gate.ts";
@@ -14,7 +14,7 @@ import { ApiProblem, type ProblemCode } from "../http/problem.ts";
 import { requestIdHeader } from "../http/request.ts";
 import type { AppDeps } from "./deps.ts";
 
-/** Lets a request in: the limit of its address, whose it is, and the quota that it uses up. */
+/** Admits a request: applies the rate limit of its address, authenticates it and charges its quota. */
 class Admission {
   readonly #guard: Guard;
   readonly #quotas: Quotas;
@@ -29,16 +29,16 @@ class Admission {
   }
 
   /**
-   * Nothing is returned where the request may go on at once: the hot path makes no promise.
-   * @throws ApiProblem when it may not (also by the promise), and the store's errors where a quota can't be counted
+   * Returns undefined if the request is admitted immediately, so the hot path allocates no promise. @throws ApiProblem (or
+   * rejects with it) if the request is denied; store errors if the quota cannot be counted
    */
   admit(request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
     const { config } = request.routeOptions;
     this.#guard.requireOwnName(request);
     if (config.always !== true) this.#guard.limitAddress(request);
-    // The gate checks the signature as soon as the body is there, before the route sees anything.
+    // The peer authenticator verifies the signature once the body has arrived, before the route runs.
     if (config.peers === true && isSigned(request)) return undefined;
-    // A path without a route has nothing to guard.
+    // A path without a route needs no authorization.
     const holder = this.#guard.admit(request, config.access ?? "public", config.permission);
     return holder instanceof Promise
       ? holder.then((found) => this.#enter(found, request, reply))
@@ -74,7 +74,7 @@ class Admission {
   }
 }
 
-/** Adds the one hook that every request passes. It is on the hot path: no promises, no allocation that isn't needed. */
+/** Adds the hook that every request passes through. This is the hot path: avoid promises and allocations. */
 export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
   const { meter, load, state } = deps;
   const deadlines = new Deadlines(app, parseDuration(deps.config.current.api.requestTimeout));
@@ -111,7 +111,7 @@ export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
       active.remove(entry);
       if (!stream) meter.left();
       if (deadline !== undefined) deadlines.end(deadline);
-      // Unknown paths share one series: their number has no bound.
+      // Unknown paths share one series, to bound the label cardinality.
       const route = url ?? "(unknown)";
       const { statusCode } = reply.raw;
       const took = stream || untimed ? undefined : reply.elapsedTime;
@@ -138,11 +138,11 @@ export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
   });
 }
 
-/** Settles for each route, once, what a caller needs. */
+/** Resolves the access requirements of a route once, at registration. */
 function prepareRoute(route: RouteOptions, deps: AppDeps): void {
   const access = accessOf(route.url, route.config?.access);
   const { waits, untimed } = route.config ?? {};
-  // An answer that a model is giving is finished; what only waits for something to happen is not waited for any more.
+  // A model response in progress may finish. A request that only waits for an event ends with its credential.
   route.config = { ...route.config, access, endsWithHolder: waits === true && untimed !== true };
   if ([route.method].flat().includes("POST") && untimed !== true) {
     route.onRequest = [
@@ -156,7 +156,7 @@ function prepareRoute(route: RouteOptions, deps: AppDeps): void {
   if (route.config.peers === true) admitSignedRequests(route, deps.formation.gate);
 }
 
-/** Of whoever asks, not of what is asked for: wrong and missing credentials, limits, and nodes that don't belong here. */
+/** Whether the caller was rejected rather than the request: bad or missing credentials, limits, or a foreign node. */
 function isRefusal({ code, statusCode }: ApiProblem): boolean {
   return statusCode === 401 || statusCode === 403 || statusCode === 429 || foreignNodes.has(code);
 }

@@ -1,4 +1,4 @@
-/** What happened in the cluster, what is wrong with it now, and what `quorumkit-node recover` found and did. */
+/** Routes for cluster events, current conditions, and the findings and actions of `quorumkit-node recover`. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -137,7 +137,7 @@ async function eventsPage(
   };
 }
 
-/** From this node's copy of the state: also there without a quorum. */
+/** Reads this node's local copy of the state, so it works without a quorum. */
 async function backupsOf({ config, store }: AppDeps): Promise<z.input<typeof findingsAnswer>["backups"]> {
   if (!config.current.backup.enabled) return null;
   const { last_success, covered_until, last_verified } = await readLatestBackup(store);

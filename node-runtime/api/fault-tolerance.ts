@@ -1,4 +1,4 @@
-/** Fault tolerance: what it sees and does on this node, and its switch. */
+/** Routes that report the fault tolerance state of this node, and enable or disable it. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -90,7 +90,7 @@ const switchAnswer = z.object({
 });
 
 const tags = ["fault-tolerance"];
-/** The budget's key is read for a view; nobody waits long for it. */
+/** The disruption budget is read only for display, so the timeout is short. */
 const budgetMilliseconds = 1_000;
 
 export function faultToleranceRoutes(parent: FastifyInstance, deps: AppDeps): void {

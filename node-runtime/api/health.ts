@@ -1,4 +1,4 @@
-/** Health in detail, for people and monitors: every check, the database, its log, and what the process uses. */
+/** Detailed health for operators and monitoring: all checks, the database, its log and resource usage. */
 import { statfs } from "node:fs/promises";
 import { availableParallelism, freemem, loadavg, totalmem } from "node:os";
 import type { FastifyInstance } from "fastify";

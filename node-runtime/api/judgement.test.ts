@@ -20,7 +20,7 @@ const healthy: StoreStatus = {
   commitLatency: { count: 0, meanMilliseconds: 0, p50Milliseconds: 0, p99Milliseconds: 0, maximumMilliseconds: 0 },
 };
 
-/** A node whose store and event loop are what the test says. */
+/** Creates a node with a stubbed store and event loop. */
 async function nodeWith(
   status: () => Promise<StoreStatus>,
   loop = { stuck: false, delay: { meanMilliseconds: 0, maximumMilliseconds: 0 } },
@@ -45,7 +45,7 @@ async function nodeWith(
   return { node, store, get };
 }
 
-test("before the store is open: started and ready say no, alive says yes, the rest waits", async () => {
+test("before the store is open, startup and readiness fail, liveness passes, and other routes are unavailable", async () => {
   const { node, get } = await nodeWith(() => Promise.resolve(healthy));
   node.deps.state.starting("store");
   assert.equal((await get("/api/v1/startup")).status, 503);
@@ -58,7 +58,7 @@ test("before the store is open: started and ready say no, alive says yes, the re
   assert.equal((data.body as unknown as Record<string, unknown>)["code"], "not-ready");
 });
 
-test("a store that takes no writes for now costs readiness, not the process", async () => {
+test("a store that temporarily rejects writes fails readiness but not liveness", async () => {
   const lastError = { code: "store_unavailable", message: "disk full", at: new Date() };
   const { node, store, get } = await nodeWith(() => Promise.resolve({ ...healthy, healthy: false, lastError }));
   node.deps.store.open(store);
@@ -70,7 +70,7 @@ test("a store that takes no writes for now costs readiness, not the process", as
   assert.deepEqual([alive.status, alive.body.status], [200, "degraded"]);
 });
 
-test("where no other node would take writes either, requests still come: reads are served", async () => {
+test("stays ready to serve reads if no other node would accept writes either", async () => {
   const failure = (code: string) => ({ code, message: "no room", at: new Date() });
   for (const status of [
     { ...healthy, engine: "embedded" as const, healthy: false, lastError: failure("store_unavailable") },
@@ -86,7 +86,7 @@ test("where no other node would take writes either, requests still come: reads a
   }
 });
 
-test("a closed store costs the process; damaged data doesn't, since no node would start on it", async () => {
+test("a closed store fails liveness, but corruption does not, because the node could not restart", async () => {
   for (const [error, status] of [
     [new StoreClosedError(), 503],
     [new StoreCorruptError("page 7 is damaged"), 200],
@@ -101,7 +101,7 @@ test("a closed store costs the process; damaged data doesn't, since no node woul
   }
 });
 
-test("a stuck event loop costs the process", async () => {
+test("a stuck event loop fails liveness", async () => {
   const loop = { stuck: true, delay: { meanMilliseconds: 4_000, maximumMilliseconds: 9_000 } };
   const { node, store, get } = await nodeWith(() => Promise.resolve(healthy), loop);
   node.deps.store.open(store);
@@ -111,7 +111,7 @@ test("a stuck event loop costs the process", async () => {
   assert.match(alive.body.reasons[0] ?? "", /the event loop is stuck: 4000 ms late on average/);
 });
 
-test("ready again when the store is", async () => {
+test("becomes ready again when the store recovers", async () => {
   let now = healthy;
   const { node, store, get } = await nodeWith(() => Promise.resolve(now));
   node.deps.store.open(store);

@@ -1,4 +1,4 @@
-/** Judges the health of the node: one place, so that probes, status and metrics never disagree. */
+/** Evaluates the node's health in one place, so that probes, status and metrics always agree. */
 import { backupConflict } from "@quorumkit/schema";
 import { readLatestBackup } from "../backup/latest.ts";
 import { clockCheck } from "../cluster/clock.ts";
@@ -14,19 +14,17 @@ import type { LateStore } from "../store/late-store.ts";
 import { within } from "../common/phases.ts";
 import type { NodeState } from "./node-state.ts";
 
-/** What is looked at. */
 interface HealthSources {
   state: NodeState;
   store: Pick<LateStore, "opened" | "status">;
   slot: WorkloadSlot;
   loop: Pick<EventLoopMonitor, "delay" | "stuck">;
   config: LiveConfig;
-  /** Undefined on the embedded engine. */
+  /** Undefined with the embedded engine. */
   cluster?: ClusterHandle | undefined;
   certificates: Pick<CertificateSet, "health">;
 }
 
-/** A check that takes longer than this has failed. */
 const checkLimitMilliseconds = 2_000;
 
 type StoreJudgement =
@@ -36,7 +34,7 @@ type StoreJudgement =
 
 async function lookAtStore({ store, state }: Pick<HealthSources, "store" | "state">): Promise<StoreJudgement> {
   if (store.opened === undefined) return { state: "not-open" };
-  // It says what to do, where the store only sees that nobody answers. The process is started again by itself.
+  // The engine failure is more actionable than the store's connection error. The process restarts automatically.
   if (state.engineFailure !== undefined) return { state: "failed", reason: state.engineFailure, closed: false };
   try {
     return { state: "open", status: await within(store.status(), checkLimitMilliseconds) };
@@ -46,7 +44,7 @@ async function lookAtStore({ store, state }: Pick<HealthSources, "store" | "stat
   }
 }
 
-/** How the clock of this machine is; a node without others has nothing to compare it with. */
+/** Checks this host's clock offset. A single node has no other clock to compare with. */
 function clockOf({ cluster }: Pick<HealthSources, "cluster">): HealthCheck {
   return clockCheck(cluster?.current?.clockLead() ?? 0);
 }
@@ -62,7 +60,7 @@ function reasonsOf(checks: readonly HealthCheck[]): string[] {
   return checks.flatMap(({ reason }) => reason ?? []);
 }
 
-/** Failures that all nodes share: none would take the write, and each can be read. */
+/** Failures that affect all nodes: no node would accept the write, and every node still serves reads. */
 const sharedFailures: ReadonlySet<string> = new Set(["no_space", "corrupt_alarm"]);
 
 function unhealthyReason(status: StoreStatus): string | undefined {
@@ -70,7 +68,7 @@ function unhealthyReason(status: StoreStatus): string | undefined {
   return `the store takes no writes: ${status.lastError?.message ?? "the cause is not known"}`;
 }
 
-/** Readiness: whether requests should come here. `reasons` of a ready node say what it can't do. */
+/** Evaluates whether the node should receive requests. For a ready node, `reasons` lists its limitations. */
 export async function judge(sources: HealthSources): Promise<{ ready: boolean; reasons: string[] }> {
   const { state, slot } = sources;
   const blocking = [...state.reasons];
@@ -92,8 +90,8 @@ export async function judge(sources: HealthSources): Promise<{ ready: boolean; r
 }
 
 /**
- * Liveness: whether a restart would help. A full queue, a full disk or a node that drains is no cause for one, nor is damaged
- * data: the node wouldn't start on it, and what can still be read would be gone.
+ * Evaluates liveness, which fails only if a restart would help. A full queue, a full disk or a drain does not fail it.
+ * Neither does corruption: the node would not start again, and the readable data would become unavailable.
  */
 export async function livenessOf(
   sources: HealthSources,
@@ -128,7 +126,6 @@ export async function livenessOf(
   };
 }
 
-/** Every check with its figures. */
 export async function allChecks(sources: HealthSources): Promise<HealthCheck[]> {
   const { loop, slot, config } = sources;
   const checks: HealthCheck[] = [
@@ -175,7 +172,6 @@ async function storeCheck(sources: HealthSources): Promise<HealthCheck> {
   };
 }
 
-/** The worst of several. */
 export function worst(checks: readonly HealthCheck[]): HealthCheck["status"] {
   if (checks.some(({ status }) => status === "unhealthy")) return "unhealthy";
   return checks.some(({ status }) => status === "degraded") ? "degraded" : "healthy";

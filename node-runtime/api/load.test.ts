@@ -41,7 +41,7 @@ async function ask(samples: readonly LoadSample[]): Promise<unknown> {
   return response.json();
 }
 
-test("each figure is a list as long as the times", async () => {
+test("each series has one value per timestamp", async () => {
   assert.deepEqual(await ask([quiet, busy]), {
     interval_seconds: 5,
     window_seconds: 900,
@@ -59,7 +59,7 @@ test("each figure is a list as long as the times", async () => {
   });
 });
 
-test("before the first sample there are no figures", async () => {
+test("the series are empty before the first sample", async () => {
   const answer = (await ask([])) as Record<string, unknown>;
   assert.deepEqual(answer["times"], []);
   assert.equal(answer["tasks"], null);

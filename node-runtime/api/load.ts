@@ -1,4 +1,4 @@
-/** `/api/v1/load`: what the node had to do over the last minutes. */
+/** `/api/v1/load`: the node's load over the last few minutes. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -29,7 +29,7 @@ const loadAnswer = z.object({
     .describe("Tasks by state at the end of each sample; null where the workload has none"),
 });
 
-/** It answers also while the node starts or drains: that is when one looks. */
+/** Also responds while the node starts or drains, which is when operators need it. */
 export function loadRoutes(parent: FastifyInstance, { load }: { load: Pick<LoadSampler, "samples"> }): void {
   parent.withTypeProvider<ZodTypeProvider>().get(
     "/api/v1/load",
@@ -49,7 +49,7 @@ export function loadRoutes(parent: FastifyInstance, { load }: { load: Pick<LoadS
   );
 }
 
-/** One list for each figure, all of the same length. @param samples oldest first */
+/** Builds one series per metric, all of the same length. @param samples oldest first */
 function loadReport(samples: readonly LoadSample[]): z.infer<typeof loadAnswer> {
   const column = (value: (sample: LoadSample) => number): number[] => samples.map((sample) => rounded(value(sample)));
   const nullable = (value: (sample: LoadSample) => number | null | undefined): (number | null)[] =>
@@ -78,7 +78,7 @@ function loadReport(samples: readonly LoadSample[]): z.infer<typeof loadAnswer> 
   };
 }
 
-/** Four digits are more than a chart shows, and keep the answer short. */
+/** Four significant digits are enough for a chart and keep the response small. */
 function rounded(value: number): number {
   return Number(value.toPrecision(4));
 }

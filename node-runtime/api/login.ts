@@ -1,4 +1,4 @@
-/** `POST /api/v1/auth/login`: a password for a token. */
+/** `POST /api/v1/auth/login`: exchanges a password for a token. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";

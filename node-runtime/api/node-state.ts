@@ -1,6 +1,6 @@
-/** Where the node is in its life. Probes and the entrance of the API ask here. */
+/** The node's lifecycle state, which the probes and the request hooks read. */
 
-/** `starting` -> `ready` -> `draining` -> `stopped`; `removed` once the node is no member of its cluster any more. */
+/** `starting` -> `ready` -> `draining` -> `stopped`; `removed` once the node is no longer a cluster member. */
 type Phase = "starting" | "ready" | "removed" | "draining" | "stopped";
 
 export class NodeState {
@@ -12,15 +12,12 @@ export class NodeState {
 
   #stopAnnouncedUntil = 0;
 
-  /**
-   * Says that the node will be stopped soon; without a further word that is over after a time. @param until in ms since the
-   * epoch
-   */
+  /** Records that the node will be stopped soon. @param until expiry of the announcement, in ms since the epoch */
   announceStop(until: number): void {
     this.#stopAnnouncedUntil = until;
   }
 
-  /** Whether the node has been told that it will be stopped. @param now in ms since the epoch */
+  /** Whether a stop announcement is in effect. @param now in ms since the epoch */
   stopAnnounced(now: number): boolean {
     return now < this.#stopAnnouncedUntil;
   }
@@ -29,17 +26,17 @@ export class NodeState {
     return this.#phase;
   }
 
-  /** Whether requests are answered. While the node drains they still are; only readiness says otherwise. */
+  /** Whether the node serves requests. A draining node still does, although it reports not ready. */
   get serving(): boolean {
     return this.#phase === "ready" || this.#phase === "draining";
   }
 
-  /** Whether the start has been completed, whatever came after it. */
+  /** Whether startup has completed, regardless of the current phase. */
   get started(): boolean {
     return this.#phase !== "starting";
   }
 
-  /** Why the node is not ready; empty when it is. */
+  /** Why the node is not ready. Empty if it is ready. */
   get reasons(): readonly string[] {
     switch (this.#phase) {
       case "starting":
@@ -55,28 +52,28 @@ export class NodeState {
     }
   }
 
-  /** Whether the start goes on as soon as other members are there: nothing is wrong with this node. */
+  /** Whether startup is only waiting for other members, and this node has no fault. */
   get waitingForMembers(): boolean {
     return this.#phase === "starting" && this.#waiting.length > 0;
   }
 
-  /** Why the process of the engine ended, with its code; undefined while it works. */
+  /** Why the engine process exited, including its exit code. Undefined while it runs. */
   get engineFailure(): string | undefined {
     return this.#engineFailure;
   }
 
-  /** Says that the process of the engine ended, or (undefined) that it works again. */
+  /** Records that the engine process exited, or with undefined that it has recovered. */
   engineFailed(reason: string | undefined): void {
     this.#engineFailure = reason;
   }
 
-  /** Says which phase of the start is under way. */
+  /** Records the current startup step. */
   starting(step: string): void {
     this.#step = step;
     this.#waiting = [];
   }
 
-  /** Says which members the start waits for, a sentence for each; none: it goes on. */
+  /** Records which members startup is waiting for, one sentence each. An empty list means that it continues. */
   waiting(reasons: readonly string[]): void {
     this.#waiting = reasons;
   }
@@ -85,7 +82,7 @@ export class NodeState {
     if (this.#phase === "starting") this.#phase = "ready";
   }
 
-  /** The node has left its cluster, or was taken out: it answers nothing but probes until it is stopped. */
+  /** Records that the node left or was removed from its cluster. It then serves only probes until it stops. */
   leave(reason: string): void {
     this.#whyRemoved = reason;
     if (this.#phase !== "stopped" && this.#phase !== "draining") this.#phase = "removed";

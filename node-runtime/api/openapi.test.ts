@@ -15,14 +15,14 @@ interface OpenApi {
 }
 
 for (const system of describedSystems) {
-  test(`the document of ${system} in docs/ is what its nodes serve`, async () => {
+  test(`the ${system} document in docs/ matches what its nodes serve`, async () => {
     const made: unknown = JSON.parse(await openApiText(system));
     const checkedIn: unknown = JSON.parse(await readFile(openApiFile(system), "utf8"));
     assert.deepEqual(checkedIn, made, "run: node toolchain/release/codegen/write-openapi.ts");
   });
 }
 
-test("every operation says what it does and how it answers", async () => {
+test("every operation has a summary and describes its responses", async () => {
   const operations = [];
   for (const system of describedSystems) {
     const { paths } = JSON.parse(await openApiText(system)) as OpenApi;
@@ -42,7 +42,7 @@ test("every operation says what it does and how it answers", async () => {
 });
 
 for (const auth of [true, false]) {
-  test(`operations say what they take: a node with auth ${auth ? "on" : "off"} refuses just those without it`, async (t) => {
+  test(`a node with auth ${auth ? "on" : "off"} rejects exactly the operations that are documented to require a credential`, async (t) => {
     const admin_token = "the-admin-token-of-this-test";
     const node = await startTestNode(t, {
       security: { admin_token, auth: { enabled: auth, providers: [{ type: "api_key" }] } },
@@ -61,7 +61,7 @@ for (const auth of [true, false]) {
   });
 }
 
-test("the permission of an operation is the one that its route asks for", async () => {
+test("an operation lists the permission that its route requires", async () => {
   const { paths } = JSON.parse(await openApiText("ollamamax")) as OpenApi;
   assert.deepEqual(paths["/api/generate"]?.["post"]?.security, [
     { bearer: ["data:inference"] },

@@ -1,4 +1,4 @@
-/** The OpenAPI document of the API, made from the schemas that requests are checked with. */
+/** The OpenAPI document, generated from the schemas that validate requests. */
 import swagger from "@fastify/swagger";
 import type { FastifyInstance, RouteOptions } from "fastify";
 import { jsonSchemaTransform, jsonSchemaTransformObject } from "fastify-type-provider-zod";
@@ -8,10 +8,9 @@ import { permissionFor } from "../http/access/permissions.ts";
 import type { AppDeps } from "./deps.ts";
 import { ApiProblem } from "../http/problem.ts";
 
-/** Where the document is served. */
 const openApiPath = "/api/v1/openapi.json";
 
-/** OpenAPI has no name for a path's rest; it becomes the parameter `key`. */
+/** OpenAPI has no wildcard path segment, so the wildcard becomes the parameter `key`. */
 function namedWildcard({
   schema,
   url,
@@ -21,13 +20,13 @@ function namedWildcard({
   return { schema: renamed, url: url.replace(/\*$/, ":key") };
 }
 
-/** What an operation takes: each entry is one way to call it, and an empty one is a call without a credential. */
+/** The alternative security requirements of an operation. An empty entry allows unauthenticated calls. */
 type Security = Record<string, string[]>[];
 
 /**
- * The credentials of a route, by the rules that the guard and the gate for nodes let requests in by. The document is the
- * same for every config, so what `security.auth` closes is open in it, too. The permission stands where OpenAPI 3.1 has
- * the names of roles.
+ * Derives a route's security requirements from the rules of the guard and the peer authenticator. The document is the same
+ * for every config, so routes that only `security.auth` protects also list anonymous access. The permission goes in the list
+ * that OpenAPI 3.1 provides for role names.
  */
 function securityOf({ url, method, config, preValidation }: RouteOptions, gate: PeerGate): Security {
   if (preValidation === gate.hooks.preValidation) return [{ node: [] }];
@@ -44,7 +43,7 @@ function securityOf({ url, method, config, preValidation }: RouteOptions, gate: 
   ];
 }
 
-/** Registers the plug-in, before the routes that it describes, and the route of the document. */
+/** Registers the plugin and the route that serves the document. Must run before the routes that it describes. */
 export async function registerOpenApi(
   app: FastifyInstance,
   { identity, config, formation, workloadTags }: AppDeps,

@@ -21,14 +21,14 @@ async function get(app: FastifyInstance, name: string): Promise<unknown> {
   return answer.json();
 }
 
-test("where p2p is off the answers say so", async () => {
+test("reports that p2p is disabled", async () => {
   const app = appOf(p2pOff(new P2pError("p2p-off", "p2p.enabled is off")));
   assert.equal(p2pStatusAnswer.parse(await get(app, "status")).enabled, false);
   assert.deepEqual(await get(app, "peers"), { peers: [] });
   assert.deepEqual(await get(app, "bootstrap"), { targets: [] });
 });
 
-test("where p2p is on they show peers, targets and the worker", async (t) => {
+test("reports peers, targets and the worker if p2p is enabled", async (t) => {
   const first = await runTestPeer(t, "node-1");
   const second = await runTestPeer(t, "node-2", { bootstrap: [await addressOf(first)] });
   await second.event("peer-trusted");
@@ -45,7 +45,7 @@ test("where p2p is on they show peers, targets and the worker", async (t) => {
   assert.deepEqual([peers[0]?.node_id, peers[0]?.peer_id], ["node-1", first.p2p.peerId]);
   const { targets } = p2pBootstrapAnswer.parse(await get(app, "bootstrap"));
   assert.deepEqual([targets[0]?.source, targets[0]?.state], ["bootstrap", "connected"]);
-  // The API goes on while the worker is gone.
+  // The API keeps serving while the worker is down.
   await second.kill();
   await second.event("worker", ({ status: { phase } }) => phase === "waiting");
   assert.deepEqual(await get(app, "peers"), { peers: [] });

@@ -1,4 +1,4 @@
-/** What peer-to-peer is doing: `/api/v1/p2p/{peers,bootstrap,status}`. */
+/** Peer-to-peer status: `/api/v1/p2p/{peers,bootstrap,status}`. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";

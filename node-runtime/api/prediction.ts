@@ -1,4 +1,4 @@
-/** How this node does, and what it expects to go wrong: `/api/v1/metrics/{prediction,performance}`. */
+/** Performance and predicted failures of this node: `/api/v1/metrics/{prediction,performance}`. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";

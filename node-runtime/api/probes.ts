@@ -1,4 +1,4 @@
-/** Startup, readiness and liveness: for orchestrators and load balancers. Always answered, and truthfully. */
+/** Startup, readiness and liveness probes for orchestrators and load balancers. They respond in every phase. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -114,7 +114,7 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-/** Whom the node follows: load balancers send writes there, and ask with no credential. */
+/** Returns the leader as this node sees it. Load balancers read it without a credential to route writes. */
 function leadershipOf(deps: AppDeps): { leader: string | null; term: number } {
   if (deps.cluster !== undefined && deps.cluster.current === undefined) return { leader: null, term: 0 };
   const { leader, term } = clusterOf(deps).standing();

@@ -1,4 +1,4 @@
-/** `/api/v1/regions`: checks for DNS, what regions ask of each other, and switch, failover and drill. */
+/** `/api/v1/regions`: DNS health checks, requests between regions, and switchover, failover and drill. */
 import { Readable } from "node:stream";
 import { regionChecks } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyReply } from "fastify";
@@ -41,7 +41,7 @@ export function regionRoutes(app: FastifyInstance, deps: AppDeps): void {
   procedureRoutes(app, deps);
 }
 
-/** Turns requests of a scope away where the region is not the primary, before their body is read. */
+/** Rejects the requests of a scope, before their body is read, unless this region is the primary. */
 export function onlyAtPrimary(app: FastifyInstance, { regions }: AppDeps): void {
   if (regions === undefined) return;
   const { standing } = regions.region;
@@ -210,7 +210,7 @@ function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-/** The work goes on where the client leaves. Proxies end what is silent, so something is said each second. */
+/** The work continues if the client disconnects. A keepalive each second stops proxies from closing the stream. */
 function progressOf(work: (say: Say) => Promise<Outcome>, { log }: AppDeps): AsyncIterable<object> {
   const lines = new Readable({ objectMode: true, read: () => undefined });
   const timer = setInterval(() => lines.push({}), 1_000).unref();

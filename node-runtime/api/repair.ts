@@ -1,6 +1,6 @@
 /**
- * Members whose state differs, and a lost quorum: what was found, and what to do. The routes only compare and say: the
- * deeds need hands on the machines, and are the commands that the answers name.
+ * Diagnosis of diverged members and a lost quorum. These routes only compare and advise: the repair needs access to the
+ * hosts, and the responses list the commands to run.
  */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -58,12 +58,12 @@ const recoveryAnswer = z.object({
   procedure: z.array(z.string()).describe("What to do, in this order"),
 });
 
-/** A check reads the whole state of every member: one that found nothing is good for this long. */
+/** A check reads the entire state of every member, so a consistent result is cached for this long. */
 const integrityFreshMilliseconds = 10_000;
 
 export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  // Reading everything takes time; callers that come meanwhile share one.
+  // A checksum reads all data, so concurrent requests share one computation.
   let running: Promise<Checksum> | undefined;
   app.get(
     "/api/health/state_checksum",
@@ -96,7 +96,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
     async () => {
       const { integrity } = clusterOf(deps);
       const { last } = integrity;
-      // Trouble may be healed by now, and whoever heals it asks here.
+      // Other results are not cached, because an operator who repairs a member verifies the repair here.
       const fresh = last?.status === "consistent" && deps.now() - last.checkedAt.getTime() < integrityFreshMilliseconds;
       return integrityBody(fresh ? last : await integrity.check());
     },
@@ -163,7 +163,7 @@ function integrityBody(report: IntegrityReport): z.input<typeof integrityAnswer>
   };
 }
 
-/** @param report the latest one; null before the first */
+/** @param report the latest report; null before the first check */
 function repairBody(report: IntegrityReport | null): z.input<typeof repairAnswer> {
   if (report === null) {
     const detail = "no comparison has been made since this node started; POST /admin/cluster/repair makes one";
@@ -186,7 +186,7 @@ function repairBody(report: IntegrityReport | null): z.input<typeof repairAnswer
   };
 }
 
-/** The member goes, its data is moved aside, and it comes back empty. */
+/** Returns the steps that remove the member, move its data aside and rejoin it empty. */
 function replaceSteps(name: string): string[] {
   return [
     `on the host of ${name}: quorumkit-node recover corrupted --config node.yaml --node ${name} --yes (it leaves, its data is moved aside and kept, and it takes the state of the others)`,
@@ -200,7 +200,7 @@ const noMajoritySteps = [
   "on the host of each other member: quorumkit-node recover replace --config node.yaml --node <its id> --force --yes",
 ];
 
-/** The answer to force-recovery: never the deed, always the way. @throws ApiProblem `conflict` while there is a quorum */
+/** Returns the recovery procedure without running it. @throws ApiProblem `conflict` if there is a quorum */
 function recoveryBody(call: RollCall, dataDirectory: string): z.input<typeof recoveryAnswer> {
   const { quorum, reports } = call;
   if (quorum.ok) {

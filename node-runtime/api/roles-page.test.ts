@@ -5,7 +5,7 @@ import { readNodeConfig } from "@quorumkit/schema";
 import { describedSystems, openApiFile } from "../../toolchain/release/codegen/write-openapi.ts";
 import { grants } from "../http/access/permissions.ts";
 
-/** The cells of each line of the table that begins with this heading. */
+/** Returns the cells of each row of the table that starts with this heading. */
 function tableIn(page: string, heading: string): string[][] {
   const [, table = ""] = new RegExp(`^(\\| ${heading} [^]*?)\\n\\n`, "m").exec(page) ?? [];
   return table.split("\n").map((line) =>
@@ -16,7 +16,7 @@ function tableIn(page: string, heading: string): string[][] {
   );
 }
 
-test("docs/security.md has the permissions of all operations, and the default roles that have them", async () => {
+test("docs/security.md lists the permissions of all operations and the default roles that have them", async () => {
   const [[, , ...names] = [], , ...lines] = tableIn(
     await readFile(new URL("../../docs/security.md", import.meta.url), "utf8"),
     "permission",

@@ -1,10 +1,10 @@
-/** What routes of several files take or answer with. */
+/** Schemas and helpers that several route files share. */
 import { z } from "zod";
 import type { Cluster } from "../cluster/cluster.ts";
 import { type Member, shownId } from "../cluster/membership/members.ts";
 import type { AppDeps } from "./deps.ts";
 
-/** A whole number in a query, in decimal. */
+/** A decimal integer in a query string. */
 export const wholeNumber = (least: number, most: number) =>
   z
     .string()
@@ -39,7 +39,7 @@ export const memberAnswer = z.object({
   client_urls: z.array(z.string()),
 });
 
-/** Members with what the node table says of them. */
+/** Combines the members with their entries in the node table. */
 export function memberList(cluster: Cluster, members: readonly Member[]): z.input<typeof memberAnswer>[] {
   const byMember = new Map(cluster.nodes().map((entry) => [entry.member?.id, entry]));
   return members.map((member) => {
@@ -61,7 +61,7 @@ export function uptimeSeconds({ identity, now }: AppDeps): number {
   return Math.round((now() - identity.startedAt.getTime()) / 1000);
 }
 
-/** What the workload is doing; nothing while it can't say. */
+/** Returns the workload's current activity, or an empty object if it is unavailable. */
 export async function activityOf({ slot, state }: AppDeps): Promise<Record<string, unknown>> {
   return slot.available && state.serving ? slot.workload.activity().catch(() => ({})) : {};
 }

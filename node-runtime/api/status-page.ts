@@ -1,4 +1,4 @@
-/** The status page at `/`: static files, which ask the API for everything that they show. */
+/** Serves the status page at `/`: static files that fetch all their data from the API. */
 import { hash } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -10,7 +10,7 @@ import { ApiProblem } from "../http/problem.ts";
 
 const directory = fileURLToPath(new URL("../status-page", import.meta.url));
 
-/** What is served. A library for files would know all types, and cost each node more than a megabyte. */
+/** The file types that are served. A static file library would cost each node more than a megabyte. */
 const types: Readonly<Record<string, string>> = {
   ".html": "text/html; charset=utf-8",
   ".css": "text/css; charset=utf-8",
@@ -18,7 +18,7 @@ const types: Readonly<Record<string, string>> = {
   ".svg": "image/svg+xml",
 };
 
-/** Adds one route for each file, so that an unknown path stays unknown. */
+/** Adds one route per file, so that unknown paths still return 404. */
 export function statusPageRoutes(app: FastifyInstance, { config }: AppDeps): void {
   const route = (path: string, file: string, type: string): void => {
     app.get(path, { config: { always: true, access: "public" }, schema: { hide: true } }, async (request, reply) => {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { configChecksum } from "@quorumkit/schema";
 import { call, startTestNode, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 
-test("readiness says who, what and with which config", async (t) => {
+test("readiness reports the node, its system and its config", async (t) => {
   const node = await startTestNode(t);
   const { status, body } = await call(node.url, "/api/v1/ready");
   assert.equal(status, 200);
@@ -23,7 +23,7 @@ test("readiness says who, what and with which config", async (t) => {
   });
 });
 
-test("a lone node leads itself, and its term counts its starts", async (t) => {
+test("a single node is its own leader, and its term counts its starts", async (t) => {
   const dataDirectory = await temporaryDirectory(t);
   for (const term of [1, 2]) {
     const node = await startTestNode(t, {}, { dataDirectory });
@@ -40,7 +40,7 @@ test("a lone node leads itself, and its term counts its starts", async (t) => {
   }
 });
 
-test("the health routes answer with their figures", async (t) => {
+test("the health routes return their statistics", async (t) => {
   const { url } = await startTestNode(t);
   await call(url, "/api/v1/kv/a", { method: "PUT", body: 1 });
   const [database, log, checksum, resources] = await Promise.all(
@@ -59,7 +59,7 @@ test("the health routes answer with their figures", async (t) => {
   assert.deepEqual(names.slice(0, 3), ["store", "event_loop", "config"]);
 });
 
-test("the checksum changes with the state and only with it", async (t) => {
+test("the checksum changes if and only if the state changes", async (t) => {
   const { url } = await startTestNode(t);
   const checksum = async () => (await call(url, "/api/health/state_checksum")).body["checksum"];
   const before = await checksum();
@@ -83,7 +83,7 @@ test("the log shows the latest revisions without their values", async (t) => {
   assert.deepEqual(from.body["entries"], []);
 });
 
-test("a system without its workload starts, says so and answers 501", async (t) => {
+test("a system without its workload starts, reports the reason and responds with 501", async (t) => {
   const { url } = await startTestNode(t, { system: "grape" });
   const ready = await call(url, "/api/v1/ready");
   assert.equal(ready.status, 200);

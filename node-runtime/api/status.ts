@@ -1,4 +1,4 @@
-/** What this node is, which others there are, and the version: `/api/status`, `/api/v1/nodes`, `/api/v1/version`. */
+/** Node status, node list and version: `/api/status`, `/api/v1/nodes`, `/api/v1/version`. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";

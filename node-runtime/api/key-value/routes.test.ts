@@ -29,7 +29,7 @@ test("writes, reads and deletes a value", async (t) => {
   assert.equal((await call(url, keyPath("jobs/a b"), { method: "DELETE" })).status, 404);
 });
 
-test("stores the JSON text as it came: numbers keep their precision, order stays", async (t) => {
+test("stores the JSON text as received, preserving number precision and key order", async (t) => {
   const { url } = await startTestNode(t);
   const text = '{"b":12345678901234567890.123,"a":1e400,"__proto__":{"x":1}}';
   const headers = { "content-type": "application/json" };
@@ -38,7 +38,7 @@ test("stores the JSON text as it came: numbers keep their precision, order stays
   assert.ok(answer.includes(`"value":${text},`), answer);
 });
 
-test("any JSON value under any key comes back", async (t) => {
+test("round-trips any JSON value under any key", async (t) => {
   const { url } = await startTestNode(t);
   const key = fc
     .string({ unit: "binary", minLength: 1, maxLength: 20 })
@@ -55,7 +55,7 @@ test("any JSON value under any key comes back", async (t) => {
   );
 });
 
-test("conditional writes change nothing where the condition does not hold", async (t) => {
+test("a conditional write changes nothing if its condition fails", async (t) => {
   const { url } = await startTestNode(t);
   const put = (headers: Record<string, string>, query = "", body: unknown = 0) =>
     call(url, `/api/v1/kv/c${query}`, { method: "PUT", body, headers });
@@ -86,7 +86,7 @@ test("conditional writes change nothing where the condition does not hold", asyn
   assert.equal((await put({ "if-match": '"1"' }, "?compare_revision=1")).status, 400);
 });
 
-test("of many writers that compare, one wins each round", async (t) => {
+test("exactly one of many concurrent compare-and-set writers wins each round", async (t) => {
   const { url } = await startTestNode(t);
   let revision = Number((await call(url, "/api/v1/kv/n", { method: "PUT", body: 0 })).body["mod_revision"]);
   for (let round = 0; round < 5; round += 1) {
@@ -111,7 +111,7 @@ test("a reader that has the revision gets 304", async (t) => {
   assert.equal((await call(url, "/api/v1/kv/e?consistency=stale")).status, 200);
 });
 
-test("refuses keys and values beyond their limits", async (t) => {
+test("rejects keys and values that exceed their limits", async (t) => {
   const { url } = await startTestNode(t, { tasks: { key_value: { max_value_size: "1Ki" } } });
   assert.equal((await call(url, "/api/v1/kv/", { method: "PUT", body: 1 })).status, 400);
   const longest = "k".repeat(4093);
@@ -149,7 +149,7 @@ test("lists by prefix, page by page, in order", async (t) => {
     assert.equal(body["revision"], revision);
     cursor = body["next_cursor"] as string | null;
     pages += 1;
-    // A key that comes during the listing does not move the revision that a watch starts from.
+    // A key written during the listing does not change the revision that a watch starts from.
     await call(url, "/api/v1/kv/z", { method: "PUT", body: pages });
   }
   assert.deepEqual(seen, names);
@@ -175,7 +175,7 @@ test("a page of large values ends early and loses nothing", async (t) => {
   assert.equal(second.body["next_cursor"], null);
 });
 
-test("every read says how it was read", async (t) => {
+test("every read reports its consistency level", async (t) => {
   const { url } = await startTestNode(t);
   await call(url, "/api/v1/kv/a", { method: "PUT", body: 1 });
   for (const path of ["/api/v1/kv/a", "/api/v1/kv?prefix=a"]) {

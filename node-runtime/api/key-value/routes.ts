@@ -1,4 +1,4 @@
-/** `/api/v1/kv`: a JSON key-value space with compare-and-set and lists. */
+/** `/api/v1/kv`: a JSON key-value store with compare-and-set and listing. */
 import { parseSize } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -68,7 +68,7 @@ const listAnswer = z.object({
 
 const tags = ["key-value"];
 
-/** Takes a scope of its own: bodies stay text there. */
+/** Needs its own Fastify scope, because bodies are not parsed in it. */
 export function keyValueRoutes(app: FastifyInstance, deps: AppDeps): void {
   takeJsonAsText(app);
   readRoutes(app, deps);
@@ -175,14 +175,14 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-/** The key that a request names. @throws ApiProblem */
+/** Returns the validated key of a request. @throws ApiProblem */
 function keyOf({ params, holderLimits }: KeyRequest, store: Store): string {
   const key = checkKey(params["*"], store);
   requireOwnKeys(holderLimits, key);
   return key;
 }
 
-/** Says how a read was answered: a stale one may lag, and is answered without a quorum too. */
+/** Sets the consistency header. A stale read may lag, and is served even without a quorum. */
 function markConsistency(reply: FastifyReply, consistency: Consistency): void {
   void reply.header("x-quorumkit-consistency", consistency);
 }
@@ -191,7 +191,7 @@ function missing(key: string): ApiProblem {
   return new ApiProblem("not-found", `there is no key ${JSON.stringify(key)}`);
 }
 
-/** Bodies stay text: they are checked to be JSON, and stored as they came. */
+/** Leaves bodies unparsed. They are validated as JSON and stored as received. */
 function takeJsonAsText(app: FastifyInstance): void {
   app.removeContentTypeParser(["application/json", "text/plain"]);
   app.addContentTypeParser("application/json", { parseAs: "buffer" }, (_request, body, done) => {
@@ -207,21 +207,16 @@ function jsonText(limit: number, body: Buffer = Buffer.alloc(0)): string {
   return jsonTextOf(body);
 }
 
-/** The condition headers of a request. */
 interface ConditionHeaders {
   "if-match"?: string | undefined;
   "if-none-match"?: string | undefined;
 }
 
-/** The ETag of a revision. */
 function etagOf(revision: number): string {
   return `"${revision}"`;
 }
 
-/**
- * The condition of a write; undefined where it has none.
- * @throws ApiProblem on a header that can't be understood, and on more than one condition
- */
+/** Returns the condition of a write, if any. @throws ApiProblem if a header is invalid or there are several conditions */
 function writeCondition(headers: ConditionHeaders, compareRevision: number | undefined): Condition | undefined {
   const match = headers["if-match"];
   const noneMatch = headers["if-none-match"];
@@ -248,7 +243,7 @@ function hasRevision(header: string | undefined, revision: number): boolean {
   return tags.includes("*") || tags.includes(etagOf(revision));
 }
 
-/** The problem of a condition that doesn't hold: 412 for headers, as HTTP has it, and 409 for the query. */
+/** Returns the error for a failed condition: 412 for headers, as HTTP specifies, and 409 for the query parameter. */
 function mismatchProblem(headers: ConditionHeaders, currentRevision: number): ApiProblem {
   const byHeader = headers["if-match"] !== undefined || headers["if-none-match"] !== undefined;
   const detail =

@@ -1,29 +1,27 @@
-/** The JSON key-value space over the store: keys under a prefix of their own, values as the JSON text that came. */
+/** The JSON keyspace in the store. Keys have their own prefix, and values are the JSON text as received. */
 import { parseJson } from "../../common/calls.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { prefixEnd } from "../../store/keys.ts";
 import type { Compare, Consistency, Entry, Store, WatchEvent } from "../../store/store.ts";
 
-/** Where the space lies in the store. */
 export const spacePrefix = "kv/";
 
 /** A condition on the key that a write changes. */
 export type Condition =
-  /** The key is at exactly this revision; 0: it does not exist. */
+  /** The key is at exactly this revision. 0 means that it does not exist. */
   { kind: "revision"; revision: number } | { kind: "exists" } | { kind: "absent" };
 
-/** What a conditional write is answered with where the condition doesn't hold. */
+/** The result of a conditional write whose condition failed. */
 interface Mismatch {
-  /** Revision of the key; 0 where it does not exist. */
+  /** 0 if the key does not exist. */
   currentRevision: number;
 }
 
-/** The entry of a key, or null. */
 export function readKey(store: Store, key: string, consistency: Consistency): Promise<Entry | null> {
   return store.get(spacePrefix + key, { consistency });
 }
 
-/** Writes a value. @returns the new revision, or what the condition found */
+/** Writes a value. @returns the new revision, or the key's current revision if the condition failed */
 export async function writeKey(
   store: Store,
   key: string,
@@ -44,7 +42,7 @@ export async function writeKey(
   return succeeded ? { revision } : { currentRevision: revisionIn(results[0]) };
 }
 
-/** Deletes a key. `deleted` is false where there was none. */
+/** Deletes a key. `deleted` is false if it did not exist. */
 export async function deleteKey(
   store: Store,
   key: string,
@@ -86,10 +84,9 @@ export function checkKey(key: string, store: Store): string {
   return key;
 }
 
-// Writes answers as JSON text by hand: a stored value is JSON already, so it goes out as it came in, without being
-// parsed and without losing the precision of its numbers.
+// Responses are built as JSON text by hand. A stored value is already JSON, so it is returned unparsed, which preserves the
+// precision of its numbers.
 
-/** An entry of the space. */
 export function entryJson(entry: Entry, withValue = true): string {
   const value = withValue ? `,"value":${entry.value}` : "";
   return (
@@ -98,20 +95,15 @@ export function entryJson(entry: Entry, withValue = true): string {
   );
 }
 
-/** The answer to a write. */
 export function writtenJson(key: string, revision: number): string {
   return `{"key":${JSON.stringify(key)},"mod_revision":${revision}}`;
 }
 
-/** The data of an event. */
 export function eventJson(event: WatchEvent): string {
   if (event.type === "put") return entryJson(event.entry);
   return `{"key":${JSON.stringify(event.key.slice(spacePrefix.length))},"mod_revision":${event.modRevision}}`;
 }
 
-// Lists the keys of a prefix, page by page.
-
-/** What to list. */
 interface ListRequest {
   prefix: string;
   limit: number;
@@ -120,13 +112,13 @@ interface ListRequest {
   consistency: Consistency;
 }
 
-/** A page ends early when its values have this many characters; one entry always fits. */
+/** A page ends early once its values reach this many characters. It always has at least one entry. */
 const pageCharacters = 4 * 1024 * 1024;
 
-/** Entries are fetched in steps, so that a page of large values never holds much more than it sends. */
+/** Entries are fetched in batches, so a page of large values does not load much more than it sends. */
 const stepEntries = 100;
 
-/** What a cursor says: where the page before ended, and the revision of the first page. */
+/** The last key of the previous page, and the revision of the first page. */
 interface Cursor {
   prefix: string;
   after: string;
@@ -134,8 +126,8 @@ interface Cursor {
 }
 
 /**
- * One page as JSON text. `revision` is that of the first page: whoever has read all pages and then watches from the
- * revision after it misses nothing, and may see a change again that a later page already had.
+ * Returns one page as JSON text. `revision` is that of the first page. A client that reads all pages and then watches from
+ * the next revision misses nothing, but may see a change that a later page already included.
  */
 export async function listPage(store: Store, request: ListRequest): Promise<string> {
   const cursor = request.cursor === undefined ? undefined : readCursor(request.cursor, request.prefix);

@@ -9,7 +9,7 @@ interface ServerEvent {
   data: Record<string, unknown>;
 }
 
-/** A client of server-sent events that is asked for one event after another. */
+/** A server-sent events client that reads one event at a time. */
 class EventReader {
   readonly #response: IncomingMessage;
   #text = "";
@@ -86,7 +86,7 @@ function watch(t: TestContext, url: string, query: string, headers: Record<strin
 
 const put = (url: string, key: string, body: unknown) => call(url, `/api/v1/kv/${key}`, { method: "PUT", body });
 
-test("sends the changes of a prefix as they are made", async (t) => {
+test("streams the changes under a prefix as they happen", async (t) => {
   const { url } = await startTestNode(t);
   const reader = await watch(t, url, "?prefix=w/");
   const begin = await reader.next();
@@ -107,7 +107,7 @@ test("sends the changes of a prefix as they are made", async (t) => {
   });
 });
 
-test("goes on after the last event that a client has seen, without a gap", async (t) => {
+test("resumes after the last event that the client has seen, without a gap", async (t) => {
   const { url } = await startTestNode(t);
   const revisions: number[] = [];
   for (let number = 0; number < 5; number += 1) {
@@ -121,7 +121,7 @@ test("goes on after the last event that a client has seen, without a gap", async
   assert.equal((await resumed.change())?.id, String(revisions[4]));
 });
 
-test("pretty-printed values stay one event", async (t) => {
+test("sends a pretty-printed value as one event", async (t) => {
   const { url } = await startTestNode(t);
   const reader = await watch(t, url, "?prefix=pretty");
   await call(url, "/api/v1/kv/pretty", {
@@ -132,7 +132,7 @@ test("pretty-printed values stay one event", async (t) => {
   assert.deepEqual((await reader.change())?.data["value"], { a: 1 });
 });
 
-test("answers 410 for revisions that are no longer kept", async (t) => {
+test("responds with 410 for compacted revisions", async (t) => {
   const { url } = await startTestNode(t, { consensus: { max_log_size: 1000 } });
   for (let round = 0; round < 12; round += 1) {
     await Promise.all(Array.from({ length: 100 }, (_, number) => put(url, `c/${number}`, round)));
@@ -143,7 +143,7 @@ test("answers 410 for revisions that are no longer kept", async (t) => {
   assert.ok(Number(body["compact_revision"]) > 1);
 });
 
-test("refuses what it can't understand, and more watches than allowed", async (t) => {
+test("rejects invalid requests and watches over the limit", async (t) => {
   const { url, metricsPort } = await startTestNode(t, { tasks: { key_value: { max_watchers: 1 } } });
   assert.equal((await call(url, "/api/v1/kv-watch?from_revision=0")).status, 400);
   assert.equal((await call(url, "/api/v1/kv-watch", { headers: { "last-event-id": "x" } })).status, 400);
@@ -156,7 +156,7 @@ test("refuses what it can't understand, and more watches than allowed", async (t
   assert.match(metrics, /^coordinator_kv_watches_limit 1$/m);
   assert.match(metrics, /^coordinator_request_total\{.*route="\/api\/v1\/kv-watch",status="503"\} 1$/m);
   reader.leave();
-  // The place is free again once the node has noticed.
+  // The slot is freed once the node notices the disconnect.
   for (;;) {
     const third = await new Promise<number>((resolve, reject) => {
       const sent = request(new URL("/api/v1/kv-watch", url), (response) => {
@@ -171,7 +171,7 @@ test("refuses what it can't understand, and more watches than allowed", async (t
   }
 });
 
-test("holds a slow client's events back and then delivers all of them", async (t) => {
+test("applies backpressure to a slow client and then delivers all events", async (t) => {
   const { url } = await startTestNode(t);
   const reader = await watch(t, url, "?prefix=slow/");
   await reader.next();
@@ -184,7 +184,7 @@ test("holds a slow client's events back and then delivers all of them", async (t
   }
 });
 
-test("ends when the node drains, and says so", async (t) => {
+test("ends with a reason when the node drains", async (t) => {
   const node = await startTestNode(t);
   const reader = await watch(t, node.url, "?prefix=d/");
   await reader.next();
@@ -194,7 +194,7 @@ test("ends when the node drains, and says so", async (t) => {
   await stopped;
 });
 
-test("head-on-watch: HEAD gets the headers at once, and takes no place of a watch", async (t) => {
+test("head-on-watch: HEAD returns the headers immediately and does not use a watch slot", async (t) => {
   const { url } = await startTestNode(t, { tasks: { key_value: { max_watchers: 1 } } });
   const head = () => call(url, "/api/v1/kv-watch", { method: "HEAD" });
   const { status, headers } = await head();

@@ -1,6 +1,6 @@
 /**
- * `/api/v1/kv-watch`: changes of a prefix as server-sent events. The id of an event is its revision, and only the last event
- * of a revision carries it: a client that comes back with `Last-Event-ID` gets a revision again of which it had seen a part.
+ * `/api/v1/kv-watch`: changes under a prefix as server-sent events. The event ID is the revision, and only the last event of
+ * a revision carries it. A client that reconnects with `Last-Event-ID` therefore receives a partially seen revision again.
  */
 import type { ServerResponse } from "node:http";
 import type { FastifyInstance } from "fastify";
@@ -16,12 +16,12 @@ import { type AppDeps, clientStoreOf } from "../deps.ts";
 import { wholeNumber } from "./routes.ts";
 import { eventJson, spacePrefix } from "./space.ts";
 
-/** A comment goes out this often where nothing else does, so that proxies and clients know that the watch lives. */
+/** Interval of the heartbeat comment that shows proxies and clients that an idle watch is alive. */
 const heartbeatMilliseconds = 15_000;
 
 const contentType = "text/event-stream; charset=utf-8";
 
-/** A client that takes nothing for this long is given up. */
+/** A client that reads nothing for this long is disconnected. */
 const stalledMilliseconds = 60_000;
 
 const watchQuery = z.strictObject({
@@ -57,7 +57,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async (request, reply) => {
       requireOwnKeys(request.holderLimits, request.query.prefix);
-      // It has no body, and so nothing to wait for.
+      // A HEAD response has no body, so there is nothing to wait for.
       if (request.method === "HEAD") return reply.type(contentType).send("");
       const fromRevision = resumeFrom(request.headers["last-event-id"]) ?? request.query.from_revision;
       if (open >= config.current.tasks.keyValue.maxWatchers) {
@@ -105,7 +105,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-/** The revision after the last one that the client has seen. */
+/** Returns the revision after the last one that the client has seen. */
 function resumeFrom(header: string | string[] | undefined): number | undefined {
   if (header === undefined || header === "") return undefined;
   if (typeof header !== "string" || !/^\d{1,15}$/.test(header)) {
@@ -114,24 +114,23 @@ function resumeFrom(header: string | string[] | undefined): number | undefined {
   return Number(header) + 1;
 }
 
-/** One watch that is about to be sent. */
 interface WatchStream {
-  /** Its first batch was taken already, to learn that the revision is still kept. */
+  /** The first batch was read in advance, to check that the revision has not been compacted. */
   first: WatchBatch;
   rest: AsyncIterator<WatchBatch>;
-  /** Why the client may have no more of it; undefined while it may. */
+  /** Returns the error if the client's access was revoked. */
   refusal: () => ApiProblem | undefined;
-  /** Why it ended, when the node ends it. */
+  /** The reason that is sent if the node ends the watch. */
   endReason: () => string;
 }
 
-/** Sends batches until the watch ends, the client leaves, or the store fails. Never throws. */
+/** Sends batches until the watch ends, the client disconnects or the store fails. Never throws. */
 async function sendEvents(response: ServerResponse, stream: WatchStream): Promise<void> {
   const heartbeat = setInterval(() => {
     if (!response.writableNeedDrain) response.write(": heartbeat\n\n");
   }, heartbeatMilliseconds);
   response.on("error", () => {
-    // The client is gone; `destroyed` says so below.
+    // The client has disconnected. The `destroyed` checks below handle that.
   });
   try {
     await send(response, batchText(stream.first));
@@ -163,7 +162,7 @@ function batchText({ revision, events }: WatchBatch): string {
     .join("");
 }
 
-/** Writes and, when the client is slower than the store, waits for it; the store meanwhile holds the watch back. */
+/** Writes with backpressure: waits for a slow client, which in turn pauses the watch in the store. */
 async function send(response: ServerResponse, text: string): Promise<void> {
   if (response.write(text) || response.destroyed) return;
   await new Promise<void>((resolve) => {
