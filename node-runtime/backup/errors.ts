@@ -1,39 +1,38 @@
-/** What goes wrong with backups: one sentence each, with what to do. Nothing was changed when one of them is thrown. */
+/** Backup errors. Each message is one sentence that includes the remedy. An operation that throws one has changed nothing. */
 
 export type BackupErrorCode =
-  /** No backup with that id, none at all, or none that reaches the time. */
+  /** No backup has that id, none exists, or none covers the target time. */
   | "backup-not-found"
-  /** The content isn't what was stored: truncated, changed, missing. */
+  /** The content is truncated, modified or missing. */
   | "backup-damaged"
   /** An object is in an archive tier, and must be restored from there before it can be read. */
   | "backup-archived"
-  /** Its node ended before it was whole. */
+  /** The node stopped before the backup was complete. */
   | "backup-unfinished"
-  /** Changes between the full backup and the time are missing. */
+  /** Changes between the full backup and the target time are missing. */
   | "backup-gap"
-  /** The password doesn't open it. */
+  /** The password does not decrypt the backup. */
   | "backup-wrong-key"
   | "backup-other-cluster"
   /** The location holds backups of an unrelated timeline, or the request matches several timelines. */
   | "backup-other-timeline"
-  /** The backups cannot tell which writes were acknowledged before the target time. */
+  /** The backups do not record which writes were acknowledged before the target time. */
   | "backup-uncertain-time"
   /** Written by a newer release. */
   | "backup-from-future"
-  /** The storage has no room. */
   | "backup-storage-full"
   | "backup-permission"
-  /** The storage can't be reached, or answers in a way that isn't understood. */
+  /** The storage is unreachable or returned an unexpected response. */
   | "backup-storage-unavailable"
-  /** Options that don't fit: no password, no bucket, … */
+  /** Invalid options, such as a missing password or bucket. */
   | "backup-config"
-  /** There is data already where the restore should go, or the node runs. */
+  /** The restore target already contains data, or the node is running. */
   | "restore-target-in-use"
-  /** The restored state isn't the one of the backup. */
+  /** The restored state differs from the backup. */
   | "restore-mismatch"
-  /** Too little room for a restore or a drill. */
+  /** Not enough disk space for a restore or a drill. */
   | "restore-no-room"
-  /** The engine of the restored data could not be made. */
+  /** The engine's data could not be built from the backup. */
   | "restore-failed";
 
 export class BackupError extends Error {

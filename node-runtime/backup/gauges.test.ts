@@ -11,7 +11,7 @@ const failures = ["full", "delta", "retention", "drill", "checkpoint"].map(
   (operation) => `test_backup_failures_total{operation="${operation}"} 0`,
 );
 
-test("say what the cluster knows of its backups: 0 while there is none, and nothing while that is not known", async (t) => {
+test("report the backup status: 0 if there is no backup, and no value if the status is unknown", async (t) => {
   const opened = await openEmbeddedStore({ directory: await temporaryDirectory(t), historyLimit: 100 });
   const metrics = new Metrics("test_");
   const node: { store?: Store; backup: boolean; checkpoints?: number } = { backup: false };
@@ -78,7 +78,7 @@ test("say what the cluster knows of its backups: 0 while there is none, and noth
   assert.deepEqual(await lines(), known, "the last known ones, while the store is down");
 });
 
-test("a record that makes no sense is none, and one of an older release tells what it has", async (t) => {
+test("ignore an invalid record and report the available fields of an older release's record", async (t) => {
   const store = await openEmbeddedStore({ directory: await temporaryDirectory(t), historyLimit: 100 });
   t.after(() => store.close());
   const textOf = async (value: string) => {

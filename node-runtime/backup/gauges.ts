@@ -1,4 +1,4 @@
-/** Metrics of backups: what the cluster knows of them, which node ever made them, and what failed on this one. */
+/** Backup metrics: the cluster-wide status, regardless of which node wrote it, and this node's failures. */
 import { nodeMetrics } from "@quorumkit/schema";
 import { type DefinitionOf, type GaugeOf, type LabelOf, type Metrics, onceAScrape } from "../metrics/metrics.ts";
 import type { Store } from "../store/store.ts";
@@ -10,13 +10,13 @@ interface BackupGaugeSources {
   enabled: () => boolean;
   /** Undefined until the store is open. */
   store: () => Store | undefined;
-  /** Checkpoints that this node keeps; undefined where that is not known. */
+  /** Number of checkpoints on this node; undefined if unknown. */
   checkpoints: () => number | undefined;
 }
 
 /**
- * Declares the gauges. The times are absent until they could be read once, since 0 says that there is no backup.
- * @returns what counts a failure
+ * Registers the gauges. Timestamps are absent until the first successful read, because 0 means "no backup".
+ * @returns a function that counts a failure
  */
 export function registerBackupGauges(
   metrics: Metrics,
@@ -29,7 +29,7 @@ export function registerBackupGauges(
     const opened = store();
     return opened === undefined ? undefined : readLatestBackup(opened).catch(() => undefined);
   });
-  /** A gauge that stays away until it has a value; null: it goes. */
+  /** These gauges are absent until they have a value. A null value removes them. */
   const gaugeOf = <Definition extends DefinitionOf<"gauge">>(
     definition: Definition,
     set: (gauge: GaugeOf<LabelOf<Definition>>, record: LatestBackup) => void,

@@ -1,4 +1,4 @@
-/** The timeline that a cluster is on. It is kept in the store but not in backups, so a restore starts a new one. */
+/** The cluster's timeline. It is kept in the store but not in backups, so a restore starts a new timeline. */
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
 import { StoreUnavailableError } from "../store/errors.ts";
@@ -13,7 +13,7 @@ const originKey = "backups/origin";
 const originForm = z.object({ ancestors: z.array(z.string()), backup: z.string().nullable() });
 const mostAncestors = 32;
 
-/** What a cluster was restored from: timelines, nearest first, and the last backup that was applied. */
+/** The source of a restored cluster: its ancestor timelines, nearest first, and the last backup applied. */
 export type Origin = z.output<typeof originForm>;
 
 export interface ClusterTimeline extends Origin {
@@ -44,7 +44,7 @@ async function create(store: IdentityStore, now: number): Promise<z.output<typeo
     const [found] = results;
     return found?.operation === "get" && found.entry ? timelineForm.parse(JSON.parse(found.entry.value)) : proposal;
   } catch (error) {
-    // A full store refuses writes, and needs its backups all the more. The next call tries again.
+    // A full store rejects writes but must still be backed up. The next call retries.
     if (error instanceof StoreUnavailableError && /no space|quota|full/i.test(error.message)) return proposal;
     throw error;
   }
@@ -56,8 +56,8 @@ async function readOrigin(store: IdentityStore): Promise<Origin> {
 }
 
 /**
- * Ends the store's timeline. The next one descends from `origin`; by default from the timeline that ends.
- * @throws StoreError
+ * Ends the store's timeline. The next timeline descends from `origin`, by default from the current timeline. @throws
+ * StoreError
  */
 export async function branchTimeline(store: IdentityStore, origin?: Origin): Promise<void> {
   const { ancestors, backup } = origin ?? (await ownOrigin(store));

@@ -1,4 +1,4 @@
-/** What the cluster knows of its backups: one record, written by whoever makes and checks them. */
+/** The cluster's backup status: a single record in the store, written by the nodes that create and verify backups. */
 import type { Logger } from "pino";
 import { z } from "zod";
 import type { ClusterEvent } from "../cluster/events/event.ts";
@@ -8,7 +8,7 @@ import type { Coverage } from "./making/recorder.ts";
 import { isInFuture } from "./repository/timelines.ts";
 import type { BackupKind, BackupRecord } from "./types.ts";
 
-/** What a restore drill found out. In JSON as it is here: printed by the command, kept in the store, sent to the API. */
+/** The result of a restore drill. The CLI output, the store and the API all use this JSON format. */
 export const drillResult = z.object({
   at: z.iso.datetime().describe("When it began"),
   succeeded: z.boolean().describe("Whether the restored state was that of the backup"),
@@ -20,38 +20,37 @@ export const drillResult = z.object({
 
 export type DrillResult = z.output<typeof drillResult>;
 
-/** Where the record is. Keys of users lie under `kv/`; they can't reach it. */
+/** User keys are stored under `kv/`, so clients cannot access this key. */
 export const latestBackupKey = "backups/latest";
 
 const time = z.iso.datetime().nullable();
 const byKind = z.object({ full: z.number().nullable(), delta: z.number().nullable() });
 
-/** Parts that can't be read count as not there: another release may have written them. */
+/** Unreadable fields are treated as absent, because a different release may have written them. */
 const latestBackupRecord = z.object({
-  /** When the latest full backup that was finished began; null before the first. */
+  /** Start time of the latest completed full backup; null before the first. */
   last_success: time,
-  /** Its id. */
+  /** Id of that backup. */
   last_full: z.string().nullable().catch(null),
-  /** When a backup was last restored to check it; null before the first. */
+  /** Time of the last test restore; null before the first. */
   last_verified: time,
-  /** The backup that was. */
+  /** Id of the backup that was verified. */
   verified: z.string().nullable().catch(null),
-  /** All changes up to this time are in the storage; null before the first. */
+  /** All changes up to this time are backed up; null before the first backup. */
   covered_until: time.catch(null),
-  /** The same as a revision of the store. */
+  /** The store revision at `covered_until`. */
   covered_revision: z.int().nullable().catch(null),
-  /** Revision that the backups end with; nothing of the state has changed from there to `covered_revision`. */
+  /** Last revision in the backups. The state has not changed between it and `covered_revision`. */
   stored_revision: z.int().nullable().catch(null),
   /** Why the cluster must not write to its backup location; null if it may. */
   conflict: z.string().nullable().catch(null),
-  /** The storage that this is about, for people. */
+  /** Display name of the backup location. */
   place: z.string().nullable().catch(null),
-  /** Of the latest backup of each kind. */
+  /** Size of the latest backup of each kind. */
   size_bytes: byKind.catch({ full: null, delta: null }),
   took_ms: byKind.catch({ full: null, delta: null }),
-  /** Backups in the storage when they were last listed, or since counted. */
+  /** Number of stored backups: the last listing, adjusted for changes since. */
   stored: byKind.catch({ full: null, delta: null }),
-  /** The latest restore drill. */
   drill: drillResult.nullable().catch(null),
 });
 
@@ -73,15 +72,12 @@ export const noBackup: LatestBackup = {
   drill: null,
 };
 
-/**
- * The record as this node has it at hand, also without a quorum; one that can't be read counts as none.
- * @throws StoreError
- */
+/** Reads this node's local copy, which needs no quorum. An unreadable record counts as absent. @throws StoreError */
 export async function readLatestBackup(store: Pick<Store, "get">): Promise<LatestBackup> {
   return read(await store.get(latestBackupKey, { consistency: "stale" })) ?? noBackup;
 }
 
-/** The record as of now, and the store's revision; null where there is none. @throws StoreError */
+/** Returns the up-to-date record (null if there is none) and the store's revision. @throws StoreError */
 export async function currentLatestBackup(
   store: Pick<Store, "range">,
 ): Promise<{ record: LatestBackup | null; revision: number }> {
@@ -89,10 +85,7 @@ export async function currentLatestBackup(
   return { record: read(entries[0] ?? null) ?? null, revision };
 }
 
-/**
- * Changes the record; where another does at the same time, they take turns.
- * @throws StoreError
- */
+/** Updates the record with compare-and-swap, and retries after a concurrent update. @throws StoreError */
 export async function updateLatestBackup(
   store: Pick<Store, "get" | "txn">,
   change: (before: LatestBackup) => LatestBackup,
@@ -110,23 +103,23 @@ export async function updateLatestBackup(
 
 function read(entry: Pick<Entry, "value"> | null): LatestBackup | undefined {
   if (entry === null) return undefined;
-  // Optional parts of a record of an older release.
+  // Fill in the fields that an older release did not write.
   const found = z.record(z.string(), z.unknown()).safeParse(parseJson(entry.value)).data;
   return found && latestBackupRecord.safeParse({ ...noBackup, ...found }).data;
 }
 
-/** Records a conflict at the backup location, or its end, so that every node reports it. @throws StoreError */
+/** Records or clears a conflict at the backup location, so that every node reports it. @throws StoreError */
 export async function recordConflict(store: Pick<Store, "get" | "txn">, conflict: string | null): Promise<void> {
   if ((await readLatestBackup(store)).conflict === conflict) return;
   await updateLatestBackup(store, (before) => ({ ...before, conflict }));
 }
 
-/** What is new; `undefined` where nothing is. */
+/** Changes to the status. Undefined fields stay unchanged. */
 interface News {
   readonly latest: Partial<Record<BackupKind, BackupRecord>>;
   readonly coverage?: Coverage;
   readonly stored?: Readonly<Record<BackupKind, number>>;
-  /** Where the changes in the storage end. */
+  /** Last revision in the stored backups. */
   readonly storedRevision?: number;
 }
 
@@ -136,7 +129,7 @@ interface LatestKeeperOptions {
   log: Pick<Logger, "debug">;
 }
 
-/** Keeps the record up to date. What can't be written now is written with what comes next. */
+/** Keeps the status record up to date. An update that cannot be written is merged into the next one. */
 export class LatestKeeper {
   readonly #options: LatestKeeperOptions;
   #news: News = { latest: {} };
@@ -145,7 +138,7 @@ export class LatestKeeper {
     this.#options = options;
   }
 
-  /** Takes news and writes all there are. Never fails. */
+  /** Merges `update` into the pending updates and writes them all. Never throws. */
   async tell(news: Partial<News>): Promise<void> {
     const told: News = { ...this.#news, ...news, latest: { ...this.#news.latest, ...news.latest } };
     this.#news = told;
@@ -162,8 +155,8 @@ export class LatestKeeper {
 const nothingCovered = { covered_until: null, covered_revision: null, stored_revision: null };
 
 /**
- * Pure. Coverage never goes back to a lower revision, since two nodes may write for a moment. Its time may, because a clock
- * that was ahead gets corrected. Of another storage nothing is kept.
+ * Pure. The covered revision never decreases, because two nodes may briefly write at once. The covered time may decrease if
+ * a fast clock is corrected. Coverage of a different location is discarded.
  */
 function withNews(
   before: LatestBackup,
@@ -196,7 +189,7 @@ interface DrillRecordOptions {
   now?: () => number;
 }
 
-/** Writes down what a restore drill found out: once, whoever tells it and however often. @throws StoreError */
+/** Records the result of a restore drill. Idempotent across callers. @throws StoreError */
 export async function recordDrill(
   { store, nodeId, note, now = Date.now }: DrillRecordOptions,
   result: DrillResult,
@@ -206,7 +199,7 @@ export async function recordDrill(
   return latest;
 }
 
-/** Pure. An older drill than the one that is known changes nothing, unless that one is dated in the future. */
+/** Pure. Ignores a drill that is older than the recorded one, unless the recorded one is dated in the future. */
 function withDrill(before: LatestBackup, drill: DrillResult, now: number): LatestBackup {
   const known = before.drill === null ? 0 : Date.parse(before.drill.at);
   if (known > Date.parse(drill.at) && !isInFuture(known, now)) return before;

@@ -1,4 +1,4 @@
-/** Backups and checkpoints of a node: what its phase starts, and what the API asks. */
+/** A node's backup and checkpoint service. A startup phase starts it, and the API calls it. */
 import type { Logger } from "pino";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { PeerClient } from "../cluster/peer-auth/peer-client.ts";
@@ -16,8 +16,8 @@ import { backupSettings } from "./settings.ts";
 import type { BackupListing, BackupRecord, BackupRepository, StateSource } from "./types.ts";
 
 /**
- * Which node makes the backups: the leader; with an external etcd, whose leader is no node, the member with the lowest
- * id that is up.
+ * Returns the node that creates backups: the leader or, with an external etcd (whose leader is not a node), the live member
+ * with the lowest id.
  */
 function backupNode(cluster: Pick<Cluster, "standing" | "nodes">, external: boolean): string | null {
   if (!external) return cluster.standing().leader;
@@ -33,15 +33,15 @@ interface BackupsOptions {
   store: Pick<Store, "get" | "range" | "txn">;
   /** Counts a failure for the metrics. */
   count: (operation: BackupOperation) => void;
-  /** Runs a drill in a process of its own; undefined for a node that was started without a config file. */
+  /** Runs a drill in a separate process; undefined if the node was started without a config file. */
   drill: ((signal: AbortSignal) => Promise<DrillResult>) | undefined;
-  /** Opens what calls other nodes; undefined for a node without a join token. */
+  /** Opens the peer client; returns undefined if the node has no join token. */
   openPeers: () => Promise<PeerClient | undefined>;
   log: Logger;
   now: () => number;
 }
 
-/** What is stored, as the node that makes the backups sees it. */
+/** The stored backups, as listed by the backup node. */
 interface BackupOverview extends BackupListing {
   readonly place: string;
   readonly encrypted: boolean;
@@ -70,13 +70,13 @@ export class Backups {
     });
   }
 
-  /** What calls other nodes; undefined for a node without a join token. */
+  /** Returns the peer client, or undefined if the node has no join token. */
   peers(): Promise<PeerClient | undefined> {
     this.#peers ??= this.#options.openPeers();
     return this.#peers;
   }
 
-  /** The store has to be open. Nothing is waited for: a storage that can't be reached is no reason not to start. */
+  /** Requires an open store. Does not wait, because unreachable backup storage must not block startup. */
   start(source: StateSource): void {
     const { identity, config, store, drill, log, now } = this.#options;
     const { cluster, system, nodeId, version } = identity;
@@ -94,7 +94,7 @@ export class Backups {
       recordDrill: (result) => this.recordDrill(result),
     });
     const checkpoints = new Checkpoints(common);
-    // Also where another node makes the backups now: this one may be next when the password is replaced.
+    // Every node saves the password, because it may be the backup node by the time the password is rotated.
     const remember = (): void => {
       if (!config.current.backup.enabled) return;
       backupSettings(config.current).catch((error: unknown) => {
@@ -110,7 +110,7 @@ export class Backups {
     this.#open = { keeper, checkpoints, unsubscribe };
   }
 
-  /** Changes that are not stored yet are, if that takes no more than seconds. The store has to be open still. */
+  /** Flushes pending changes if that takes only a few seconds. The store must still be open. */
   async close(): Promise<void> {
     const opened = this.#open;
     this.#open = undefined;
@@ -119,7 +119,7 @@ export class Backups {
     (await this.#peers?.catch(() => undefined))?.close();
   }
 
-  /** Node that makes the cluster's backups; null while none is known. */
+  /** The node that creates the cluster's backups; null if unknown. */
   get maker(): string | null {
     return backupNode(this.#options.cluster(), this.#options.config.current.consensus.mode === "external");
   }
@@ -128,14 +128,14 @@ export class Backups {
     return this.#open?.checkpoints.kept;
   }
 
-  /** Why full backups fail now; undefined where they don't. */
+  /** Why full backups are currently failing; undefined if they are not. */
   get failure(): string | undefined {
     return this.#failures.reasonOf("full");
   }
 
   /**
-   * Makes a full backup now; one that is being made is shared.
-   * @returns undefined where this node is not the one that makes them
+   * Creates a full backup now, or joins the one in progress.
+   * @returns undefined if this is not the backup node
    * @throws BackupError, StoreError
    */
   async makeFull(): Promise<BackupRecord | undefined> {
@@ -143,7 +143,10 @@ export class Backups {
     return session?.makeFull();
   }
 
-  /** @returns undefined where this node is not the one that makes them. @throws BackupError, StoreError */
+  /**
+   * @returns undefined if this is not the backup node
+   * @throws BackupError, StoreError
+   */
   async overview(): Promise<BackupOverview | undefined> {
     const session = await this.#open?.keeper.session();
     if (session === undefined) return undefined;
@@ -168,7 +171,7 @@ export class Backups {
   }
 }
 
-/** What storages and encryption need is loaded where there are backups. */
+/** Loads the storage and encryption code lazily, only if backups are used. */
 async function openStorage(settings: RepositorySettings): Promise<BackupRepository> {
   const { openRepository } = await import("./repository/open.ts");
   return openRepository(settings);

@@ -1,4 +1,4 @@
-/** Where the backups of a node go, and its checkpoints, out of its config. */
+/** Derives the repository settings for backups and checkpoints from the node config. */
 import { join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
@@ -8,7 +8,7 @@ import { keptPath, readKept } from "../cluster/hand-over/shared-secret.ts";
 import { readBackupPassword } from "./repository/password.ts";
 import { storageDefaults, type RepositorySettings } from "./repository/location.ts";
 
-/** @throws BackupError `backup-config` without a password that can be read, where one is needed */
+/** @throws BackupError `backup-config` if a password is required but cannot be read */
 export async function backupSettings(config: NodeConfig): Promise<RepositorySettings> {
   const { storage } = config.backup;
   const password = await readBackupPassword(storage);
@@ -29,12 +29,13 @@ export async function backupSettings(config: NodeConfig): Promise<RepositorySett
 
 const passwords = z.object({ passwords: z.array(z.string()) });
 
-/** More than one replacement may pass before this node makes backups again. */
+/** The password may be rotated several times before this node creates backups again. */
 const mostPasswords = 5;
 
 /**
- * Writes down a password of backups: when it is replaced they are opened with it once more. @returns those before
- * @throws EtcdError where the data directory can't be written
+ * Saves a backup password, which is needed once more to open the backups after a rotation.
+ * @returns the previous passwords
+ * @throws EtcdError if the data directory is not writable
  */
 async function rememberPassword({ storage }: Pick<NodeConfig, "storage">, password: string): Promise<string[]> {
   const path = keptPath(storage.dataDir, "backup-passwords.json");
@@ -44,12 +45,12 @@ async function rememberPassword({ storage }: Pick<NodeConfig, "storage">, passwo
   return former;
 }
 
-/** Directory of checkpoints and of a recovery's work. */
+/** Returns the directory for checkpoints and the working files of a recovery. */
 export function recoveryDirectory({ recovery, storage }: Pick<NodeConfig, "recovery" | "storage">): string {
   return recovery.dir ?? join(storage.dataDir, "recovery");
 }
 
-/** Checkpoints lie beside the data that they are made of, as readable as that. */
+/** Checkpoints are stored next to the source data and, like it, are not encrypted. */
 export function checkpointSettings(config: Pick<NodeConfig, "recovery" | "storage">): RepositorySettings {
   return {
     storage: { type: "filesystem", encryption: false },

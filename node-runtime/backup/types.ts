@@ -1,18 +1,18 @@
 /**
- * What the parts of backups say to each other. A backup is logical: keys and values as of one revision, so that it can be
- * restored to a cluster of any size and on either engine. The flow: engine -> image or changes -> repository -> restore
- * point -> a new data directory.
+ * Types shared by the backup modules. Backups are logical (keys and values at one revision), so they can be restored to a
+ * cluster of any size and to either engine. Data flow: engine -> image or changes -> repository -> restore point -> new data
+ * directory.
  */
 import type { EncodedChanges } from "./repository/lines.ts";
 import type { BackupErrorCode } from "./errors.ts";
 
-/** One key of the state. Keys that end with a lease aren't in it, nor those that belong to its machines. */
+/** One key of the state. The state excludes keys with a lease and host-specific keys. */
 export interface StateEntry {
   readonly key: string;
   readonly value: string;
 }
 
-/** The whole state as of one revision. */
+/** A snapshot of the entire state at one revision. */
 export interface StateImage {
   readonly revision: number;
   /** When the revision was read. */
@@ -21,49 +21,49 @@ export interface StateImage {
   readonly began?: Date;
   /** Pages, ascending by key (UTF-8 bytes). Can be iterated once. @throws StoreError */
   entries(): AsyncIterable<readonly StateEntry[]>;
-  /** Releases what holds the revision. */
+  /** Releases the resources that pin the revision. */
   close(): Promise<void>;
 }
 
-/** All that one revision changed; a key is there once. */
+/** All changes of one revision. Each key appears at most once. */
 export interface StateChange {
   readonly revision: number;
   /** When the node recorded it, in milliseconds since the epoch. It was committed at that time or earlier. */
   readonly at: number;
   /** It was acknowledged at this time or later. Null if the node replayed it from the store's history. */
   readonly earliest: number | null;
-  /** A value of null: the key is gone. */
+  /** A null value means that the key was deleted. */
   readonly changes: readonly { readonly key: string; readonly value: string | null }[];
 }
 
-/** What revisions that were seen at one time have changed of the state, on its way into a backup. */
+/** The state changes of a batch of revisions that were observed together, encoded for a backup. */
 export interface SeenChanges {
-  /** Up to here all is seen. */
+  /** All revisions up to this one have been observed. */
   readonly revision: number;
   /** Milliseconds since the epoch. */
   readonly at: number;
   /** Every write acknowledged before this time is in an earlier batch. Null if that is not known. */
   readonly earliest: number | null;
-  /** Revisions that change the state: how many, the first and the last; 0 where there is none. */
+  /** The number of revisions that change the state, and the first and last of them; 0 if there are none. */
   readonly count: number;
   readonly firstRevision: number;
   readonly lastRevision: number;
-  /** One after the other: a line for each of these. */
+  /** When concatenated, these strings contain one line for each of those revisions. */
   readonly texts: readonly string[];
 }
 
-/** Where images and changes come from: the open store of a node. */
+/** The source of images and changes: a node's open store. */
 export interface StateSource {
   /** @throws StoreError */
   image(): Promise<StateImage>;
   /**
-   * Every change from a revision on, as it happens, by ascending revisions. Iterating ends with the signal.
-   * @throws RevisionCompactedError (by the iterator) when the history doesn't reach back that far
+   * Streams every change starting at `fromRevision`, in revision order, until the signal aborts.
+   * @throws RevisionCompactedError (from the iterator) if that revision has been compacted
    */
   changes(fromRevision: number, signal: AbortSignal): AsyncIterable<SeenChanges>;
 }
 
-/** Whose state it is. */
+/** Identifies the cluster that a state belongs to. */
 export interface StateOwner {
   /** cluster.name */
   readonly cluster: string;
@@ -75,7 +75,7 @@ export type BackupKind = "full" | "delta";
 /** One history of a cluster. A restore starts a new timeline, and so does a new cluster with the same name. */
 export interface Timeline {
   readonly timeline: string;
-  /** Orders the timelines at a location without a clock: the one that wrote there last has the highest. */
+  /** Orders the timelines at a location without a clock: the most recent writer has the highest generation. */
   readonly generation: number;
   /** The timelines that it was restored from, nearest first. */
   readonly ancestors: readonly string[];
@@ -97,7 +97,7 @@ export interface DatasetSnapshot {
   readonly manifest: StoredBlob;
 }
 
-/** What is known of a backup without reading its content. In files as JSON, snake_case, encrypted like the content. */
+/** A backup's metadata. It is stored as snake_case JSON and encrypted like the content. */
 export interface BackupRecord extends StateOwner, Timeline {
   /** 1: written before timelines existed. 3: has datasets, which earlier releases must not ignore. */
   readonly format: 1 | 2 | 3;
@@ -107,10 +107,10 @@ export interface BackupRecord extends StateOwner, Timeline {
   /** `full-20261121T020000Z-4711-9f2c`: kind, time of its state in UTC, last revision in it, and four random digits. */
   readonly id: string;
   readonly kind: BackupKind;
-  /** Node that made it, with its release. */
+  /** The node that created the backup, and its release. */
   readonly nodeId: string;
   readonly version: string;
-  /** First revision of its changes; that of the image for a full one. */
+  /** First revision of a delta, or the image's revision for a full backup. */
   readonly fromRevision: number;
   readonly toRevision: number;
   /** No change in a delta was acknowledged before this time. */
@@ -119,97 +119,95 @@ export interface BackupRecord extends StateOwner, Timeline {
   readonly toTime: Date;
   /** Every change in it was committed by this time. */
   readonly recordedAt: Date;
-  /** Of a full backup: the time up to it that does not count as age in retention (see retention.ts). */
+  /** Full backups only: the time before this backup that retention does not count as age (see retention.ts). */
   readonly uncountedMilliseconds: number;
-  /** Entries of a full one, changes of a delta. */
+  /** Number of entries (full backup) or changes (delta). */
   readonly items: number;
   /**
-   * SHA-256 over the state of a full one ({@link import("./repository/state-digest.ts").StateDigest}), over the content
-   * of a delta. Hex.
+   * Hex SHA-256 of the state (full backup, see {@link import("./repository/state-digest.ts").StateDigest}) or of the content
+   * (delta).
    */
   readonly digest: string;
-  /** As stored. */
+  /** Size of the stored object. */
   readonly sizeBytes: number;
-  /** SHA-256 of what is stored. Hex. */
+  /** Hex SHA-256 of the stored object. */
   readonly storedDigest: string;
-  /** Time that making it took. */
   readonly tookMilliseconds: number;
 }
 
-/** A state that can be given back: a full backup and the changes since, up to a time. */
+/** A restorable state: a full backup and the subsequent changes up to a point in time. */
 export interface RestorePoint extends StateOwner {
   readonly full: BackupRecord;
   readonly deltas: readonly BackupRecord[];
   /** The last revision in it, and its time. */
   readonly revision: number;
   readonly at: Date;
-  /** What the operator has to know before relying on it. */
+  /** Caveats that the operator must know before relying on this restore point. */
   readonly warnings: readonly string[];
 }
 
-/** A restore point that was read: checked against the digests in its records while it is iterated. */
+/** An opened restore point. Its content is verified against the recorded digests during iteration. */
 export interface RestoredState {
   readonly point: RestorePoint;
-  /** Pages, ascending by key. Only what was iterated to its end is sure. Can be iterated once. @throws BackupError */
+  /** Pages, ascending by key. The data is verified only once iteration completes. Can be iterated once. @throws BackupError */
   entries(): AsyncIterable<readonly StateEntry[]>;
 }
 
-/** Everything up to a time is in the storage, though nothing was stored for it. */
+/** Records that the backups are current up to a time, although no backup was written because nothing changed. */
 export interface StoredCoverage extends StateOwner {
   readonly timeline: string;
-  /** Nothing of the state has changed after this revision, */
+  /** The state has not changed between this revision and `revision`. */
   readonly storedRevision: number;
-  /** up to this one, */
+  /** The store's revision at time `at`. */
   readonly revision: number;
-  /** which was the current one at this time. */
   readonly at: Date;
 }
 
 /** The cluster that writes backups to a location. A cluster restored from them has the same name and a new timeline. */
 export interface PlaceOwner extends StateOwner {
   readonly timeline: string;
-  /** When it last said that it makes them. */
+  /** When the cluster last renewed its claim. */
   readonly at: Date;
 }
 
-/** Which state is wanted. */
+/** Selects the state to restore. */
 export interface RestoreRequest {
-  /** Id of a full backup, or `latest`. With `latest` the changes after it are taken along, with an id none. */
+  /** Id of a full backup, or `latest`. Only `latest` includes the changes after the full backup. */
   readonly backupId: string;
-  /** The state of this time instead. */
+  /** Restore to this time instead. */
   readonly at?: Date | undefined;
-  /** The state of this revision instead. */
+  /** Restore to this revision instead. */
   readonly revision?: number | undefined;
   /** Default: the newest timeline that reaches back to the target. */
   readonly timeline?: string | undefined;
   /** If several clusters share the location, this one's backups are used. */
   readonly owner?: StateOwner | undefined;
-  /** The place is a copy, whose files arrive in any order: `latest` is the newest state that is whole. */
+  /** The location is a replica whose files arrive in any order, so `latest` means the newest complete state. */
   readonly copied?: boolean | undefined;
 }
 
-/** Where backups lie. */
+/** Stores and reads the backups at one location. */
 export interface BackupRepository {
   /** Stores a full backup; it is listed once it is complete. @throws BackupError */
   writeFull(image: StateImage, writer: BackupWriter, links?: FullBackupLinks): Promise<BackupRecord>;
   /** Stores changes of consecutive revisions (those without a change may be left out). @throws BackupError */
   writeDelta(changes: DeltaContent, writer: BackupWriter): Promise<BackupRecord>;
-  /** Remembers that nothing has changed; one before is forgotten. @throws BackupError */
+  /** Records that nothing has changed, replacing the previous marker. @throws BackupError */
   markCovered(coverage: StoredCoverage): Promise<void>;
-  /** Undefined where no cluster of that name has said so. @throws BackupError */
+  /** Returns undefined if no cluster of that name has claimed the location. @throws BackupError */
   ownerOf(owner: StateOwner): Promise<PlaceOwner | undefined>;
-  /** Says whose backups these are; what it said before is forgotten. @throws BackupError */
+  /** Claims the location for `owner`, replacing its previous claim. @throws BackupError */
   markOwner(owner: PlaceOwner): Promise<void>;
-  /** Ends what nodes that were killed have begun to store: only for the one that makes the backups. @throws BackupError */
+  /** Aborts uploads left behind by killed nodes. Only the backup node may call it. @throws BackupError */
   endUnfinished(): Promise<void>;
-  /** Whether a backup is still there. @throws BackupError */
+  /** Whether the backup exists. @throws BackupError */
   has(id: string): Promise<boolean>;
   /**
-   * Ordered by generation and revision. What is not complete, or can't be read, comes as a problem.
-   * @throws BackupError when nothing can be listed
+   * Lists backups by generation and revision. Incomplete or unreadable backups are returned as problems. @throws BackupError
+   * if listing fails
    */
   list(): Promise<BackupListing>;
-  /** @throws BackupError: no such backup, nothing that reaches the time, a gap in the changes, … */
+  /** @throws BackupError if, for example, the backup does not exist, none covers the time, or the changes have a gap */
   find(request: RestoreRequest): Promise<RestorePoint>;
   /** @throws BackupError */
   open(point: RestorePoint): Promise<RestoredState>;
@@ -217,9 +215,9 @@ export interface BackupRepository {
   restoreDatasets(point: RestorePoint, locate: (dataset: string) => string, signal?: AbortSignal): Promise<void>;
   /** Removes the files of the writer's timeline and its ancestors that no backup needs any more. @throws BackupError */
   removeUnusedFiles(writer: BackupWriter): Promise<void>;
-  /** Complete backups and those that are listed as problems. What isn't there counts as removed. @throws BackupError */
+  /** Removes backups, including those listed as problems. Missing backups are ignored. @throws BackupError */
   remove(ids: readonly string[]): Promise<void>;
-  /** Where it is, for people, without secrets: `/mnt/backups/orders`, `s3://bucket/orders`. */
+  /** Display name of the location, without secrets: `/mnt/backups/orders`, `s3://bucket/orders`. */
   readonly place: string;
   close(): Promise<void>;
 }
@@ -235,11 +233,11 @@ export type BackupWriter = BackupMaker & Timeline;
 export type FullBackupLinks = Pick<BackupRecord, "parent" | "uncountedMilliseconds">;
 
 export interface DeltaContent extends Pick<BackupRecord, "parent" | "fromTime" | "toTime" | "recordedAt"> {
-  /** The revision after the last one that is stored already. */
+  /** The revision after the last stored one. */
   readonly fromRevision: number;
-  /** All changes up to this revision are in it, also where the last ones changed nothing of the state. */
+  /** The delta covers all revisions up to this one, even if the last of them did not change the state. */
   readonly toRevision: number;
-  /** In the order of their revisions; one after the other. Their memory is written over once they are stored. */
+  /** Consecutive batches in revision order. Their buffers are reused once they are stored. */
   readonly changes: readonly EncodedChanges[];
 }
 
@@ -248,7 +246,7 @@ export interface BackupListing {
   readonly problems: readonly BackupProblem[];
 }
 
-/** A backup that can't be used. `reason` is a sentence that names it. */
+/** An unusable backup. `reason` is a sentence that names it. */
 export interface BackupProblem {
   readonly id: string;
   readonly code: BackupErrorCode;

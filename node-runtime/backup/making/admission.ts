@@ -40,7 +40,7 @@ export async function admit({ store, repository, maker }: AdmissionOptions): Pro
   const backups = listing.backups.filter((backup) => hasOwner(backup, maker));
   const own = backups.findLast((backup) => backup.timeline === timeline.id);
   if (own !== undefined && own.toRevision > revision) {
-    // Without ancestors the refusal lasts when the store's revision has caught up.
+    // Dropping the ancestors keeps the conflict in effect after the store's revision has caught up.
     await branchTimeline(store, { ancestors: [], backup: null });
     const finding = `has backups up to revision ${own.toRevision}, but the cluster's data was rolled back to revision ${revision}`;
     throw timelineConflict(place, finding);
@@ -73,8 +73,8 @@ function isAncestor(
 }
 
 /**
- * The backups that a cluster's retention applies to: those of its timeline and its ancestors. If format 1 has mixed several
- * histories at the location, it is not certain which one is the ancestor, and all of them stay.
+ * Returns the backups that a cluster's retention applies to: those of its timeline and its ancestors. If format 1 has mixed
+ * several histories at the location, the ancestor is ambiguous and all of them are kept.
  */
 export function lineageOf(backups: readonly BackupRecord[], writer: BackupWriter): BackupRecord[] {
   const ancestors = writer.ancestors.filter((id) => id === legacyTimeline || !isLegacy(id));

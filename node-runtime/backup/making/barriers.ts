@@ -1,10 +1,10 @@
 /**
- * Finds out how early a revision of etcd can have been acknowledged. etcd stores no commit times, and a watch can lag by
- * any amount. But a linearizable read proves that no later revision was acknowledged before the read began.
+ * Computes the earliest time at which an etcd revision can have been acknowledged. etcd stores no commit times, and a watch
+ * can lag by any amount. But a linearizable read proves that no later revision was acknowledged before the read began.
  */
 import { resolutionMilliseconds } from "../repository/point-in-time.ts";
 
-/** Pause between two reads while clients write, and while they do not. */
+/** Interval between reads while clients are writing, and while they are idle. */
 const busyMilliseconds = 20;
 const idleMilliseconds = 200;
 /** Limits memory while the watch is stalled. Fewer barriers only make the bounds wider. */
@@ -21,7 +21,7 @@ export class ReadBarriers {
   #timer: NodeJS.Timeout | undefined;
   #closed = false;
 
-  /** Starts reading at once. @param readRevision a linearizable read of the store's revision */
+  /** Starts reading immediately. @param readRevision a linearizable read of the store's revision */
   constructor(readRevision: () => Promise<number>, now: () => number) {
     this.#readRevision = readRevision;
     this.#now = now;
@@ -48,7 +48,7 @@ export class ReadBarriers {
   async #read(): Promise<void> {
     this.#timer = undefined;
     const at = this.#now();
-    // Without a quorum there is no barrier, and a restore refuses the times in between.
+    // Without a quorum there is no barrier, and a restore rejects target times in that period.
     const revision = await this.#readRevision().catch(() => undefined);
     const last = this.#pending.at(-1);
     if (last !== undefined && last.revision === revision) last.at = at;

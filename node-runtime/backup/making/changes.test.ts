@@ -13,7 +13,7 @@ function put(key: string, value: string, more: Partial<Entry> = {}, previous: En
   return { type: "put", entry: entry(key, value, more), previous };
 }
 
-/** For each of these batches: how far it reaches, when, and what a backup holds of it. */
+/** Returns the revision, the time and the backup lines of each batch. */
 async function seenOf(batches: WatchBatch[], now = () => 0) {
   const all = [];
   const add = (events: readonly WatchEvent[], lines: ChangeLines) => {
@@ -25,14 +25,14 @@ async function seenOf(batches: WatchBatch[], now = () => 0) {
   return all;
 }
 
-/** What the events of revision 1 change. */
+/** Returns the changes that these events of revision 1 produce. */
 async function changesOf(events: WatchEvent[]) {
   const found = (await seenOf([{ revision: 1, events }])).flatMap(({ lines }) => lines);
   assert.equal(found.length, 1);
   return found[0]?.changes;
 }
 
-test("leased keys are left out, and go where they were in the state before", async () => {
+test("excludes leased keys, and records a deletion if the key was in the state before", async () => {
   const gone = (key: string, previous: Entry | null): WatchEvent => ({ type: "delete", key, modRevision: 1, previous });
   assert.deepEqual(
     await changesOf([
@@ -80,7 +80,7 @@ test("times follow a clock that is set back", async () => {
   ]);
 });
 
-test("a batch of several revisions is taken apart", async () => {
+test("splits a batch of several revisions", async () => {
   const first = put("kv/a", "1", { modRevision: 11 });
   const events = [first, put("kv/b", "2", { modRevision: 11 }), put("kv/a", "3", { modRevision: 13 })];
   const batches = [
@@ -98,7 +98,7 @@ test("a batch of several revisions is taken apart", async () => {
   ]);
 });
 
-test("what belongs to machines isn't backed up", () => {
+test("excludes host-specific keys from backups", () => {
   const excluded = [
     "node/owner",
     "cluster/nodes/n1",

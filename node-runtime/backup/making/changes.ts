@@ -1,4 +1,4 @@
-/** Every change of the state that backups hold, out of a watch of the store. */
+/** Converts a watch of the store into the state changes that backups contain. */
 import { keyspaces } from "@quorumkit/schema/internal/workloads.ts";
 import { identityKey } from "../../cluster/claim.ts";
 import { admittedPrefix, leadershipIntentKey, nodesPrefix, rejoinsPrefix, rosterKey } from "../../cluster/keys.ts";
@@ -27,8 +27,8 @@ export function isExcluded(key: string): boolean {
 }
 
 /**
- * What each batch of a watch of all keys has changed, also where that is nothing: it tells how far the store is.
- * @param add puts the events of a batch into the lines, with their times
+ * Yields the state changes of each batch of an all-keys watch. Empty batches are yielded too, to report progress.
+ * @param add appends a batch's events and their times to the lines
  * @param now milliseconds since the epoch
  * @throws RevisionCompactedError
  */
@@ -44,7 +44,7 @@ export async function* stateChanges<Event>(
   }
 }
 
-/** For a watch that gives previous values. */
+/** Requires a watch that includes previous values. */
 export function addEvent(event: WatchEvent, lines: ChangeLines): void {
   const key = keyOf(event);
   if (isExcluded(key)) return;
@@ -52,7 +52,7 @@ export function addEvent(event: WatchEvent, lines: ChangeLines): void {
   if (value !== null || canHaveBeenState(event)) lines.add(revisionOf(event), key, value);
 }
 
-/** Whether the key can have been in the state before. Where nobody knows any more, the answer is yes. */
+/** Whether the key may have been part of the state before. Assumes so if the previous value is unavailable. */
 function canHaveBeenState(event: WatchEvent): boolean {
   if (event.previous !== null) return event.previous.lease === null;
   return event.type === "delete" || event.entry.version > 1;

@@ -11,7 +11,7 @@ import { checkpointSettings } from "../settings.ts";
 import { Checkpoints } from "./checkpoints.ts";
 import { Failures } from "./failures.ts";
 
-test("where there is no room for another checkpoint, fewer of them make some", async (t) => {
+test("prunes surplus checkpoints even if there is no space for a new one", async (t) => {
   const config = testConfig(await temporaryDirectory(t), { recovery: { enabled: true, max_checkpoints: 1 } });
   const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
   const { id: timeline } = await clusterTimeline(store, Date.now());

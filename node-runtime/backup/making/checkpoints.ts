@@ -1,4 +1,4 @@
-/** Checkpoints: full backups of the state that every node keeps for itself. */
+/** Checkpoints: full backups that every node keeps locally. */
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { Loop } from "../../common/loop.ts";
 import type { Store } from "../../store/store.ts";
@@ -28,7 +28,7 @@ export class Checkpoints {
   #repository: { at: string; repository: BackupRepository } | undefined;
   #kept: number | undefined;
 
-  /** Starts at once. While they are off no timer runs. */
+  /** Starts immediately. No timer runs while checkpoints are disabled. */
   constructor(options: CheckpointOptions) {
     this.#options = options;
     this.#loop = new Loop({
@@ -44,7 +44,7 @@ export class Checkpoints {
     });
   }
 
-  /** How many there are; undefined before they were counted, and while they are off. */
+  /** Number of checkpoints; undefined before the first listing and while they are disabled. */
   get kept(): number | undefined {
     return this.#kept;
   }
@@ -69,11 +69,11 @@ export class Checkpoints {
     const repository = await this.#opened();
     const listed = (await repository.list()).backups;
     const writer = await this.#writerAmong(listed);
-    // Also before there is another one: for want of room there may never be one.
+    // Prune first, because a full disk may prevent the next checkpoint from ever being written.
     const backups = await this.#keepNewest(repository, lineageOf(listed, writer));
     const newest = backups.at(-1);
     const since = maker.now() - (newest?.toTime.getTime() ?? 0);
-    // After a restart, or a reload that came early.
+    // Not due yet. This happens after a restart or an early reload.
     if (since >= 0 && since < interval) return interval - since;
     const links = { parent: newest?.id ?? null, uncountedMilliseconds: 0 };
     const { source } = this.#options;
@@ -90,8 +90,8 @@ export class Checkpoints {
   }
 
   /**
-   * recovery.dir may outlive the data. Checkpoints of an unrelated timeline are kept and get no successor, so that a restore
-   * from the directory asks which timeline is wanted.
+   * recovery.dir may outlive the data. Checkpoints of an unrelated timeline are kept and not superseded, so that a restore
+   * from the directory requires an explicit timeline.
    */
   async #writerAmong(listed: readonly BackupRecord[]): Promise<BackupWriter> {
     const { store, maker } = this.#options;
@@ -103,7 +103,10 @@ export class Checkpoints {
     return { ...maker, timeline: id, generation, ancestors: lineage };
   }
 
-  /** @param backups oldest first @returns those that stay */
+  /**
+   * @param backups oldest first
+   * @returns the remaining backups
+   */
   async #keepNewest(repository: BackupRepository, backups: readonly BackupRecord[]): Promise<BackupRecord[]> {
     const { maxCheckpoints } = this.#options.config().recovery;
     const surplus = backups.slice(0, -maxCheckpoints).map(({ id }) => id);

@@ -1,4 +1,4 @@
-/** Has restore drills run on their schedule, one at a time. */
+/** Runs restore drills on their schedule, one at a time. */
 import { isDue } from "../../common/schedule.ts";
 import type { DrillResult } from "../latest.ts";
 import type { BackupMaker } from "../types.ts";
@@ -6,9 +6,9 @@ import { Attempts, type Failures } from "./failures.ts";
 import { past } from "./full-backup.ts";
 
 export interface DrillsOptions {
-  /** Undefined for a node that can't have any. */
+  /** Undefined if the node cannot run drills. */
   drill: ((signal: AbortSignal) => Promise<DrillResult>) | undefined;
-  /** Writes the result down. @throws StoreError */
+  /** @throws StoreError */
   recordDrill: (result: DrillResult) => Promise<unknown>;
   maker: BackupMaker;
   failures: Failures;
@@ -21,14 +21,14 @@ export class Drills {
   #last: Date | null;
   #running: Promise<void> | null = null;
 
-  /** @param last when the latest one began */
+  /** @param last start time of the latest drill */
   constructor(options: DrillsOptions, last: Date | null, signal: AbortSignal) {
     this.#options = options;
     this.#last = last;
     this.#signal = signal;
   }
 
-  /** Begins one that is due. @param oldestFull the schedule begins with it */
+  /** Starts a drill if one is due. @param oldestFull the schedule counts from this time until the first drill */
   tick(schedule: string, oldestFull: Date): void {
     const { drill, maker } = this.#options;
     const now = new Date(maker.now());
@@ -39,7 +39,7 @@ export class Drills {
     });
   }
 
-  /** Resolves when the one that runs has ended. */
+  /** Resolves when the running drill has finished. */
   async settled(): Promise<void> {
     await this.#running;
   }

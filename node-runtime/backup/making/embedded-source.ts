@@ -1,4 +1,4 @@
-/** The state of the embedded store: read in a transaction of a connection of its own, while writes go on. */
+/** Reads the embedded store's state in a transaction on a separate connection, without blocking writes. */
 import type { DatabaseSync } from "node:sqlite";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { onlyPut, type StoredRevisions, toWatchEvent } from "../../store/embedded/history.ts";
@@ -10,7 +10,7 @@ import type { ChangeLines } from "../repository/lines.ts";
 import type { StateEntry, StateImage, StateSource } from "../types.ts";
 import { addEvent, isExcluded, stateChanges } from "./changes.ts";
 
-/** A page is full with so many keys, or so many characters of keys and values: a turn of the event loop stays short. */
+/** Page limits, in keys and in characters of keys and values. They keep each event loop iteration short. */
 const pageKeys = 200;
 const pageCharacters = 256 * 1024;
 
@@ -18,13 +18,13 @@ interface EmbeddedSourceOptions {
   store: {
     revisions(from: number, signal: AbortSignal, now: () => number): AsyncIterable<WatchBatch<StoredRevisions>>;
   };
-  /** The database. */
+  /** Path of the database file. */
   file: string;
   /** Milliseconds since the epoch. */
   now: () => number;
 }
 
-/** The images have to be closed before the store is. */
+/** All images must be closed before the store is closed. */
 export function embeddedSource({ store, file, now }: EmbeddedSourceOptions): StateSource {
   return {
     image: () => Promise.resolve().then(() => openImage(file, now)),
@@ -40,7 +40,7 @@ function addCommits(commits: readonly StoredRevisions[], lines: ChangeLines): vo
   }
 }
 
-/** Most writes go into a backup as the history has them: to decode and encode them takes 3 % of a busy node. */
+/** Copies most writes in their stored form, because decoding and re-encoding them costs a busy node 3%. */
 function addRows(stored: StoredRevisions, lines: ChangeLines): void {
   let revision = stored.first;
   for (const row of stored.rows) {
@@ -57,7 +57,7 @@ function openImage(file: string, now: () => number): StateImage {
     const database = openForReading(file);
     try {
       database.exec("BEGIN");
-      // The first read, not BEGIN, is what pins the revision.
+      // The first read pins the revision; BEGIN does not.
       const { revision } = new Queries(database).state();
       return new EmbeddedImage(database, revision, new Date(now()));
     } catch (error) {
@@ -100,7 +100,7 @@ class EmbeddedImage implements StateImage {
       if (page.length > 0) yield page;
       await nextTurn();
     }
-    // The store's log grows as long as somebody may read what it was.
+    // Close early, because the WAL grows as long as a read transaction is open.
     await this.close();
   }
 

@@ -1,4 +1,4 @@
-/** The state of etcd: read in pages at one revision, while writes go on. */
+/** Reads etcd's state in pages at one revision, without blocking writes. */
 import { RevisionCompactedError, StoreClosedError } from "../../store/errors.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
 import { absentKey, everything } from "../../store/etcd/convert.ts";
@@ -11,7 +11,7 @@ import type { SeenChanges, StateEntry, StateImage, StateSource } from "../types.
 import { ReadBarriers } from "./barriers.ts";
 import { addEvent, isExcluded, stateChanges } from "./changes.ts";
 
-/** Bytes that a page should have, about. */
+/** Target page size. */
 const pageBytes = 1024 * 1024;
 const firstPageKeys = 64;
 const maximumPageKeys = 4096;
@@ -24,8 +24,8 @@ interface EtcdSourceOptions {
 }
 
 /**
- * The pages of an image are read while it is iterated; where its revision is compacted meanwhile, that ends with a
- * RevisionCompactedError, and a new image is the way on.
+ * Image pages are read during iteration. If the revision is compacted in the meantime, iteration throws a
+ * RevisionCompactedError and the caller must open a new image.
  */
 export function etcdSource(options: EtcdSourceOptions): StateSource {
   return {
@@ -66,7 +66,7 @@ class EtcdImage implements StateImage {
     this.at = at;
   }
 
-  /** The first page tells the revision, by a linearizable read: all that was acknowledged before is in it. */
+  /** The first page is a linearizable read that fixes the revision, so the image has all earlier acknowledged writes. */
   static async open(client: Pick<EtcdClient, "range">, now: () => number): Promise<EtcdImage> {
     try {
       const first = await client.range({ ...everything, limit: firstPageKeys });
@@ -101,7 +101,7 @@ class EtcdImage implements StateImage {
     return Promise.resolve();
   }
 
-  // Linearizable as well: a client that goes on to another endpoint meanwhile may find one that is behind.
+  // Also linearizable, because the client may have switched to an endpoint that is lagging.
   async #read(request: RangeRequest): Promise<RangeResponse> {
     this.#checkOpen();
     try {

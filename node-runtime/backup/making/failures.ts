@@ -1,11 +1,11 @@
-/** Failures of backups: what is said of them, when what is due is tried again, and what is tried again at once. */
+/** Backup failure handling: reporting, backoff for scheduled work, and immediate retries. */
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 import { ExponentialBackoff, handleWhen, retry } from "cockatiel";
 import type { Logger } from "pino";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { BackupError } from "../errors.ts";
 
-/** As the metric `backup_failures_total` names them. */
+/** Label values of the metric `backup_failures_total`. */
 export const backupOperations = ["full", "delta", "retention", "drill", "checkpoint"] as const;
 export type BackupOperation = (typeof backupOperations)[number];
 
@@ -25,17 +25,17 @@ const words: Readonly<Record<BackupOperation, string>> = {
   checkpoint: "a checkpoint",
 };
 
-/** Each failure is counted, the first of a row is logged and written down. */
+/** Counts every failure, but logs and records an event only for the first of consecutive failures. */
 export class Failures {
   readonly #sinks: FailureSinks;
-  /** Reason of the latest failure of those that fail now. */
+  /** The latest failure reason of each operation that is currently failing. */
   readonly #failing = new Map<BackupOperation, string>();
 
   constructor(sinks: FailureSinks) {
     this.#sinks = sinks;
   }
 
-  /** Why it failed the last time; undefined where it did not. */
+  /** Returns why the last attempt failed, or undefined if it succeeded. */
   reasonOf(operation: BackupOperation): string | undefined {
     return this.#failing.get(operation);
   }
@@ -48,7 +48,7 @@ export class Failures {
     this.#failing.set(operation, reason);
     if (!isFirst) return;
     log.error({ operation, reason, code: codeOf(error) }, `${words[operation]} failed; it is tried again`);
-    // Checkpoints are a node's own, and a drill has an event that says more.
+    // Checkpoints are local to a node, and a drill has its own, more detailed event.
     if (operation === "checkpoint" || operation === "drill") return;
     const at = new Date(now()).toISOString();
     const id = `backup-failed/${nodeId}/${operation}/${at}`;
@@ -67,12 +67,12 @@ function codeOf(error: unknown): string | undefined {
 
 const waits = { initialDelay: 30_000, maxDelay: 600_000 };
 
-/** When something that is due and failed may begin again. */
+/** Delays the next attempt of scheduled work after a failure. */
 export class Attempts {
   #backoff: ReturnType<ExponentialBackoff<unknown>["next"]> | undefined;
   #notBefore = 0;
 
-  /** @param now milliseconds, as of every call */
+  /** @param now milliseconds, as in the other methods */
   mayBegin(now: number): boolean {
     // A longer wait than any backoff means that the clock was set back.
     return now >= this.#notBefore || this.#notBefore - now > waits.maxDelay;
@@ -89,24 +89,20 @@ export class Attempts {
   }
 }
 
-/** fault_tolerance.max_retries and retry_backoff, for work that nobody waits for. */
+/** fault_tolerance.max_retries and retry_backoff, for background work. */
 export interface RetryRules {
   /** Retries after the first attempt. */
   readonly maxRetries: number;
   readonly backoffMilliseconds: number;
 }
 
-/** Waits grow up to this. */
 const longestMilliseconds = 60_000;
 
 export function retryRules({ faultTolerance }: Pick<NodeConfig, "faultTolerance">): RetryRules {
   return { maxRetries: faultTolerance.maxRetries, backoffMilliseconds: parseDuration(faultTolerance.retryBackoff) };
 }
 
-/**
- * Tries again where the storage could not be reached. What a retry doesn't mend (no room, no permission, a wrong key) fails
- * at once.
- */
+/** Retries if the storage is unreachable. Permanent errors (storage full, no permission, wrong key) fail immediately. */
 export function retried<Result>(
   work: () => Promise<Result>,
   { maxRetries, backoffMilliseconds }: RetryRules,

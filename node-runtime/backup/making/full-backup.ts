@@ -1,4 +1,4 @@
-/** Makes one full backup, and says what there is to know of those that are stored. */
+/** Creates a full backup, and summarizes stored backups. */
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { RevisionCompactedError } from "../../store/errors.ts";
 import { isFull } from "../repository/timelines.ts";
@@ -12,7 +12,7 @@ import type {
   StateSource,
 } from "../types.ts";
 
-/** Beginnings of which each found its revision compacted before it came to its end. */
+/** Limits the attempts if the revision keeps being compacted before the backup completes. */
 const maximumBeginnings = 5;
 
 interface FullBackupOptions {
@@ -20,9 +20,9 @@ interface FullBackupOptions {
   repository: Pick<BackupRepository, "writeFull">;
   maker: BackupWriter;
   links?: FullBackupLinks;
-  /** Ends it: the image is closed, and what reads it fails. */
+  /** Aborting closes the image, so that its reader fails. */
   signal: AbortSignal;
-  /** Told how many entries have been read. */
+  /** Called with the number of entries read so far. */
   onProgress: (entries: number) => void;
 }
 
@@ -75,7 +75,7 @@ function isCompacted(error: unknown): boolean {
   return error instanceof Error && error.cause instanceof RevisionCompactedError;
 }
 
-/** A time that is not ahead of the clock: after a clock that went wrong, nothing would ever be due. */
+/** Returns null for a time in the future. Otherwise nothing would become due after a clock error. */
 export function past(time: Date | null, now: Date): Date | null {
   return time !== null && time > now ? null : time;
 }

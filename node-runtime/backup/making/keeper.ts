@@ -1,4 +1,4 @@
-/** Has backups made as long as this node has the duty and the config asks for them, into the storage that it names. */
+/** Runs backups to the configured storage while this node is the backup node and backups are enabled. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
@@ -13,7 +13,6 @@ import { BackupSession, type SessionOptions } from "./session.ts";
 
 interface KeeperOptions extends Omit<SessionOptions, "repository" | "config" | "failures" | "log"> {
   config: () => NodeConfig;
-  /** Whether this node makes the cluster's backups now. */
   hasDuty: () => boolean;
   /** @throws BackupError */
   settings: (config: NodeConfig) => Promise<RepositorySettings>;
@@ -28,20 +27,20 @@ interface KeeperOptions extends Omit<SessionOptions, "repository" | "config" | "
 /** How often duty and schedules are looked at. */
 const lookMilliseconds = 1_000;
 
-/** Errors that say that the backups at a location were written with another key, or without one. */
+/** Errors that indicate that the backups at a location were written with a different key, or without one. */
 const foreignKeyCodes: readonly BackupErrorCode[] = ["backup-wrong-key", "backup-config", "backup-damaged"];
 
 export class BackupKeeper {
   readonly #options: KeeperOptions;
   readonly #loop: Loop;
-  /** `of`: settings that it was opened with; with others it is opened anew. */
+  /** `of` is the settings that the session was opened with. It is reopened if they change. */
   #session: { of: string; config: NodeConfig; session: BackupSession } | undefined;
-  /** The last conflict, with the settings and backups that caused it: finding it again would read every record. */
+  /** The last conflict, with the settings and backups that caused it. Detecting it again would read every record. */
   #conflict: { cause: string; error: TimelineConflictError } | undefined;
   #turn: Promise<unknown> = Promise.resolve();
   #closed = false;
 
-  /** Starts at once. Without backups no timer runs. */
+  /** Starts immediately. No timer runs while backups are disabled. */
   constructor(options: KeeperOptions) {
     this.#options = options;
     const { failures, config } = options;
@@ -52,27 +51,25 @@ export class BackupKeeper {
         return config().backup.enabled ? lookMilliseconds : Infinity;
       },
       onError: (error) => {
-        // Where the storage can't be opened or listed, no backup can be made.
+        // If the storage cannot be opened or listed, no backup can be created.
         if (!this.#closed) failures.failed("full", error);
       },
       backoffMilliseconds: { first: 1_000, most: 60_000 },
     });
   }
 
-  /** The session as it is now; undefined where there is none. */
   get current(): BackupSession | undefined {
     return this.#session?.session;
   }
 
-  /** The config has changed. */
   configChanged(): void {
     this.#session?.session.configChanged();
     this.#loop.wake();
   }
 
   /**
-   * The session with what the config says now; undefined where this node doesn't have the duty, or backups are off.
-   * @throws BackupError, StoreError
+   * Returns a session for the current config, or undefined if this is not the backup node or backups are disabled. @throws
+   * BackupError, StoreError
    */
   session(): Promise<BackupSession | undefined> {
     return this.#keep();
@@ -84,7 +81,7 @@ export class BackupKeeper {
     await this.#keep();
   }
 
-  /** One after the other, since the loop and requests ask. */
+  /** Serialized, because both the loop and API requests call it. */
   #keep(): Promise<BackupSession | undefined> {
     const mine = this.#turn.then(() => this.#keepNow());
     this.#turn = mine.catch(() => undefined);

@@ -8,7 +8,7 @@ import { Ownership } from "./ownership.ts";
 
 const second = 1_000;
 
-/** Clusters of one name that all have their backups in one place, and one clock. */
+/** Sets up clusters with the same name that share one backup location and one clock. */
 function sharedPlace(t: TestContext) {
   const clock = { now: Date.parse("2026-03-01T01:00:00Z") };
   let owner: PlaceOwner | undefined;
@@ -29,7 +29,7 @@ function sharedPlace(t: TestContext) {
   return { clock, cluster };
 }
 
-test("a copy of a cluster stays out of its original's backups", async (t) => {
+test("a copy of a cluster cannot claim the original's backup location", async (t) => {
   const { clock, cluster } = sharedPlace(t);
   const [original, copy] = [await cluster(), await cluster()];
   const making = original();
@@ -52,7 +52,7 @@ test("a copy of a cluster stays out of its original's backups", async (t) => {
   assert.equal(making.lost, false);
 });
 
-test("a cluster that was restored goes on where its original is gone, which then stays out", async (t) => {
+test("a restored cluster claims the location once the original is gone, and then locks the original out", async (t) => {
   const { clock, cluster } = sharedPlace(t);
   const [original, restored] = [await cluster(), await cluster()];
   const old = original();

@@ -1,6 +1,6 @@
 /**
- * Keeps a copy of a cluster out of the backups of its original. A cluster that was restored has the names and the config of
- * the one that made the backups: where that still runs, both would write into one place, and remove what is the other's.
+ * Keeps a restored copy of a cluster out of the original's backups. The copy has the same names and config, so if the
+ * original is still running, both would write to one location and delete each other's backups.
  */
 import type { Store } from "../../store/store.ts";
 import { BackupError, TimelineConflictError } from "../errors.ts";
@@ -8,7 +8,7 @@ import { clusterTimeline } from "../identity.ts";
 import type { BackupMaker, BackupRepository } from "../types.ts";
 
 const renewMilliseconds = 30_000;
-/** An owner that has not said anything for so long is gone. */
+/** A claim expires if it is not renewed for this long. */
 const silenceMilliseconds = 3 * renewMilliseconds;
 
 interface OwnershipOptions {
@@ -27,17 +27,17 @@ export class Ownership {
     this.#options = options;
   }
 
-  /** Whether the place is another cluster's by now. */
+  /** Whether a different cluster now owns the location. */
   get lost(): boolean {
     return this.#lost;
   }
 
-  /** Says it again now and then. */
+  /** Renews the claim periodically. */
   tick(): void {
     if (Math.abs(this.#options.maker.now() - this.#claimedAt) < renewMilliseconds) return;
     this.#claiming ??= this.claim()
       .catch((error: unknown) => {
-        // A storage or a store that fails is told by what is to be written there.
+        // Storage and store failures are reported by the backup writes that hit them.
         this.#lost = error instanceof TimelineConflictError;
       })
       .finally(() => {
@@ -45,12 +45,12 @@ export class Ownership {
       });
   }
 
-  /** Resolves when nothing is said now. */
+  /** Resolves when no claim is in flight. */
   async settled(): Promise<void> {
     await this.#claiming;
   }
 
-  /** Says that this cluster makes its backups there. @throws BackupError where another one does */
+  /** Claims the location for this cluster. @throws BackupError if a different cluster owns it */
   async claim(): Promise<void> {
     const { store, repository, maker } = this.#options;
     const now = maker.now();
@@ -62,7 +62,7 @@ export class Ownership {
   }
 }
 
-/** Unless the other one was gone before this timeline began, or has gone now. */
+/** Throws unless the other cluster's claim predates this timeline and has expired. */
 function refuse(seen: Date, since: Date, now: number, place: string): void {
   if (seen > since) {
     throw new TimelineConflictError(

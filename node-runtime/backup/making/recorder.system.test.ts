@@ -1,4 +1,4 @@
-/** Random lives of real stores, backed up and read back at random times: key by key what a model says. */
+/** Backs up random histories of real stores, restores them to random times, and compares each key with a model. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -30,7 +30,7 @@ function randomOf(seed: number): (below: number) => number {
   };
 }
 
-/** A source that tells what was seen. */
+/** A source that exposes its progress. */
 class WatchedSource implements StateSource {
   readonly #source: StateSource;
   #seen = 0;
@@ -64,11 +64,11 @@ interface LifeOptions {
   store: Store;
   repository: BackupRepository;
   seed: number;
-  /** Whether a node that lost the duty goes on for a while. */
+  /** Whether the previous backup node keeps writing for a while. */
   overlap: boolean;
 }
 
-/** One life: steps of random changes, backups of changes, full backups, and changes of who makes them. */
+/** A random sequence of writes, deltas, full backups and changes of the backup node. */
 class BackedUpLife {
   readonly #options: LifeOptions;
   readonly #source: WatchedSource;
@@ -103,7 +103,7 @@ class BackedUpLife {
       if (dice === 3) await this.full();
       if (dice === 4) await this.takeOver();
     }
-    // Then the cluster rests for an hour.
+    // Then the cluster is idle for an hour.
     this.#now += 3_600_000;
     this.states.push({ at: this.#now, revision: this.#revision, state: new Map(this.#state) });
     await this.#recorder?.close();
@@ -115,7 +115,7 @@ class BackedUpLife {
     await makeFullBackup({ source: this.#source, repository, maker: this.#maker, signal, onProgress: () => undefined });
   }
 
-  /** Another node goes on from what is stored. The one before may still write. */
+  /** A different node continues the stored chain. The previous node may still write. */
   async takeOver(): Promise<void> {
     const { repository, store, overlap } = this.#options;
     const before = this.#recorder;
@@ -173,7 +173,7 @@ class BackedUpLife {
     return [...operations.values()];
   }
 
-  /** What the storage gives back for a time or a revision. */
+  /** Restores the state at a time or a revision. */
   async restored(at?: number, revision?: number): Promise<Map<string, string>> {
     const { repository } = this.#options;
     const point = await repository.find({
@@ -187,7 +187,7 @@ class BackedUpLife {
   }
 }
 
-/** Lives a life and compares what comes back at each of these many random times, key by key. */
+/** Runs a simulation, restores it to a number of random times, and compares each key. */
 async function checkLife(
   options: LifeOptions & {
     sourceOf: (now: () => number) => StateSource;
@@ -202,12 +202,12 @@ async function checkLife(
   assert.equal(life.compacted, 0);
   const random = randomOf(options.seed + 1);
   for (let look = 0; look < options.looks; look += 1) {
-    // One that lost the duty may be the last to say how long nothing has changed.
+    // The previous backup node may be the last to write the coverage marker.
     const wanted = life.states[random(life.states.length - (options.overlap ? 4 : 0))];
     assert.ok(wanted !== undefined);
     const what = `seed ${options.seed}, at ${new Date(wanted.at).toISOString()}`;
-    // A node that takes over replays changes without their times, and the test's clock outruns etcd's read barriers.
-    // That may cause a refusal, but never a wrong state.
+    // After a failover, the new node replays changes without their times, and the test's clock outruns etcd's read barriers.
+    // That may cause a rejection, but never a wrong state.
     const mayRefuse = options.overlap || options.isEtcd === true;
     const found = await life.restored(wanted.at).catch((error: unknown) => {
       if (!(mayRefuse && error instanceof BackupError && error.code === "backup-uncertain-time")) throw error;

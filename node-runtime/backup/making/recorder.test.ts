@@ -11,23 +11,23 @@ import { Recorder, type Coverage } from "./recorder.ts";
 
 const start = Date.parse("2026-03-01T00:00:00Z");
 
-/** A store and a storage that do what a test says, and a recorder between them. */
+/** A recorder between a fake store and a fake repository that the test controls. */
 class Bench {
   now = start;
-  /** What the store has, in order. */
+  /** The store's history, in order. */
   readonly #history: TestChange[] = [];
   #more = new EventTarget();
   readonly written: DeltaContent[] = [];
-  /** What each of them held while it was written. */
+  /** The content of each delta at the time it was written. */
   readonly changes: StateChange[][] = [];
-  /** The storage reads when this has resolved. */
+  /** The repository waits for this promise before it reads. */
   ready: Promise<void> = Promise.resolve();
-  /** The stored revision, the one up to which nothing has changed since, and the time after the start. */
+  /** Each entry is the stored revision, the covered revision, and the time since the start. */
   readonly marked: number[][] = [];
   readonly covered: (Coverage & { withBackup: boolean })[] = [];
   readonly failures: unknown[] = [];
   compacted = 0;
-  /** Handed to the recorder so far. */
+  /** Number of changes delivered to the recorder. */
   taken = 0;
   broken: Error | undefined;
   readonly #oldest: number;
@@ -104,7 +104,7 @@ class Bench {
   }
 }
 
-test("writes what has come, and where nothing of the state has changed only moves on what is covered", async (t) => {
+test("writes new changes, and only advances the coverage if the state is unchanged", async (t) => {
   const bench = new Bench(t);
   await bench.recorder.flush();
   bench.change(11, ["kv/a", "1"]);
@@ -136,7 +136,7 @@ test("writes what has come, and where nothing of the state has changed only move
   assert.deepEqual(bench.marked.at(-1), [13, 14, 9_000], "in the storage, too");
 });
 
-test("memory is written over only when what it held is stored", async (t) => {
+test("reuses a buffer only after its content is stored", async (t) => {
   const bench = new Bench(t, { flushBytes: 10_000_000 });
   const values: string[] = [];
   const changeMuch = async (): Promise<void> => {
@@ -169,7 +169,7 @@ test("memory is written over only when what it held is stored", async (t) => {
   );
 });
 
-test("what could not be stored is kept, and stored with what came since", async (t) => {
+test("keeps changes after a failed write and stores them with the next ones", async (t) => {
   const bench = new Bench(t);
   await bench.recorder.flush();
   bench.broken = new BackupError("backup-storage-full", "no room");
@@ -182,7 +182,7 @@ test("what could not be stored is kept, and stored with what came since", async 
   assert.deepEqual(bench.revisions, [[11, 12]]);
 });
 
-test("a storage that is gone for a moment is tried again within a round; one without room isn't", async (t) => {
+test("retries within a round if the storage is unavailable, but not if it is full", async (t) => {
   const bench = new Bench(t, { maxRetries: 3 });
   await bench.recorder.flush();
   bench.change(11, ["kv/a", "1"]);
@@ -195,7 +195,7 @@ test("a storage that is gone for a moment is tried again within a round; one wit
   assert.deepEqual(bench.revisions, [[11]]);
 });
 
-test("memory has a limit: what is above is left in the store until there is room, and none is lost", async (t) => {
+test("stops reading from the store at the memory limit, and loses no changes", async (t) => {
   const bench = new Bench(t, { flushBytes: 1_000 });
   await bench.recorder.flush();
   bench.broken = new BackupError("backup-storage-full", "no room");
@@ -211,20 +211,20 @@ test("memory has a limit: what is above is left in the store until there is room
   );
 });
 
-test("history that is gone asks for a full backup", async (t) => {
+test("requests a full backup if the history was compacted", async (t) => {
   const bench = new Bench(t, { oldest: 20 });
   await bench.recorder.flush();
   assert.equal(bench.compacted, 1);
 });
 
-test("a storage that is gone is noticed though nothing changes", async (t) => {
+test("detects unavailable storage even if nothing changes", async (t) => {
   const bench = new Bench(t);
   bench.broken = new BackupError("backup-storage-unavailable", "gone");
   await assert.rejects(bench.recorder.flush(), /gone/);
   assert.deepEqual(bench.covered, []);
 });
 
-test("closing stores what is left", async (t) => {
+test("flushes the remaining changes on close", async (t) => {
   const bench = new Bench(t);
   await bench.recorder.flush();
   bench.change(11, ["kv/a", "1"]);

@@ -1,4 +1,4 @@
-/** Brings what changes to the storage: follows the store, and writes what has come every interval. */
+/** Writes incremental backups: watches the store and flushes the buffered changes at every interval. */
 import { aborted } from "node:util";
 import { Loop } from "../../common/loop.ts";
 import { RevisionCompactedError } from "../../store/errors.ts";
@@ -6,34 +6,34 @@ import { EncodedChanges } from "../repository/lines.ts";
 import type { BackupRecord, BackupRepository, BackupWriter, DeltaContent, SeenChanges, StateSource } from "../types.ts";
 import { retried, type RetryRules } from "./failures.ts";
 
-/** Where the backups in the storage end. */
+/** The end of the stored backup chain. */
 export interface ChainEnd extends Coverage {
   /** Id of the last backup. */
   readonly backup: string;
 }
 
-/** Changes that are not in the storage yet, and how far they reach. */
+/** Buffers the changes that are not stored yet, and tracks how far they reach. */
 class ChangeBuffer {
   #stored: ChainEnd;
   #seenRevision: number;
   /** Every write that was acknowledged before this time has been seen. */
   #completeUntil: number;
-  /** What the storage was given, or shall be given next. */
+  /** Changes that are being uploaded or will be uploaded next. */
   #sealed: EncodedChanges[] = [];
-  /** Memory of the changes that were stored last, for the next ones. */
+  /** Buffers of the last stored changes, kept for reuse. */
   readonly #spare: Buffer[] = [];
   #open = new EncodedChanges(this.#spare);
-  /** The latest time of a change in here. It is the maximum, because the clock may have been set back. */
+  /** The latest time of a buffered change. It is a maximum because the clock may have been set back. */
   #recordedAt = { sealed: 0, open: 0 };
 
-  /** @param seenRevision what was seen before; it changed nothing since `stored` */
+  /** @param seenRevision the last revision observed; the state is unchanged between `stored` and it */
   constructor(stored: ChainEnd, seenRevision: number) {
     this.#stored = stored;
     this.#seenRevision = Math.max(seenRevision, stored.revision);
     this.#completeUntil = stored.at.getTime();
   }
 
-  /** As they go to the storage, before they are compressed. */
+  /** Encoded size before compression. */
   get bytes(): number {
     return this.#sealed.reduce((sum, { bytes }) => sum + bytes, this.#open.bytes);
   }
@@ -42,7 +42,7 @@ class ChangeBuffer {
     return this.#seenRevision;
   }
 
-  /** Takes what the watch gives; what is there already is left out. */
+  /** Adds a batch from the watch, unless it was already added. */
   add(changes: SeenChanges): void {
     const { revision, at, earliest, count } = changes;
     if (revision <= this.#seenRevision) return;
@@ -53,8 +53,8 @@ class ChangeBuffer {
   }
 
   /**
-   * All there is now. It stays until it is {@link stored}.
-   * @param coveredAt everything that was acknowledged up to this time was seen; undefined where that is not known
+   * Returns all buffered changes. They stay buffered until {@link markStored} is called.
+   * @param coveredAt all writes acknowledged up to this time have been seen; undefined if unknown
    */
   content(coveredAt?: number): DeltaContent {
     if (this.#open.count > 0) {
@@ -63,7 +63,7 @@ class ChangeBuffer {
       this.#open = new EncodedChanges(this.#spare);
       this.#recordedAt = { sealed: Math.max(this.#recordedAt.sealed, this.#recordedAt.open), open: 0 };
     }
-    // What a whole round didn't need is let go.
+    // Release the buffers that went unused for an entire round.
     this.#spare.length = 0;
     this.#completeUntil = coveredAt ?? this.#completeUntil;
     return {
@@ -77,7 +77,7 @@ class ChangeBuffer {
     };
   }
 
-  /** The latest {@link content} is in the storage now; nobody may read it any more. */
+  /** Marks the latest {@link content} as stored. It must not be read afterwards. */
   stored({ id, toRevision, toTime }: BackupRecord): void {
     this.#stored = { backup: id, revision: toRevision, at: toTime };
     this.#spare.push(...this.#sealed.splice(0).flatMap((changes) => changes.release()));
@@ -101,46 +101,46 @@ interface RecorderOptions {
   repository: Pick<BackupRepository, "writeDelta" | "markCovered">;
   maker: BackupWriter;
   stored: ChainEnd;
-  /** Up to here nothing more has changed; not below that of `stored`. */
+  /** The state is unchanged up to this revision. Must be at least the revision of `stored`. */
   seenRevision: number;
   intervalMilliseconds: () => number;
   retries: () => RetryRules;
-  /** The store's revision, with all that was acknowledged before. @throws StoreError */
+  /** Returns the store's revision, which includes all previously acknowledged writes. @throws StoreError */
   currentRevision: () => Promise<number>;
-  /** Told when the storage has more, with the backup where one was needed for that. Does not throw. */
+  /** Called when coverage advances, with the new backup if one was written. Must not throw. */
   onStored: (coverage: Coverage, record: BackupRecord | null) => Promise<void>;
-  /** Told of each round that failed; the changes are kept, and the next round tries again. */
+  /** Called for each failed round. The changes are kept, and the next round retries. */
   onFailure: (error: unknown) => void;
-  /** Told when the store does not know any more what has changed: only a full backup goes on from there. */
+  /** Called if the required history has been compacted. Only a full backup can resume the chain. */
   onCompacted: () => void;
-  /** Told when the store can't be followed now; it is tried again. `row` from 1. */
+  /** Called if the watch fails; it is retried. The failure count starts at 1. */
   onWatchError: (error: unknown, row: number) => void;
-  /** From so many bytes on changes are written at once. Default 8 MiB; with twice as many the store isn't read further. */
+  /** Buffer size that triggers an immediate flush. Default: 8 MiB. The watch pauses at twice this size. */
   flushBytes?: number;
 }
 
 const usualFlushBytes = 8 * 1024 * 1024;
-/** How long a round waits to have seen what was acknowledged before it began. */
+/** How long a round waits for the watch to deliver the writes acknowledged before the round began. */
 const patienceMilliseconds = 5_000;
-/** What a last round may take. */
+/** Time limit for the final flush on close. */
 const farewellMilliseconds = 5_000;
 
 export class Recorder {
   readonly #options: RecorderOptions;
   readonly #buffer: ChangeBuffer;
   readonly #stop = new AbortController();
-  /** Aborts uploads, later than the rest. */
+  /** Aborts uploads, which get a grace period on close. */
   readonly #cut = new AbortController();
   readonly #watching: Loop;
   readonly #writing: Loop;
   readonly #flushBytes: number;
-  /** Called when something was seen, written or stopped. */
+  /** Called when changes are received or written, or the recorder stops. */
   #progress: (() => void)[] = [];
   #writingNow: Promise<void> = Promise.resolve();
-  /** Whether a round was asked for since the last one that went well: none is hurried while they fail. */
+  /** Whether an early flush was requested since the last successful one. None is requested while flushes fail. */
   #urged = false;
 
-  /** Starts at once. */
+  /** Starts immediately. */
   constructor(options: RecorderOptions) {
     this.#options = options;
     this.#flushBytes = options.flushBytes ?? usualFlushBytes;
@@ -163,12 +163,12 @@ export class Recorder {
     });
   }
 
-  /** The interval has changed. */
+  /** Call this when the interval has changed. */
   wake(): void {
     this.#writing.wake();
   }
 
-  /** Writes what has come by now. @throws BackupError; then it is kept */
+  /** Writes the changes received so far. They stay buffered on failure. @throws BackupError */
   async flush(): Promise<void> {
     const before = this.#writingNow;
     const mine = before.catch(() => undefined).then(() => this.#write());
@@ -176,7 +176,7 @@ export class Recorder {
     await mine;
   }
 
-  /** Stops, after a last round that has a few seconds. */
+  /** Stops after a final flush that is limited to a few seconds. */
   async close(): Promise<void> {
     const cut = setTimeout(() => {
       this.#cut.abort();
@@ -208,7 +208,7 @@ export class Recorder {
     return Infinity;
   }
 
-  /** Not reading on is no harm: the store keeps the history, and nobody who writes waits for this. */
+  /** Pausing the watch is safe: the store keeps the history, and writers do not wait for the recorder. */
   async #makeRoom(): Promise<void> {
     if (!this.#urged) this.#writing.wake();
     this.#urged = true;
@@ -237,8 +237,9 @@ export class Recorder {
   }
 
   /**
-   * Waits until all that was acknowledged up to now has been seen.
-   * @returns that time; undefined where it took too long, or the store can't tell: then only what was seen is known
+   * Waits until the watch has delivered all writes acknowledged up to now.
+   * @returns that time, or undefined on timeout or if the store's revision is unavailable; coverage is then limited to what
+   * was seen
    */
   async #catchUp(): Promise<number | undefined> {
     const { maker, currentRevision } = this.#options;

@@ -19,7 +19,7 @@ import { BackupSession } from "./session.ts";
 const hour = 3_600_000;
 const day = 24 * hour;
 
-/** A lone node's backups with a clock of the test's own. */
+/** Sets up backups for a single node with a fake clock. */
 async function bench(t: TestContext, backup: Record<string, unknown> = {}) {
   const directory = await temporaryDirectory(t);
   const store = await openEmbeddedStore({ directory: join(directory, "store") });
@@ -62,7 +62,7 @@ async function bench(t: TestContext, backup: Record<string, unknown> = {}) {
     t.after(() => session.close());
     return session;
   };
-  /** What is due is done. */
+  /** Runs the work that is due. */
   const tick = async (session: BackupSession): Promise<void> => {
     session.tick();
     if (session.running !== null) await session.makeFull().catch(() => undefined);
@@ -73,7 +73,7 @@ async function bench(t: TestContext, backup: Record<string, unknown> = {}) {
   return { directory, store, clock, open, tick, fulls, events, counted, records, storage, drills };
 }
 
-test("the first backup comes at once, then those of the schedule; one that was missed is made up for once", async (t) => {
+test("creates the first backup immediately, then follows the schedule and catches up on a missed run once", async (t) => {
   const { clock, open, tick, fulls, store } = await bench(t);
   const session = await open();
   await tick(session);
@@ -93,7 +93,7 @@ test("the first backup comes at once, then those of the schedule; one that was m
   assert.deepEqual(latest.stored, { full: 3, delta: 0 });
 });
 
-test("another storage, and a cluster that knows of no backups, begin with a full one", async (t) => {
+test("starts with a full backup at a new location, or if the cluster has no backup status", async (t) => {
   const { open, tick, fulls, store, clock } = await bench(t);
   const first = await open();
   await tick(first);
@@ -107,7 +107,7 @@ test("another storage, and a cluster that knows of no backups, begin with a full
   assert.equal((await fulls(restored)).length, 2);
 });
 
-test("a full backup that is gone is made anew, since changes are worth nothing without it", async (t) => {
+test("creates a new full backup if the base of the deltas is missing", async (t) => {
   const { directory, open, tick, store, events } = await bench(t, { delta: { enabled: true } });
   const session = await open();
   await tick(session);
@@ -124,7 +124,7 @@ test("a full backup that is gone is made anew, since changes are worth nothing w
   assert.match(JSON.stringify(failed), /is gone from .*; a full backup is made now/);
 });
 
-test("calls while a backup is made share it", async (t) => {
+test("concurrent calls share one backup", async (t) => {
   const { open, fulls } = await bench(t);
   const session = await open();
   const [first, second] = await Promise.all([session.makeFull(), session.makeFull()]);
@@ -132,7 +132,7 @@ test("calls while a backup is made share it", async (t) => {
   assert.equal((await fulls(session)).length, 1);
 });
 
-test("a row of failures is said once and counted each time; attempts come less and less often", async (t) => {
+test("logs consecutive failures once, counts each of them, and backs off", async (t) => {
   const { open, tick, clock, counted, events, records, storage } = await bench(t);
   const session = await open();
   storage.broken = new BackupError("backup-storage-full", "the storage has no room");
@@ -158,7 +158,7 @@ test("a row of failures is said once and counted each time; attempts come less a
   );
 });
 
-test("old backups go after each full one; the one that was verified stays", async (t) => {
+test("removes old backups after each full backup but keeps the verified one", async (t) => {
   const { open, tick, clock, fulls, store, storage } = await bench(t, {
     retention: "10d",
     keep: { minimum: 1, daily: 2, weekly: 0, monthly: 0 },
@@ -178,7 +178,7 @@ test("old backups go after each full one; the one that was verified stays", asyn
   assert.ok(kept.length <= 4, kept.join(" "));
   assert.equal((await readLatestBackup(store)).stored.full, kept.length);
 
-  // Time without backups does not count, so a storage that stays full costs no backups.
+  // Time without backups does not count as age, so no backups expire while the storage stays full.
   storage.broken = new BackupError("backup-storage-full", "the storage has no room");
   clock.now += 20 * day;
   await tick(session);
@@ -203,7 +203,7 @@ test("a clock that is 40 days ahead deletes nothing, and its timestamps do not o
   assert.deepEqual([covered, success], Array(2).fill(new Date(clock.now).toISOString()));
 });
 
-test("a new cluster stays out of another timeline, and one that was restored continues it", async (t) => {
+test("a new cluster does not write to another timeline, but a restored cluster continues it", async (t) => {
   const lost = await bench(t);
   const original = await lost.open();
   const parent = await original.makeFull();
@@ -235,7 +235,7 @@ test("a cluster whose disk was rolled back does not continue its timeline, even 
   await assert.rejects(open(), { code: "backup-other-timeline" });
 });
 
-test("drills come on their schedule, counted from the first backup, and are written down", async (t) => {
+test("runs drills on their schedule, counted from the first backup, and records the results", async (t) => {
   const { open, tick, clock, drills, store, events } = await bench(t, {
     drill: { enabled: true, schedule: "0 4 * * *" },
   });

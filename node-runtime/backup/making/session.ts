@@ -1,4 +1,4 @@
-/** Backups of the cluster, made by this node into one storage, as long as it has the duty. */
+/** Writes the cluster's backups to one location for as long as this node is the backup node. */
 import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
@@ -28,10 +28,10 @@ export interface SessionOptions extends DrillsOptions {
   log: Logger;
 }
 
-/** A storage that hangs doesn't keep a node from ending. */
+/** Keeps unresponsive storage from blocking shutdown. */
 const farewellMilliseconds = 5_000;
 
-/** A full backup that is being made. */
+/** A full backup in progress. */
 export interface RunningBackup {
   readonly since: Date;
   readonly entries: number;
@@ -48,16 +48,16 @@ export class BackupSession {
   readonly #writer: BackupWriter;
   /** The parent of the timeline's first backup. */
   readonly #restoredFrom: string | null;
-  /** Where changes go on from; undefined before the first full backup. */
+  /** The point that the next delta continues from; undefined before the first full backup. */
   #end: (ChainEnd & { seenRevision: number }) | undefined;
-  /** What is stored can't be gone on from. */
+  /** Whether the stored chain cannot be continued. */
   #needsFull: boolean;
-  /** Of an ancestor until the timeline has one of its own. */
+  /** Belongs to an ancestor timeline until this timeline has a full backup. */
   #newestFull: BackupRecord | undefined;
   #oldestFull: Date | null;
   #stored: Record<BackupKind, number>;
   #full: { since: Date; entries: number; record: Promise<BackupRecord> } | null = null;
-  /** Changes of what records changes, one after the other. */
+  /** Serializes starting and stopping the recorder. */
   #turn: Promise<void> = Promise.resolve();
 
   private constructor(options: SessionOptions, ownership: Ownership, admission: Admission) {
@@ -72,7 +72,7 @@ export class BackupSession {
     const end = chainEnd(backups.filter(({ timeline }) => timeline === writer.timeline));
     this.#needsFull = end?.generation !== writer.generation || latest?.place !== repository.place;
     if (end !== undefined) {
-      // Nothing has changed since, if the changes in the storage still end where they did when that was written down.
+      // The recorded coverage is valid only if the stored chain still ends where it did when it was recorded.
       const idle = latest?.stored_revision === end.toRevision ? latest : undefined;
       const at = new Date(idle?.covered_until ?? end.toTime);
       this.#end = { backup: end.id, revision: end.toRevision, at, seenRevision: idle?.covered_revision ?? 0 };
@@ -83,13 +83,16 @@ export class BackupSession {
     this.#stored = countKinds(backups);
   }
 
-  /** @throws BackupError when the storage can't be listed, or is another cluster's; StoreError. The repository is closed then */
+  /**
+   * Closes the repository on failure.
+   * @throws BackupError if the location cannot be listed or belongs to a different cluster; StoreError
+   */
   static async open(options: SessionOptions): Promise<BackupSession> {
     try {
       const admission = await admit(options);
       const ownership = new Ownership(options);
       await ownership.claim();
-      // What can't be ended, for want of a right, is no reason to make no backups.
+      // A missing permission to abort uploads must not prevent backups.
       await options.repository.endUnfinished().catch(() => undefined);
       const { problems } = admission.listing;
       if (problems.length > 0) options.log.warn({ problems }, "some of the backups in the storage can't be used");
@@ -100,7 +103,7 @@ export class BackupSession {
     }
   }
 
-  /** Whether the place is another cluster's by now: this session is over. */
+  /** Whether a different cluster now owns the location, which ends this session. */
   get lost(): boolean {
     return this.#ownership.lost;
   }
@@ -122,7 +125,7 @@ export class BackupSession {
     return this.#full === null ? null : { since: this.#full.since, entries: this.#full.entries };
   }
 
-  /** Begins what is due now. Returns at once. */
+  /** Starts the work that is due, without waiting for it. */
   tick(): void {
     const { config, maker } = this.#options;
     const { backup } = config();
@@ -136,12 +139,12 @@ export class BackupSession {
     if (backup.drill.enabled && this.#oldestFull !== null) this.#drills.tick(backup.drill.schedule, this.#oldestFull);
   }
 
-  /** The interval may have changed. */
+  /** Applies a possibly changed interval. */
   configChanged(): void {
     this.#recorder?.wake();
   }
 
-  /** Makes a full backup; one that is being made is shared. @throws BackupError, StoreError */
+  /** Creates a full backup, or joins the one in progress. @throws BackupError, StoreError */
   makeFull(): Promise<BackupRecord> {
     if (this.#full !== null) return this.#full.record;
     const { maker, failures } = this.#options;
@@ -162,13 +165,13 @@ export class BackupSession {
     return record;
   }
 
-  /** Resolves when what is under way now has ended, well or not. */
+  /** Resolves when the work in progress has succeeded or failed. */
   async settled(): Promise<void> {
     await Promise.allSettled([this.#full?.record, this.#drills.settled(), this.#ownership.settled()]);
     await this.#turn;
   }
 
-  /** Resolves when nothing of it is under way any more, but for what hangs. */
+  /** Resolves when all work has stopped, without waiting for operations that hang. */
   async close(): Promise<void> {
     this.#stop.abort();
     await Promise.race([this.settled(), delay(farewellMilliseconds, undefined, { ref: false })]);
@@ -191,7 +194,7 @@ export class BackupSession {
       return makeFullBackup({ source, repository, maker: this.#writer, links, signal, onProgress });
     };
     const record = await retried(make, retryRules(config()), signal).catch(async (error: unknown) => {
-      // Those that needn't be kept may be what takes the room.
+      // Expired backups may be what fills the storage.
       if (error instanceof BackupError && error.code === "backup-storage-full") await this.#tidy();
       throw error;
     });
@@ -215,7 +218,7 @@ export class BackupSession {
     return record;
   }
 
-  /** Has changes recorded where they should be, and not where they shouldn't. */
+  /** Starts or stops the delta recorder as needed. */
   #keepRecorder(): void {
     const wanted = this.#options.config().backup.delta.enabled && !this.#needsFull && !this.#stopped();
     if (wanted === (this.#recorder !== undefined) || (this.#needsFull && this.#recorder !== undefined)) return;
@@ -244,9 +247,9 @@ export class BackupSession {
         failures.succeeded("delta");
         if (record !== null) this.#stored.delta += 1;
         const before = this.#end ?? stored;
-        // A full backup that goes further may have been made meanwhile.
+        // A newer full backup may have been created in the meantime.
         if (coverage.revision >= before.revision) {
-          // Without a backup nothing of the state has changed: the next one begins where the last one ended.
+          // If no delta was written, the state has not changed and the next delta starts where the last backup ended.
           this.#end = {
             ...(record === null ? before : { ...coverage, backup: record.id }),
             seenRevision: coverage.revision,
@@ -270,7 +273,7 @@ export class BackupSession {
     });
   }
 
-  /** Changes are worth nothing without the full backup that they go on from. */
+  /** Deltas are useless without their base full backup. */
   async #requireFull(): Promise<void> {
     const { repository } = this.#options;
     const full = this.#newestFull;
@@ -280,14 +283,14 @@ export class BackupSession {
     );
   }
 
-  /** Changes can't go on from what is stored. */
+  /** Forces a full backup because the stored chain cannot be continued. */
   #beginAnew(reason: string): void {
     this.#options.failures.failed("delta", new BackupError("backup-gap", `${reason}; a full backup is made now`));
     this.#needsFull = true;
     this.tick();
   }
 
-  /** Removes what needn't be kept. Never fails. */
+  /** Removes expired backups. Never throws. */
   async #tidy(): Promise<void> {
     const { repository, config, maker, store, failures, log } = this.#options;
     try {

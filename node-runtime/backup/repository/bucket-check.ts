@@ -1,4 +1,4 @@
-/** The part of `backup-data --check` that only buckets need. */
+/** The S3-specific part of `backup-data --check`. */
 import { randomBytes } from "node:crypto";
 import { DeleteObjectCommand, HeadObjectCommand } from "@aws-sdk/client-s3";
 import { BackupError } from "../errors.ts";
@@ -79,7 +79,7 @@ async function abortFullSizePart(place: S3ObjectStore, name: string): Promise<vo
 export async function removeVersions(client: BucketClient, name: string): Promise<string | undefined> {
   try {
     const versions = await listVersions(client, name);
-    // Delete markers go last: without its marker, a locked version would become the current object again.
+    // Remove delete markers last: without its marker, a locked version would become the current object again.
     for (const version of versions.sort((a, b) => Number(a.isDeleteMarker) - Number(b.isDeleteMarker))) {
       await client.s3.send(new DeleteObjectCommand({ ...client.address(version.name), VersionId: version.versionId }));
     }

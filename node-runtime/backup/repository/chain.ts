@@ -16,13 +16,13 @@ export interface TimelineListing {
   readonly problems: readonly BackupProblem[];
 }
 
-/** The chain that reaches furthest. Around a leader change two deltas can have the same parent. */
+/** Returns the chain that reaches furthest. Around a leader change, two deltas can have the same parent. */
 export function longestChain(full: BackupRecord, backups: readonly BackupRecord[]): Chain {
   const reachable = new Map<string, { backup: BackupRecord; previous: string | undefined }>();
   let last = full;
   for (const delta of backups) {
     if (isFull(delta) || delta.toRevision <= full.toRevision) continue;
-    // A delta that follows a full backup, and one in format 1, continues whatever ends at its first revision.
+    // A delta that follows a full backup, or is in format 1, continues the backup that ends at its first revision.
     const linked = delta.parent?.startsWith("delta-") === true ? reachable.get(delta.parent)?.backup : last;
     const previous = delta.fromRevision <= full.toRevision + 1 ? full : linked;
     if (previous === undefined || delta.fromRevision > previous.toRevision + 1) continue;
@@ -47,7 +47,7 @@ export function chainUpTo({ full, deltas }: Chain, revision: number): Chain {
   return { full, deltas: last < 0 ? deltas : deltas.slice(0, last + 1) };
 }
 
-/** The backups that reach further than a chain but cannot be linked to it. */
+/** Returns the backups that reach further than a chain but cannot be linked to it. */
 export function unreachable(chain: Chain, { backups, problems }: TimelineListing): TimelineListing {
   const reached = lastOf(chain).toRevision;
   return {
@@ -56,7 +56,7 @@ export function unreachable(chain: Chain, { backups, problems }: TimelineListing
   };
 }
 
-/** Refuses a chain that stops before later backups, so that their writes are never dropped silently. @throws BackupError */
+/** Rejects a chain that stops before later backups, so that their writes are never dropped silently. @throws BackupError */
 export function requireNoGap(chain: Chain, listing: TimelineListing): void {
   const { toRevision, toTime } = lastOf(chain);
   const covered = toTime.toISOString();
@@ -79,7 +79,7 @@ export function requireNoGap(chain: Chain, listing: TimelineListing): void {
   );
 }
 
-/** The backup that the next delta of a timeline follows. Undefined without a full backup. */
+/** Returns the backup that the timeline's next delta follows, or undefined if there is no full backup. */
 export function chainEnd(backups: readonly BackupRecord[]): BackupRecord | undefined {
   const full = backups.findLast(isFull);
   return full && lastOf(longestChain(full, backups));

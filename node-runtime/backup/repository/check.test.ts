@@ -6,7 +6,7 @@ import { folderFor } from "../../../test/support/temporary.ts";
 import { checkPlace } from "./check.ts";
 import { folderSettings } from "./testing/fixtures.ts";
 
-test("a folder that is checked is as it was, whether it was there or not", async (t) => {
+test("leaves the checked directory unchanged, whether or not it existed", async (t) => {
   const path = folderFor(t);
   const settings = folderSettings(join(path, "new", "backups"));
   assert.deepEqual(await checkPlace(settings), { place: join(path, "new/backups/orders"), warnings: [] });
@@ -19,7 +19,7 @@ test("a folder that is checked is as it was, whether it was there or not", async
   assert.deepEqual(await readdir(place), ["key"]);
 });
 
-test("a folder that can't be one is told, and nothing is made on the way", async (t) => {
+test("reports a path that cannot be a directory, and creates nothing", async (t) => {
   const path = folderFor(t);
   await writeFile(join(path, "file"), "");
   await assert.rejects(checkPlace(folderSettings(join(path, "file"))), {

@@ -1,4 +1,4 @@
-/** Makes the same storage calls as a real backup and restore, with a small test object. */
+/** Performs the same storage calls as a real backup and restore, with a small test object. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { rmdir } from "node:fs/promises";
@@ -14,19 +14,19 @@ import type { RepositorySettings } from "./location.ts";
 const folder = "check";
 /** Small, because a bucket with object lock retains every version. */
 const testBytes = 64;
-/** What a check that was killed has left is removed by one that comes later than this. */
+/** Later checks remove the leftovers of a killed check once they are this old. */
 const leftoverMilliseconds = 3_600_000;
 
 interface PlaceCheck {
-  /** The place, for people. */
+  /** Display name of the location. */
   readonly place: string;
-  /** What doesn't work, though backups do. */
+  /** Problems that do not prevent backups. */
   readonly warnings: readonly string[];
   /** A sentence about what the check could not remove. Absent if it left nothing. */
   readonly leftovers?: string;
 }
 
-/** @throws BackupError that names the option or right that is missing */
+/** @throws BackupError that names the missing option or permission */
 export async function checkPlace(
   settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory">,
 ): Promise<PlaceCheck> {
@@ -42,13 +42,13 @@ export async function checkPlace(
     await withCleanup(place, name, () => checkObject(place, name));
     return { place: place.description, warnings: [] };
   } finally {
-    // Somebody else may have put something there meanwhile: then they stay.
+    // The directories stay if another process has written to them in the meantime.
     for (const path of missing) await rmdir(path).catch(() => undefined);
     await place.close();
   }
 }
 
-/** @param bucket the same location as `place`, without the timeout wrapper */
+/** @param bucket the same location as `store`, without the timeout wrapper */
 async function checkS3(place: ObjectStore, bucket: ObjectStore, name: string): Promise<PlaceCheck> {
   // Loaded on demand, like the SDK that they import.
   const { S3ObjectStore } = await import("../../storage/s3/s3-store.ts");
@@ -62,7 +62,7 @@ async function checkS3(place: ObjectStore, bucket: ObjectStore, name: string): P
   return { place: place.description, warnings, ...(leftovers === undefined ? {} : { leftovers }) };
 }
 
-/** Creates an object as the key is created, and overwrites it as backups are written. */
+/** Creates an object the way the key is created, then overwrites it the way backups are written. */
 async function checkObject(place: ObjectStore, name: string): Promise<void> {
   const content = randomBytes(testBytes);
   await place.putIfAbsent(name, randomBytes(testBytes));
@@ -98,7 +98,7 @@ async function removeLeftovers(place: ObjectStore): Promise<void> {
   }
 }
 
-/** This folder and those around it that aren't there, the innermost first. */
+/** Returns this directory and its ancestors if they do not exist, innermost first. */
 async function missingFolders(path: string): Promise<string[]> {
   return (await exists(path)) ? [] : [path, ...(await missingFolders(dirname(path)))];
 }

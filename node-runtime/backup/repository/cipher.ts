@@ -1,10 +1,9 @@
-/** Encryption and compression of what is stored: age, with the key of the repository, and gzip, in the threads of libuv. */
+/** Encrypts stored objects with age and the repository key, and compresses them with gzip in libuv's thread pool. */
 import { randomBytes } from "node:crypto";
 import type { Transform } from "node:stream";
 import { constants, createGunzip, createGzip } from "node:zlib";
 import { Decrypter, Encrypter } from "age-encryption";
 
-/** The start of everything that age wrote. */
 const ageStart = "age-encryption.org/v1\n";
 
 export function isEncrypted(start: Uint8Array): boolean {
@@ -14,25 +13,24 @@ export function isEncrypted(start: Uint8Array): boolean {
 /** Encrypts and decrypts for one repository. */
 export interface Cipher {
   encrypt(plain: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
-  /** @throws Error (while iterating) as age says it */
+  /** @throws Error from age, during iteration */
   decrypt(stored: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
 }
 
 /** For repositories without encryption. */
 export const noCipher: Cipher = { encrypt: (plain) => plain, decrypt: (stored) => stored };
 
-/** A key of 256 random bits. */
+/** Generates a random 256-bit key. */
 export function newKey(): string {
   return randomBytes(32).toString("base64url");
 }
 
-/** Age's exponent of what stretching costs. A random key gains nothing by it. */
+/** The scrypt work factor, as an exponent. Key stretching adds nothing to a random key. */
 const leastWork = 1;
 
 /**
- * The key is a passphrase to age, not an identity, since that stays off Web Crypto's ECDH: once Node.js (24.21) has
- * done one, V8 gives up its fast path for promises in all of the process, and for good (measured: an await takes 40 %
- * longer).
+ * Uses the key as an age passphrase rather than an identity, to avoid Web Crypto's ECDH. After one ECDH operation in Node.js
+ * 24.21, V8 permanently disables its promise fast path for the whole process (measured: an await takes 40% longer).
  */
 export function cipherOf(key: string): Cipher {
   const encrypter = new Encrypter();
@@ -54,26 +52,26 @@ function streamOf(blocks: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array>
   return ReadableStream.from(blocks);
 }
 
-/** The default of 16 KiB means four times as many turns. */
+/** The default of 16 KiB would need four times as many iterations. */
 const chunkSize = 64 * 1024;
 
 export function gzip(plain: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-  // JSON of the same shape shrinks nearly as much at the lowest level, for a third of the processor's time.
+  // Repetitive JSON compresses almost as well at the lowest level, for a third of the CPU time.
   return through(plain, createGzip({ level: constants.Z_BEST_SPEED, chunkSize }));
 }
 
-/** @throws Error (while iterating) where it is not the whole of what gzip wrote */
+/** @throws Error during iteration if the input is not a complete gzip stream */
 export function gunzip(compressed: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   return through(compressed, createGunzip({ chunkSize }));
 }
 
 /**
- * Without `pipeline`: what that does to the functions which all streams share makes every HTTP request of the process
- * slower from then on (measured: 2 to 5 %).
+ * Avoids `pipeline`, whose effect on the functions shared by all streams slows down every later HTTP request in the process
+ * (measured: 2 to 5%).
  */
 async function* through(source: AsyncIterable<Uint8Array>, transform: Transform): AsyncGenerator<Uint8Array> {
   feed(source, transform).catch((error: unknown) => {
-    // It comes out of the transform.
+    // The error surfaces when the transform is read.
     transform.destroy(error as Error);
   });
   yield* transform as AsyncIterable<Uint8Array>;

@@ -42,7 +42,7 @@ test("the digest of a state is the SHA-256 of its framed entries", () => {
   assert.equal(new StateDigest().finish(), createHash("sha256").digest("hex"));
 });
 
-test("the digest doesn't depend on pages, nor on how long values are", async () => {
+test("the digest is independent of paging and works for values of any length", async () => {
   const long = { key: "b", value: "x".repeat(200_000) };
   const entries = [{ key: "a", value: "1" }, long, { key: "c", value: "é".repeat(60_000) }];
   const { digest: whole } = await sumOf(one(entries));
@@ -70,10 +70,10 @@ test("moving a character from a key to its value changes the digest", async () =
   assert.equal(new Set(digests).size, 3);
 });
 
-test("keys have to ascend by their UTF-8 bytes", () => {
+test("keys must be in ascending UTF-8 byte order", () => {
   const digest = new StateDigest();
   digest.add({ key: "\uffff", value: "" });
-  // By UTF-16 units it would come first.
+  // In UTF-16 order this key would sort first.
   digest.add({ key: "\u{1f600}", value: "" });
   assert.throws(
     () => {
@@ -86,7 +86,7 @@ test("keys have to ascend by their UTF-8 bytes", () => {
   }, /^StateOrderError: the key "z" comes after /);
 });
 
-test("lines hold entries and changes as they were", async () => {
+test("entries and changes round-trip through their line encoding", async () => {
   assert.equal(encodeEntry({ key: "a\n", value: '"' }), '["a\\n","\\""]\n');
   const change: StateChange = {
     revision: 7,
@@ -134,7 +134,7 @@ test("pages stay small", async () => {
   );
 });
 
-test("property: gzip and age give back any bytes", async () => {
+test("property: any bytes round-trip through gzip and age", async () => {
   const cipher = cipherOf(newKey());
   const other = cipherOf(newKey());
   const blocks = fc.array(fc.uint8Array({ maxLength: 200_000, size: "max" }), { maxLength: 5 });
@@ -149,7 +149,7 @@ test("property: gzip and age give back any bytes", async () => {
   await fc.assert(property);
 });
 
-test("an error of the source comes out as it is", async () => {
+test("an error from the source is rethrown unchanged", async () => {
   const mine = new Error("the store is gone");
   async function* failing(): AsyncGenerator<Uint8Array> {
     yield await Promise.resolve(Buffer.from("x"));
@@ -197,7 +197,7 @@ function linesOf(encoded: EncodedChanges): string[] {
   return text === "" ? [] : text.replace(/\n$/, "").split("\n");
 }
 
-test("gives back every change, whatever its characters and length", () => {
+test("round-trips every change, regardless of its characters and length", () => {
   const value = fc.tuple(
     fc.string({ unit: "binary", maxLength: 20 }),
     fc.constantFrom(1, 7, 4_000, 16_000),
@@ -221,7 +221,7 @@ test("gives back every change, whatever its characters and length", () => {
   );
 });
 
-test("changes that were seen together make the lines of format 2, wherever their texts are cut", () => {
+test("a batch of changes produces format 2 lines, wherever its strings are split", () => {
   const value = fc.option(fc.constantFrom("", '"],["', "\n\ud800", "\u{1f600}".repeat(3_000), "x".repeat(100_000)));
   const pairs = fc.array(fc.tuple(fc.string({ unit: "binary" }), value), { minLength: 1, maxLength: 4 });
   fc.assert(
@@ -240,14 +240,14 @@ test("changes that were seen together make the lines of format 2, wherever their
   );
 });
 
-test("a line that is longer than a block has one of its own", () => {
+test("a line that is longer than a block gets its own block", () => {
   const changes = ["x", "é".repeat(400_000), "y"].map((value, index) => changeOf(index + 1, value));
   const encoded = encodedChanges(changes);
   assert.deepEqual(linesOf(encoded).map(decodeChange), changes);
   assert.equal(encoded.blocks.length, 3);
 });
 
-test("revisions only grow", () => {
+test("rejects revisions that do not increase", () => {
   const encoded = encodedChanges([changeOf(7, "a")]);
   for (const revision of [7, 6]) {
     assert.throws(
@@ -260,7 +260,7 @@ test("revisions only grow", () => {
   assert.equal(encoded.count, 1);
 });
 
-test("trimmed, it holds no more memory than its lines take, and goes on", () => {
+test("trim() frees the unused memory and still accepts more changes", () => {
   const changes = [changeOf(1, "x"), changeOf(2, "é".repeat(30_000)), changeOf(3, "y")];
   const encoded = encodedChanges(changes.slice(0, 2));
   encoded.trim();
@@ -272,7 +272,7 @@ test("trimmed, it holds no more memory than its lines take, and goes on", () => 
   assert.deepEqual(linesOf(encoded).map(decodeChange), changes);
 });
 
-test("released, it can't be read any more, and the next one takes its blocks", () => {
+test("release() prevents further reads and lets the next instance reuse the blocks", () => {
   const changesOf = (letter: string) => [1, 2, 3].map((revision) => changeOf(revision, letter.repeat(160_000)));
   const first = encodedChanges([...changesOf("a"), changeOf(4, "a".repeat(400_000)), changeOf(5, "a")]);
   const memory = first.blocks.slice(0, 3).map(({ buffer }) => buffer);

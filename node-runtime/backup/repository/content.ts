@@ -8,12 +8,11 @@ import type { Source } from "./location.ts";
 import { spooled } from "./spool.ts";
 import { objectNames } from "./record.ts";
 
-/** What was given to a place. */
 type Stored = Pick<BackupRecord, "sizeBytes" | "storedDigest">;
 
 /**
- * Stores blocks of lines. An error of theirs comes out as it is.
- * @throws BackupError when the place refuses them
+ * Stores blocks of lines. Errors from `blocks` are rethrown unchanged. @throws BackupError if the object store rejects the
+ * write
  */
 export async function writeContent(
   { place, cipher, spool }: Source,
@@ -32,7 +31,10 @@ export async function writeContent(
   return { sizeBytes: meter.bytes, storedDigest: meter.digest() };
 }
 
-/** Reads back what was stored: only what comes back is a backup. @throws BackupError backup-damaged, those of the place */
+/**
+ * Reads the object back, because a backup counts only if it is readable. @throws BackupError backup-damaged, object store
+ * errors
+ */
 export async function checkStored({ place }: Pick<Source, "place">, name: string, wanted: Stored): Promise<void> {
   const meter = new Meter();
   const stored = await place.get(name);
@@ -44,7 +46,7 @@ export async function checkStored({ place }: Pick<Source, "place">, name: string
   );
 }
 
-/** Remembers what the source itself throws; a reader that stops throws its own errors into it. */
+/** Captures errors from the source itself, as distinct from those that a stopping reader throws into it. */
 async function* watched(blocks: AsyncGenerator<Uint8Array>, failure: { error?: unknown }): AsyncGenerator<Uint8Array> {
   try {
     for (;;) {
@@ -61,8 +63,8 @@ async function* watched(blocks: AsyncGenerator<Uint8Array>, failure: { error?: u
 }
 
 /**
- * The lines of a backup; the digest is given their bytes. What was stored is compared with the record at the end.
- * @throws BackupError while iterating: backup-damaged, those of the place
+ * Yields the lines of a backup and feeds their bytes to `digest`. Verifies the object against the record at the end.
+ * @throws BackupError during iteration: backup-damaged, object store errors
  */
 export async function* readContent(
   source: Source,
@@ -78,9 +80,9 @@ export async function* readContent(
 }
 
 /**
- * The decrypted content of an object of backup `id`. It is verified only when it has been read to its end.
- * @param subject what messages call the object
- * @throws BackupError while iterating
+ * Yields the decrypted content of an object of backup `id`. It is verified only once it has been read to the end.
+ * @param subject the object's name in messages
+ * @throws BackupError during iteration
  */
 export async function* readBlob(
   { place, cipher }: Source,
@@ -111,7 +113,7 @@ function asCorruption(id: string, subject: string, error: unknown): BackupError 
   return damaged(id, `${subject} was changed or cut off (${briefly(error)})`, error);
 }
 
-/** @param why without the end of a sentence */
+/** @param why a clause without final punctuation */
 export function damaged(id: string, why: string, cause?: unknown): BackupError {
   return new BackupError(
     "backup-damaged",
@@ -124,11 +126,11 @@ function briefly(error: unknown): string {
   return error instanceof Error ? (error.message.split("\n", 1)[0] ?? "") : String(error);
 }
 
-/** Counts and digests what passes through. */
+/** Counts and hashes the bytes of a stream. */
 class Meter {
   readonly #hash = createHash("sha256");
   bytes = 0;
-  /** Whether everything has passed. */
+  /** Whether the stream was read to the end. */
   ended = false;
 
   async *pass(blocks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -140,13 +142,13 @@ class Meter {
     this.ended = true;
   }
 
-  /** SHA-256 in hex. Once, at the end. */
+  /** Returns the hex SHA-256. Call it once, at the end. */
   digest(): string {
     return this.#hash.digest("hex");
   }
 }
 
-/** All of it. @throws RangeError where it is more than the limit */
+/** Reads the stream into one buffer. @throws RangeError if it exceeds the limit */
 export async function gather(blocks: AsyncIterable<Uint8Array>, limit: number): Promise<Buffer> {
   const parts: Uint8Array[] = [];
   let bytes = 0;

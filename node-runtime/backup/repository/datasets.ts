@@ -46,7 +46,7 @@ export class DatasetWriter {
   readonly #source: Source;
   readonly #local: DatasetDirectories;
   readonly #listBackups: () => Promise<BackupListing>;
-  /** The latest stored version of each file, including those of failed backups, so that a retry continues. */
+  /** The latest stored version of each file, including those of failed backups, so that a retry can resume. */
   #files: Map<string, StoredFile> | undefined;
   #manifest: { digest: string; blob: StoredBlob } | undefined;
   #closed = false;
@@ -91,7 +91,7 @@ export class DatasetWriter {
     this.#closed = true;
   }
 
-  /** If it is unreadable, all files are stored again. */
+  /** If the manifest is unreadable, all files are stored again. */
   async #readNewestManifest(): Promise<Map<string, StoredFile>> {
     const newest = (await this.#listBackups()).backups.at(-1);
     const files = await (newest && readManifest(this.#source, newest).catch(ignoreUnreadable));
@@ -209,7 +209,7 @@ async function readManifest(source: Source, { id, datasets }: BackupRecord): Pro
   return files;
 }
 
-/** Leaves out temporary names, which start with a dot, and the `lost+found` of a volume. A missing directory is empty. */
+/** Omits temporary names, which start with a dot, and a volume's `lost+found`. A missing directory counts as empty. */
 export async function listDatasetEntries(directory: string): Promise<string[]> {
   const names = (await readdir(directory).catch(ignoreMissing)) ?? [];
   return names.filter((name) => !name.startsWith(".") && name !== "lost+found").sort();

@@ -5,7 +5,7 @@ import type { ObjectVersion, ObjectStore } from "../../storage/object-store.ts";
 /** Deletions that are at most this much older count as part of the same incident. */
 const incidentMilliseconds = 3_600_000;
 
-/** Advice for an error message. Undefined if nothing was deleted, or if the storage does not list versions. */
+/** Returns advice for an error message, or undefined if nothing was deleted or the storage does not list versions. */
 export async function deletionAdvice(place: ObjectStore): Promise<string | undefined> {
   const listings: (readonly ObjectVersion[])[] = [];
   try {

@@ -9,7 +9,7 @@ import { readIdentity } from "./password.ts";
 import type { Identity } from "./location.ts";
 import { allEntries, folderSettings, imageOf, testMaker } from "./testing/fixtures.ts";
 
-/** A pair as age-keygen makes it, in a file. */
+/** Generates a key pair and writes it to a file in the format of age-keygen. */
 async function makePair(t: TestContext): Promise<{ recipient: string; identity: Identity }> {
   const key = await generateX25519Identity();
   const recipient = await identityToRecipient(key);
@@ -20,7 +20,7 @@ async function makePair(t: TestContext): Promise<{ recipient: string; identity: 
 
 const at = new Date("2026-11-21T12:00:00Z");
 
-test("a private key that is kept away opens the backups without the password, as long as the config names it", async (t) => {
+test("a recovery key opens the backups without the password while the config lists its recipient", async (t) => {
   const path = folderFor(t);
   const [safe, other] = [await makePair(t), await makePair(t)];
   const naming = (recipient: string) => folderSettings(path, { storage: { recoveryRecipients: [recipient] } });
@@ -48,7 +48,7 @@ test("a private key that is kept away opens the backups without the password, as
   await assert.rejects(openWith(safe.identity), { code: "backup-wrong-key" });
 });
 
-test("a file without a private key is told", async (t) => {
+test("rejects an identity file without a private key", async (t) => {
   const file = join(folderFor(t), "key.txt");
   await assert.rejects(readIdentity(file), { code: "backup-config", message: /can't be read \(ENOENT\)/ });
   await writeFile(file, "age-encryption.org/v1\n");

@@ -1,4 +1,4 @@
-/** Copies of a repository's key, each for the holder of a private key that is kept away from the cluster. */
+/** Copies of the repository key, each encrypted for a recovery recipient whose private key is kept outside the cluster. */
 import { BackupError } from "../errors.ts";
 import { gather, only } from "./content.ts";
 import { inThread, isUnfitting } from "./password.ts";
@@ -9,14 +9,14 @@ const folder = "keys";
 const mostBytes = 64 * 1024;
 
 /**
- * The end of a public key, by which its file is found. The whole of it isn't written down: who may write to the place could
- * put backups of his own there that the private key opens.
+ * Names a key copy after the end of the public key. The full public key is not stored, because an attacker with write access
+ * to the location could use it to plant backups that the private key opens.
  */
 function markOf(recipient: string): string {
   return recipient.slice(-12);
 }
 
-/** Has exactly these recipients open the repository from now on. @throws BackupError */
+/** Replaces the set of recipients that can open the repository. @throws BackupError */
 export async function writeCopies(place: ObjectStore, key: string, recipients: readonly string[]): Promise<void> {
   const wanted = new Map(recipients.map((recipient) => [`${folder}/${markOf(recipient)}`, recipient]));
   for (const [name, recipient] of wanted) {
@@ -26,7 +26,7 @@ export async function writeCopies(place: ObjectStore, key: string, recipients: r
   for (const { name } of await place.list(folder)) if (!wanted.has(name)) await place.remove(name);
 }
 
-/** @throws BackupError backup-wrong-key where none of the private keys opens the repository */
+/** @throws BackupError backup-wrong-key if none of the private keys opens the repository */
 export async function readCopy(place: ObjectStore, { file, keys }: Identity): Promise<string> {
   let failure: BackupError | undefined;
   for (const { name } of await place.list(folder)) {
@@ -55,7 +55,7 @@ export async function readCopy(place: ObjectStore, { file, keys }: Identity): Pr
   );
 }
 
-/** Which private keys open it, for people; undefined where none does. */
+/** Describes the private keys that open the repository; undefined if there are none. */
 export async function keyHolders(place: ObjectStore): Promise<string | undefined> {
   const marks = (await place.list(folder)).map(({ name }) => `age1…${name.slice(folder.length + 1)}`);
   return marks.length === 0 ? undefined : `the private key of ${marks.join(" or ")} (--identity)`;

@@ -10,7 +10,7 @@ import { folderSettings, imageOf, testMaker, testPassword } from "./testing/fixt
 
 const noon = new Date("2026-11-20T12:00:00Z");
 
-test("a replaced password opens the backups that were made before, and the old one no more", async () => {
+test("after a rotation, the new password opens earlier backups and the old one does not", async () => {
   using folder = temporaryFolder();
   const open = async (password: string, formerPasswords: readonly string[] = []): Promise<void> => {
     const repository = await openRepository(folderSettings(folder.path, { password, formerPasswords }));

@@ -1,4 +1,4 @@
-/** The key of a repository. The object `key` holds it encrypted with the password, and `passwords/` with further ones. */
+/** The repository key. The object `key` holds it encrypted with the password; `passwords/` holds it for additional passwords. */
 import { randomBytes } from "node:crypto";
 import { BackupError } from "../errors.ts";
 import { type Cipher, cipherOf, newKey } from "./cipher.ts";
@@ -11,18 +11,15 @@ export const keyName = "key";
 const passwordsFolder = "passwords";
 const mostBytes = 64 * 1024;
 
-/**
- * Reads the key. Undefined where there is none.
- * @throws BackupError backup-wrong-key, backup-damaged, those of the place
- */
+/** Returns undefined if there is no key. @throws BackupError backup-wrong-key, backup-damaged, object store errors */
 export async function readKey(place: ObjectStore, password: string): Promise<Cipher | undefined> {
   const key = await readKeyText(place, password);
   return key === undefined ? undefined : cipherOf(key);
 }
 
 /**
- * Reads the key with one of the passwords before, and encrypts it with only the new one from now on: all backups stay readable.
- * @throws BackupError backup-wrong-key where none of them fits, backup-damaged, those of the place
+ * Decrypts the key with a former password and re-encrypts it with only the new one. All backups stay readable.
+ * @throws BackupError backup-wrong-key if no former password matches, backup-damaged, object store errors
  */
 export async function rekey(
   place: ObjectStore,
@@ -38,7 +35,7 @@ export async function rekey(
     for (const { name } of await place.list(passwordsFolder)) await place.remove(name);
     break;
   }
-  // Read back in any case: another node may have done the same, and what is stored is what others will use.
+  // Always read it back: another node may have rekeyed too, and the stored key is authoritative.
   return readKeyText(place, password);
 }
 
@@ -50,7 +47,7 @@ function encryptKey(key: string, passphrase: string): Promise<Uint8Array> {
   return inThread({ kind: "encrypt", to: { passphrase }, bytes: new TextEncoder().encode(`${key}\n`) });
 }
 
-/** Undefined if there is no key. @throws BackupError backup-wrong-key, backup-damaged, those of the place */
+/** Returns undefined if there is no key. @throws BackupError backup-wrong-key, backup-damaged, object store errors */
 export async function readKeyText(place: ObjectStore, passphrase: string): Promise<string | undefined> {
   const key = await decryptKey(place, keyName, passphrase);
   if (key !== null) return key;
@@ -65,7 +62,7 @@ export async function readKeyText(place: ObjectStore, passphrase: string): Promi
   );
 }
 
-/** Undefined if the object is missing; null if the password does not fit. */
+/** Returns undefined if the object is missing, or null if the password is wrong. */
 async function decryptKey(place: ObjectStore, name: string, passphrase: string): Promise<string | null | undefined> {
   const stored = await place.get(name);
   if (stored === undefined) return undefined;
@@ -80,16 +77,16 @@ async function decryptKey(place: ObjectStore, name: string, passphrase: string):
   }
 }
 
-/** Lets one more password open the repository, until a password is next replaced. Idempotent. @throws BackupError */
+/** Adds a password that opens the repository until the next password rotation. Idempotent. @throws BackupError */
 export async function storePassword(place: ObjectStore, key: string, password: string): Promise<void> {
   if ((await readKeyText(place, password).catch(ignoreWrongKey)) === key) return;
   await place.put(`${passwordsFolder}/${randomBytes(8).toString("hex")}`, only(await encryptKey(key, password)));
 }
 
-/** Makes the key, unless another node has just made one: then that one counts. @throws BackupError */
+/** Creates the key. If another node has just created one, that key wins. @throws BackupError */
 export async function createKey(place: ObjectStore, password: string): Promise<string> {
   await place.putIfAbsent(keyName, await encryptKey(newKey(), password));
-  // Read back in any case: the one that is stored is the one that others will use.
+  // Always read it back, because the stored key is authoritative.
   const key = await readKeyText(place, password);
   if (key !== undefined) return key;
   throw new BackupError(

@@ -1,14 +1,14 @@
-/** What is in a backup: one line of JSON for each entry or change, UTF-8. */
+/** The content format of a backup: one line of UTF-8 JSON per entry or change. */
 import type { Hash } from "node:crypto";
 import { z } from "zod";
 import type { SeenChanges, StateChange, StateEntry } from "../types.ts";
 
-/** Lines are handed on in blocks of about this size: each costs one turn through gzip and encryption. */
+/** Approximate size of a block of lines. Each block costs one pass through gzip and encryption. */
 const blockBytes = 64 * 1024;
-/** A page of entries that were read holds no more than these. */
+/** Limits for a page of decoded entries. */
 const pageEntries = 500;
 const pageCharacters = 256 * 1024;
-/** No store takes an entry anywhere near as long. */
+/** Far larger than any entry that a store accepts. */
 const longestLine = 256 * 1024 * 1024;
 
 const entryLine = z.tuple([z.string(), z.string()]);
@@ -20,12 +20,12 @@ const changeLine = z.tuple([
   z.int().nullable().optional(),
 ]);
 
-/** A full backup: `["key","value"]`. */
+/** Encodes a line of a full backup: `["key","value"]`. */
 export function encodeEntry({ key, value }: StateEntry): string {
   return `${JSON.stringify([key, value])}\n`;
 }
 
-/** A text of {@link ChangeLines} is full with so many characters: all in one could be more than a string holds. */
+/** Size at which {@link ChangeLines} starts a new string. A single string could exceed the maximum string length. */
 const textCharacters = 16 * 1024;
 
 /**
@@ -40,11 +40,11 @@ export class ChangeLines implements SeenChanges {
   firstRevision = 0;
   lastRevision = 0;
   #afterRevision = "";
-  /** The end of the lines that are added next, and of the open one. */
+  /** The suffix of the lines that are added next, and that of the open line. */
   #nextEnd = "";
   #end = "";
   readonly #full: string[] = [];
-  /** Ends within its last line: the revision may change more. */
+  /** The last line is left open, because its revision may have more changes. */
   #text = "";
 
   constructor(revision: number, at: number) {
@@ -60,12 +60,12 @@ export class ChangeLines implements SeenChanges {
     this.#nextEnd = `]],${earliest === null ? "null" : at - earliest}]\n`;
   }
 
-  /** By ascending revisions. @param value null: the key is gone */
+  /** Revisions must be added in ascending order. @param value null if the key was deleted */
   add(revision: number, key: string, value: string | null): void {
     this.addPair(revision, `${JSON.stringify(key)},${JSON.stringify(value)}`);
   }
 
-  /** The same with `"key","value"` as JSON. */
+  /** Like {@link add}, but takes `"key","value"` already encoded as JSON. */
   addPair(revision: number, pair: string): void {
     if (this.#text.length >= textCharacters) {
       this.#full.push(this.#text);
@@ -87,13 +87,13 @@ export class ChangeLines implements SeenChanges {
   }
 }
 
-/** @throws Error where it is no such line */
+/** @throws Error if the line is malformed */
 export function decodeEntry(line: string): StateEntry {
   const [key, value] = entryLine.parse(JSON.parse(line));
   return { key, value };
 }
 
-/** @throws Error where it is no such line */
+/** @throws Error if the line is malformed */
 export function decodeChange(line: string): StateChange {
   const [revision, at, changes, lag = 0] = changeLine.parse(JSON.parse(line));
   return {
@@ -104,7 +104,7 @@ export function decodeChange(line: string): StateChange {
   };
 }
 
-/** Lines, one or several at a time, as blocks of bytes. */
+/** Packs strings of one or more lines into blocks of bytes. */
 export async function* toBlocks(lines: AsyncIterable<string> | Iterable<string>): AsyncGenerator<Uint8Array> {
   let block = "";
   for await (const more of lines) {
@@ -116,7 +116,7 @@ export async function* toBlocks(lines: AsyncIterable<string> | Iterable<string>)
   if (block !== "") yield Buffer.from(block);
 }
 
-/** The lines of a block of bytes each time, without their ends. @throws Error when the last line has none */
+/** Yields the lines of each block, without newlines. @throws Error if the last line is unterminated */
 export async function* toLines(blocks: AsyncIterable<Uint8Array>, digest?: Hash): AsyncGenerator<readonly string[]> {
   const rest: Uint8Array[] = [];
   let restBytes = 0;
@@ -137,11 +137,10 @@ export async function* toLines(blocks: AsyncIterable<Uint8Array>, digest?: Hash)
   if (restBytes > 0) throw new Error("the last line is cut off");
 }
 
-/** Ends every line. */
 const newline = 0x0a;
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Gathers entries into pages of a fit size. */
+/** Groups entries into pages of limited size. */
 export async function* toPages(
   entries: AsyncIterable<StateEntry> | Iterable<StateEntry>,
 ): AsyncGenerator<readonly StateEntry[]> {
@@ -158,12 +157,12 @@ export async function* toPages(
   if (page.length > 0) yield page;
 }
 
-/** UTF-8 takes no more for one UTF-16 code unit. */
+/** The maximum UTF-8 size of one UTF-16 code unit. */
 const mostBytesPerUnit = 3;
-/** Changes wait in memory anyway, so their blocks are larger: fewer turns through gzip. */
+/** Changes are buffered in memory anyway, so their blocks are larger, which saves gzip calls. */
 const changeBlockBytes = 256 * 1024;
 
-/** Changes as a backup of them holds them: encoded as they come, so that the garbage collector has nothing to carry. */
+/** Changes in the backup format. They are encoded on arrival, so that the garbage collector has no objects to trace. */
 export class EncodedChanges {
   readonly #spare: Buffer[];
   readonly #full: Buffer[] = [];
@@ -175,12 +174,12 @@ export class EncodedChanges {
   #last = 0;
   #released = false;
 
-  /** @param spare blocks that {@link release} gave, which it takes out of this list before it makes new ones */
+  /** @param spare blocks returned by {@link release}; they are taken from this list before new ones are allocated */
   constructor(spare: Buffer[] = []) {
     this.#spare = spare;
   }
 
-  /** @throws RangeError where they are not after those before */
+  /** @throws RangeError if the revisions are out of order */
   add({ count, firstRevision, lastRevision, texts }: SeenChanges): void {
     if (count === 0) return;
     if (firstRevision <= this.#last)
@@ -191,22 +190,20 @@ export class EncodedChanges {
     this.#last = lastRevision;
   }
 
-  /** Number of changes. */
   get count(): number {
     return this.#count;
   }
 
-  /** Revision of the first change; 0 where there is none. */
+  /** Revision of the first change; 0 if there is none. */
   get firstRevision(): number {
     return this.#first;
   }
 
-  /** Revision of the last change; 0 where there is none. */
+  /** Revision of the last change; 0 if there is none. */
   get lastRevision(): number {
     return this.#last;
   }
 
-  /** Of all lines. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -217,7 +214,7 @@ export class EncodedChanges {
     return this.#used === 0 ? [...this.#full] : [...this.#full, this.#block.subarray(0, this.#used)];
   }
 
-  /** Gives back the room that was kept for more: what waits for a storage that is away may be many small ones. */
+  /** Frees the unused capacity, because many small batches can pile up while the storage is unavailable. */
   trim(): void {
     const trimmed = Buffer.allocUnsafeSlow(this.#used);
     this.#block.copy(trimmed);
@@ -225,8 +222,8 @@ export class EncodedChanges {
   }
 
   /**
-   * Ends it, and gives its blocks to be written over. Memory that is made anew all the time and lives for seconds counts
-   * as growth of the heap (measured: all of the heap is collected twice as often).
+   * Invalidates this object and returns its blocks for reuse. Repeatedly allocating buffers that live for seconds counts as
+   * heap growth (measured: full garbage collections run twice as often).
    */
   release(): Buffer[] {
     this.#released = true;
@@ -235,7 +232,7 @@ export class EncodedChanges {
   }
 
   #write(text: string): void {
-    // Counting bytes is worth it only where the worst case doesn't fit.
+    // Count the bytes only if the worst case does not fit.
     if (mostBytesPerUnit * text.length > this.#block.length - this.#used) this.#makeRoom(Buffer.byteLength(text));
     const bytes = this.#block.write(text, this.#used);
     this.#bytes += bytes;

@@ -4,7 +4,7 @@ import type { ObjectStore, StoreOwner } from "../../storage/object-store.ts";
 import { BackupError } from "../errors.ts";
 import type { Cipher } from "./cipher.ts";
 
-/** Makes an object store throw BackupError, with advice that names the backup options. */
+/** Configures an object store to throw BackupError, with advice that names the backup options. */
 export const backupStoreOwner: StoreOwner = {
   name: "backup",
   options: "backup.storage",
@@ -13,18 +13,18 @@ export const backupStoreOwner: StoreOwner = {
   failureKind: (error) => (error instanceof BackupError ? error.code.replace(/^backup-/, "") : undefined),
 };
 
-/** Where the objects of a repository are, and what they are encrypted with. */
+/** A repository's object store and cipher. */
 export interface Source {
   readonly place: ObjectStore;
   readonly cipher: Cipher;
-  /** Directory on this machine that states go through; undefined where they go straight to the place. */
+  /** Local directory through which uploads are spooled; undefined if they go directly to the object store. */
   readonly spool?: string | undefined;
 }
 
 /** `backup.storage` of the config. */
 export type BackupStorage = NodeConfig["backup"]["storage"];
 
-/** A file with private keys of age. */
+/** An age identity file and its private keys. */
 export interface Identity {
   readonly file: string;
   readonly keys: readonly string[];
@@ -40,23 +40,23 @@ export interface RepositorySettings {
   /** Every backup that is written includes these. Default: none. */
   readonly datasets?: DatasetDirectories;
   readonly storage: BackupStorage;
-  /** What storage.path and storage.prefix are where the config has none. An empty prefix: right in the folder or bucket. */
+  /** Defaults for storage.path and storage.prefix. An empty prefix means the root of the directory or bucket. */
   readonly defaults: { readonly path: string; readonly prefix: string };
-  /** storage.data_dir of a node whose room counts: a folder on the same disk leaves it a reserve. */
+  /** The node's storage.data_dir. A backup directory on the same disk leaves a reserve of free space for it. */
   readonly dataDirectory?: string;
-  /** Undefined where storage.encryption is false, or an identity is given. */
+  /** Undefined if storage.encryption is false or an identity is given. */
   readonly password: string | undefined;
-  /** Private keys of age, in place of the password: see storage.recovery_recipients. */
+  /** age private keys, used instead of the password. See storage.recovery_recipients. */
   readonly identity?: Identity;
-  /** Passwords before it. Where one of them still opens the repository, the new one takes its place. */
+  /** Previous passwords. If one of them still opens the repository, the current password replaces it. */
   readonly formerPasswords?: readonly string[];
-  /** Makes the folder and the key where there are none. Without it a place that has none is backup-not-found. */
+  /** Creates the directory and the key if they are missing. If false, that case fails with backup-not-found. */
   readonly create: boolean;
-  /** Opens a read-only view of a versioned bucket as it was at this time. Nothing is written, whatever `create` says. */
+  /** Opens a read-only view of a versioned bucket as it was at this time. Nothing is written, regardless of `create`. */
   readonly versionsAt?: Date;
 }
 
-/** Beside the data directory, by the cluster's name. */
+/** The default location is next to the data directory, with the cluster's name as the prefix. */
 export function storageDefaults(config: {
   readonly storage: Pick<NodeConfig["storage"], "dataDir">;
   readonly cluster: Pick<NodeConfig["cluster"], "name">;

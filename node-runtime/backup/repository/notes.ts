@@ -1,6 +1,6 @@
 /**
- * Small objects beside the backups, each replaced by the next one: how far the backups have everything, and which cluster
- * makes them. One that is damaged, or encrypted with another key, counts as none.
+ * Small marker objects next to the backups, overwritten in place: the backups' coverage, and the cluster that owns them. A
+ * marker that is corrupted or encrypted with a different key counts as absent.
  */
 import { checksumOf } from "@quorumkit/schema";
 import { z } from "zod";
@@ -19,7 +19,7 @@ async function write({ place, cipher }: Source, name: string, content: Record<st
   await place.put(name, cipher.encrypt(only(Buffer.from(JSON.stringify({ ...fields, checksum: checksumOf(fields) })))));
 }
 
-/** @throws BackupError where the place fails */
+/** @throws BackupError if the object store fails */
 async function read<Note extends { checksum: string }>(
   { place, cipher }: Source,
   name: string,
@@ -36,7 +36,7 @@ async function read<Note extends { checksum: string }>(
   }
 }
 
-/** Each timeline has its own, so that it can be restored up to its end after a later one has taken over. */
+/** Each timeline has its own marker, so that it can be restored up to its end after a later timeline has started. */
 function coverageName(timeline: string): string {
   return isLegacy(timeline) ? "covered" : `covered-${timeline}`;
 }
@@ -48,7 +48,7 @@ const coverageForm = z.object({
   at: z.iso.datetime(),
 });
 
-/** Replaced in each round without changes, so that a cluster at rest can be restored to any time, too. */
+/** Rewritten in each round without changes, so that an idle cluster can also be restored to any time. */
 export function writeCoverage(source: Source, coverage: StoredCoverage): Promise<void> {
   const { cluster, system, timeline, storedRevision, revision, at } = coverage;
   return write(source, coverageName(timeline), {
@@ -57,7 +57,7 @@ export function writeCoverage(source: Source, coverage: StoredCoverage): Promise
   });
 }
 
-/** Without one, what the backups say of themselves counts, which is never too much. */
+/** Without a marker, the backup records determine the coverage, which never overstates it. */
 export async function readCoverage(source: Source, timeline: string): Promise<StoredCoverage | undefined> {
   const note = await read(source, coverageName(timeline), coverageForm);
   if (note === undefined) return undefined;
@@ -67,7 +67,7 @@ export async function readCoverage(source: Source, timeline: string): Promise<St
 
 const ownerForm = z.object({ ...common, life: z.string(), at: z.iso.datetime() });
 
-/** Clusters of other names may have their backups in the same place. */
+/** Clusters with different names may share a location. */
 function ownerName({ cluster, system }: StateOwner): string {
   return `owners/${encodeURIComponent(cluster)}.${system}`;
 }

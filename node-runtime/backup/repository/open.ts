@@ -1,4 +1,4 @@
-/** Opens the repository that a config names. */
+/** Opens the repository that the config specifies. */
 import { join } from "node:path";
 import { BackupError } from "../errors.ts";
 import type { BackupRepository } from "../types.ts";
@@ -16,8 +16,8 @@ import { onOneDisk, Room } from "./room.ts";
 import { removeSpooled } from "./spool.ts";
 
 /**
- * @throws BackupError backup-wrong-key, backup-not-found (only without `create`), backup-config, backup-damaged, those of
- * the place
+ * @throws BackupError backup-wrong-key, backup-not-found (only without `create`), backup-config, backup-damaged, object
+ * store errors
  */
 export async function openRepository(settings: RepositorySettings): Promise<BackupRepository> {
   const { storage, password, identity, versionsAt } = settings;
@@ -42,9 +42,9 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
 }
 
 /**
- * Lets a further password open the backups at a location.
- * @param settings with a password or identity that already does
- * @throws BackupError backup-not-found if the location is empty, backup-wrong-key, those of the place
+ * Adds a password that opens the backups at a location.
+ * @param settings must have a password or identity that already opens them
+ * @throws BackupError backup-not-found if the location is empty, backup-wrong-key, object store errors
  */
 export async function addPassword(settings: RepositorySettings, password: string): Promise<void> {
   const place = new TimeoutObjectStore(await openPlace(settings));
@@ -75,7 +75,7 @@ async function requireBackups(
   );
 }
 
-/** A folder on the disk of the node's data is as fast as that. */
+/** A directory on the node's data disk needs no spool, because it is just as fast. */
 async function spoolOf(
   { description }: ObjectStore,
   { storage, dataDirectory }: RepositorySettings,
@@ -85,7 +85,7 @@ async function spoolOf(
   return storage.type === "filesystem" && (await onOneDisk(description, dataDirectory)) ? undefined : dataDirectory;
 }
 
-/** The storage location alone, without timeouts and without any request. @throws BackupError backup-config */
+/** Returns the bare object store, without timeouts. Sends no request. @throws BackupError backup-config */
 export async function openPlace(
   settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory" | "create" | "versionsAt">,
 ): Promise<ObjectStore> {
@@ -109,7 +109,7 @@ export async function openPlace(
   if (storage.bucket === undefined) {
     throw new BackupError("backup-config", "backup.storage.type s3 needs backup.storage.bucket: name the bucket");
   }
-  // Only who uses it pays for the memory of the SDK.
+  // Loaded lazily, so that only S3 users pay for the SDK's memory.
   const { openS3Store } = await import("../../storage/s3/s3-store.ts");
   return openS3Store(backupStoreOwner, { ...storage, bucket: storage.bucket }, prefix, {
     followRedirect: !create,
@@ -117,7 +117,7 @@ export async function openPlace(
   });
 }
 
-/** @throws BackupError for one that leads out of the place */
+/** @throws BackupError if the prefix escapes the location */
 function cleanPrefix(prefix: string): string {
   const parts = prefix.split("/").filter((part) => part !== "");
   if (!parts.some((part) => part === "." || part === ".." || part.includes("\0"))) return parts.join("/");
@@ -145,10 +145,10 @@ async function openKey(place: ObjectStore, settings: RepositorySettings): Promis
   return key;
 }
 
-/** For a place that has none. */
+/** Handles a location that has no key. */
 async function firstKey(place: ObjectStore, password: string, create: boolean): Promise<string> {
   const newest = await newestRecord(place);
-  // A new key beside backups of a lost one would hide the loss.
+  // Creating a new key next to backups whose key was lost would hide the loss.
   if (newest?.encrypted === true) {
     const advice = (await deletionAdvice(place)) ?? "put it back from a copy, or name another place";
     throw new BackupError(

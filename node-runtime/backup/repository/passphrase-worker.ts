@@ -1,9 +1,9 @@
-/** The thread that works with passphrases and key pairs: the former take the processor for long on purpose. */
+/** Worker thread for passphrase and key pair operations. Passphrase operations are CPU-intensive by design. */
 import { parentPort, workerData } from "node:worker_threads";
 import { Decrypter, Encrypter } from "age-encryption";
 import type { KeyAnswer, KeyTask } from "./password.ts";
 
-/** 2^16: 64 MiB and about 0.2 s; the default of age, 2^18, takes 256 MiB, more than small nodes have to spare. */
+/** 2^16 takes 64 MiB and about 0.2 s. The age default, 2^18, takes 256 MiB, which small nodes cannot spare. */
 const workFactor = 16;
 
 async function run(task: KeyTask): Promise<Uint8Array> {

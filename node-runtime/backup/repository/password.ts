@@ -1,4 +1,4 @@
-/** The password of encrypted backups and the keys beside it, and what they encrypt: the key of their repository. */
+/** Reads the backup password and recovery identities, and uses them to encrypt and decrypt the repository key. */
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
@@ -7,8 +7,8 @@ import { BackupError } from "../errors.ts";
 import type { BackupStorage, Identity } from "./location.ts";
 
 /**
- * The first line of backup.storage.password_file; undefined where backups aren't encrypted.
- * @throws BackupError backup-config
+ * Returns the first line of backup.storage.password_file, or undefined if backups are not encrypted. @throws BackupError
+ * backup-config
  */
 export async function readBackupPassword(
   storage: Pick<BackupStorage, "encryption" | "passwordFile">,
@@ -42,7 +42,7 @@ export async function readBackupPassword(
   return password;
 }
 
-/** Reads a file with private keys, as age-keygen writes it. @throws BackupError backup-config */
+/** Reads an identity file in the format of age-keygen. @throws BackupError backup-config */
 export async function readIdentity(file: string): Promise<Identity> {
   const text = await readFile(file, "utf8").catch((error: unknown) => {
     const code = error instanceof Error && "code" in error ? String(error.code) : "unknown";
@@ -51,7 +51,10 @@ export async function readIdentity(file: string): Promise<Identity> {
   return parseIdentity(file, text, `--identity ${file}`);
 }
 
-/** @param file where the text is from, for messages. @throws BackupError backup-config */
+/**
+ * @param file the source of the text, for messages
+ * @throws BackupError backup-config
+ */
 export function parseIdentity(file: string, text: string, name = file): Identity {
   const keys = text.split(/\s+/).filter((word) => /^AGE-SECRET-KEY-1[0-9A-Z]{58}$/.test(word));
   if (keys.length > 0) return { file, keys };
@@ -61,19 +64,17 @@ export function parseIdentity(file: string, text: string, name = file): Identity
   );
 }
 
-/** What the thread is given. */
 export type KeyTask =
   | { kind: "encrypt"; to: { passphrase: string } | { recipient: string }; bytes: Uint8Array }
   | { kind: "decrypt"; by: { passphrase: string } | { identities: readonly string[] }; bytes: Uint8Array };
 
-/** What it answers. */
 export type KeyAnswer = { bytes: Uint8Array } | { error: string };
 
 const workerFile = workerUrl("./passphrase-worker", import.meta.url);
 
 /**
- * Encrypts and decrypts in a thread of its own: scrypt would hold up the event loop, and key pairs slow down all promises
- * (see cipher.ts). @throws Error as age says it
+ * Encrypts or decrypts in a worker thread, because scrypt would block the event loop and key pair operations slow down all
+ * promises (see cipher.ts). @throws Error from age
  */
 export async function inThread(task: KeyTask): Promise<Uint8Array> {
   const worker = new Worker(workerFile, { name: "passphrase", workerData: task });
@@ -86,7 +87,7 @@ export async function inThread(task: KeyTask): Promise<Uint8Array> {
   }
 }
 
-/** What age says where neither a passphrase nor a private key fits. A changed salt looks the same. */
+/** Whether age reports that no passphrase or private key matches. A modified salt causes the same error. */
 export function isUnfitting(error: unknown): boolean {
   return error instanceof Error && error.message.includes("no identity matched");
 }

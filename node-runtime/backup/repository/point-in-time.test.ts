@@ -27,7 +27,7 @@ test("a time between two writes is exact", async () => {
   assert.deepEqual([revision, warnings], [11, []]);
 });
 
-test("writes that were replayed after a crash are uncertain, and the refusal names the interval", async () => {
+test("writes that were replayed after a crash are uncertain, and the error names the interval", async () => {
   await assert.rejects(
     cut(5_000, [
       [null, 9_000],
@@ -41,7 +41,7 @@ test("writes that were replayed after a crash are uncertain, and the refusal nam
   );
 });
 
-test("a replayed entry of the event log causes no refusal", async () => {
+test("a replayed entry of the event log does not cause a rejection", async () => {
   assert.equal(
     (
       await cut(5_000, [

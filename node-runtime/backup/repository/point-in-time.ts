@@ -14,7 +14,7 @@ import { isFull, isInFuture } from "./timelines.ts";
  */
 export const resolutionMilliseconds = 250;
 
-/** Clocks of members that disagree by less than this do not count as wrong. */
+/** Clock skew between members below this limit does not count as a clock error. */
 const skewMilliseconds = 1_000;
 
 export interface TimeSources {
@@ -25,7 +25,7 @@ export interface TimeSources {
 
 export type Cut = Pick<RestorePoint, "revision" | "at" | "warnings">;
 
-/** No write acknowledged before `at` changed the state after `revision`. The store was at `upTo` or lower then. */
+/** No write acknowledged before `at` changed the state after `revision`. At that time the store's revision was at most `upTo`. */
 interface Barrier {
   readonly at: number;
   readonly revision: number;
@@ -40,7 +40,7 @@ interface Write {
   readonly byClient: boolean;
 }
 
-/** @throws BackupError backup-uncertain-time, backup-not-found, backup-gap, and what reading a delta throws */
+/** @throws BackupError backup-uncertain-time, backup-not-found, backup-gap, and errors from reading a delta */
 export async function revisionAt(chain: Chain, listing: TimelineListing, at: Date, sources: TimeSources): Promise<Cut> {
   const { now, coverage } = sources;
   const target = at.getTime();
@@ -95,7 +95,7 @@ function barriersOf(backup: BackupRecord): Barrier[] {
   return isFull(backup) ? [end] : [{ at: Number(fromTime), revision: fromRevision - 1, upTo: toRevision }, end];
 }
 
-/** The highest revision that can have been acknowledged before the target. Undefined if no backup reaches the target. */
+/** Returns the highest revision that can have been acknowledged before the target, or undefined if no backup reaches it. */
 function limitOf(barriers: readonly Barrier[], committed: number, at: Date): number | undefined {
   const contradiction = barriers.find((barrier) => barrier.upTo < committed && barrier.at > +at + skewMilliseconds);
   if (contradiction !== undefined) {
@@ -110,7 +110,7 @@ function limitOf(barriers: readonly Barrier[], committed: number, at: Date): num
   );
 }
 
-/** Includes the writes that were in flight at the target, or refuses if their times are too vague. */
+/** Includes the writes that were in flight at the target, or throws if their times are too imprecise. */
 function roundUp(open: readonly Write[], committed: Pick<Write, "revision" | "at">, at: Date): Cut {
   // Two leaders may have recorded the same revision. The tighter bounds apply.
   const bounds = [...Map.groupBy(open, ({ revision }) => revision)].map(([revision, copies]) => ({

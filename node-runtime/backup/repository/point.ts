@@ -7,7 +7,7 @@ import { decodeChange, decodeEntry, toPages } from "./lines.ts";
 import type { Source } from "./location.ts";
 import { StateDigest, StateOrderError } from "./state-digest.ts";
 
-/** The changes are read at once, the full backup while it is iterated. @throws BackupError */
+/** Reads the changes immediately, and the full backup during iteration. @throws BackupError */
 export async function readPoint(source: Source, point: RestorePoint): Promise<RestoredState> {
   const changes = new CollapsedChanges(point.full.toRevision);
   for (const delta of point.deltas) {
@@ -18,29 +18,29 @@ export async function readPoint(source: Source, point: RestorePoint): Promise<Re
   return { point, entries: () => toPages(changes.merge(readEntries(source, point.full))) };
 }
 
-/** What became of each changed key: its last value, null where it is gone. Held in memory. */
+/** The final value of each changed key, or null if it was deleted. Held in memory. */
 class CollapsedChanges {
   readonly #values = new Map<string, string | null>();
   #revision: number;
 
-  /** @param revision the one that the changes come after */
+  /** @param revision the base revision that the changes follow */
   constructor(revision: number) {
     this.#revision = revision;
   }
 
-  /** The last one that was applied. */
+  /** The last applied revision. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Changes that are in it already (segments may overlap) are left out. */
+  /** Skips revisions that were already applied, because deltas may overlap. */
   apply(change: StateChange): void {
     if (change.revision <= this.#revision) return;
     this.#revision = change.revision;
     for (const { key, value } of change.changes) this.#values.set(key, value);
   }
 
-  /** The state after them. @param entries the state before, ascending */
+  /** Yields the state after the changes. @param entries the state before them, ascending by key */
   async *merge(entries: AsyncIterable<StateEntry>): AsyncGenerator<StateEntry> {
     const changed = [...this.#values.keys()].sort(compareKeys);
     let next = 0;
@@ -67,7 +67,7 @@ class CollapsedChanges {
   }
 }
 
-/** @throws BackupError backup-damaged when it isn't what the record says */
+/** @throws BackupError backup-damaged if the content does not match the record */
 async function* readEntries(source: Source, record: BackupRecord): AsyncGenerator<StateEntry> {
   const digest = new StateDigest();
   for await (const lines of readContent(source, record)) {

@@ -1,4 +1,7 @@
-/** Reads the records of a place. Apart from their form, which a node needs at its start, and encryption only where backups are. */
+/**
+ * Reads the records at a location. It is separate from record.ts, which a node needs at startup, so that the encryption code
+ * is loaded only if backups are used.
+ */
 import { BackupError, type BackupErrorCode } from "../errors.ts";
 import type { BackupListing, BackupProblem, BackupRecord } from "../types.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
@@ -7,12 +10,11 @@ import type { ObjectStore, StoredObject } from "../../storage/object-store.ts";
 import type { Source } from "./location.ts";
 import { decodeRecord, mostRecordBytes, objectNames, parseRecordId } from "./record.ts";
 
-/** Records that are read at the same time. */
 const readers = 16;
 
 type Found = BackupRecord | BackupProblem;
 
-/** Reads records, each once: they never change. */
+/** Reads and caches records, which are immutable. */
 export class RecordReader {
   readonly #source: Source;
   readonly #known = new Map<string, { readonly tag: string; readonly found: Found }>();
@@ -21,7 +23,7 @@ export class RecordReader {
     this.#source = source;
   }
 
-  /** Oldest first. @throws BackupError when nothing can be listed */
+  /** Oldest first. @throws BackupError if listing fails */
   async list(): Promise<BackupListing> {
     const objects = new Map<string, StoredObject>();
     for (const folder of ["full", "delta"]) {
@@ -63,7 +65,7 @@ export class RecordReader {
     }
   }
 
-  /** Undefined where it was removed meanwhile. */
+  /** Returns undefined if the backup was removed in the meantime. */
   async #read(id: string, objects: ReadonlyMap<string, StoredObject>): Promise<Found | undefined> {
     if (parseRecordId(id) === undefined) return problem(id, `${id} is not a backup: remove it, or put it elsewhere`);
     const names = objectNames(id);
@@ -100,7 +102,7 @@ export class RecordReader {
       return decodeRecord(id, await gather(cipher.decrypt(only(bytes)), mostRecordBytes));
     } catch (error) {
       if (error instanceof BackupError) {
-        // A place that fails says nothing about the backup.
+        // An object store failure does not mean that the backup is bad, so it is rethrown.
         if (error.code === "backup-damaged" || error.code === "backup-from-future" || error.code === "backup-config") {
           return { id, code: error.code, reason: error.message };
         }
@@ -114,7 +116,10 @@ export class RecordReader {
   }
 }
 
-/** Tells an outage from one bad object by reading a different object. "Not found" is a valid response. @throws BackupError */
+/**
+ * Distinguishes an outage from one bad object by reading a different object. "Not found" is a valid response. @throws
+ * BackupError
+ */
 async function requireReadableStorage(place: ObjectStore): Promise<void> {
   await readFirstBlock(place, "key").catch((error: unknown) => {
     if (!(error instanceof BackupError && error.code === "backup-archived")) throw error;
@@ -134,7 +139,7 @@ function checkEncryption(id: string, bytes: Uint8Array, expected: boolean): void
       `backup ${id} is encrypted: set backup.storage.encryption to true and name its password in backup.storage.password_file`,
     );
   }
-  // Whoever can write to the place could otherwise have a backup of his own restored.
+  // Otherwise anyone with write access to the location could plant a backup that gets restored.
   if (expected && bytes[0] === openBrace) {
     throw new BackupError(
       "backup-config",

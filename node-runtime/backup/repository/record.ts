@@ -1,4 +1,4 @@
-/** The record of a backup as it is stored: JSON, snake_case. */
+/** The stored format of a backup record: JSON with snake_case keys. */
 import { randomBytes } from "node:crypto";
 import { checksumOf } from "@quorumkit/schema";
 import { z } from "zod";
@@ -8,10 +8,10 @@ import type { BackupKind, BackupRecord, DatasetSnapshot } from "../types.ts";
 /** The newest format that this release reads. A record is written in the oldest format that can express it. */
 const recordFormat = 3;
 
-/** The timeline of records in format 1, which name none. */
+/** The timeline of format 1 records, which have no timeline field. */
 export const legacyTimeline = "legacy";
 
-/** No record is anywhere near as long, as stored. */
+/** Far larger than any stored record. */
 export const mostRecordBytes = 256 * 1024;
 
 const hexDigest = z.string().regex(/^[0-9a-f]{64}$/, "a SHA-256 in hex");
@@ -33,7 +33,7 @@ const formatOne = z.object({
   size_bytes: z.int().nonnegative(),
   stored_digest: hexDigest,
   took_milliseconds: z.number().nonnegative(),
-  // Without encryption nothing else would tell that one of the above was changed.
+  // Without encryption, only this checksum detects a change to the fields above.
   checksum: hexDigest,
 });
 
@@ -56,7 +56,7 @@ const formatThree = formatTwo.extend({
   }),
 });
 
-/** A record in files and answers, without the time that it took, whose name differs there. */
+/** Returns the fields shared by record files and API responses. The duration is omitted because its name differs. */
 export function recordFields(record: BackupRecord) {
   return {
     id: record.id,
@@ -162,21 +162,24 @@ export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
   };
 }
 
-/** What is in a backup can be told by its id, without reading it. */
+/** The metadata that is encoded in a backup's id. */
 interface RecordId {
   readonly kind: BackupKind;
-  /** To the second. */
+  /** Truncated to seconds. */
   readonly toTime: Date;
   readonly toRevision: number;
 }
 
-/** `full-20261121T020000Z-4711-9f2c`. The end is random: two leaders may make one of the same revision at once. */
+/**
+ * Returns an id like `full-20261121T020000Z-4711-9f2c`. The suffix is random because two leaders may back up the same
+ * revision at once.
+ */
 export function newRecordId({ kind, toTime, toRevision }: RecordId): string {
   const time = toTime.toISOString().replace(/[-:]|\.\d+/g, "");
   return `${kind}-${time}-${toRevision}-${randomBytes(2).toString("hex")}`;
 }
 
-/** Undefined for what isn't the id of a backup. */
+/** Returns undefined if `id` is not a backup id. */
 export function parseRecordId(id: string): RecordId | undefined {
   const match = /^(full|delta)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-(\d{1,16})-[0-9a-f]{4}$/.exec(id);
   if (match === null) return undefined;
@@ -186,7 +189,7 @@ export function parseRecordId(id: string): RecordId | undefined {
   return { kind: kind === "full" ? "full" : "delta", toTime, toRevision: Number(revision) };
 }
 
-/** Names of its two objects. */
+/** Returns the names of a backup's two objects. */
 export function objectNames(id: string): { readonly content: string; readonly record: string } {
   const folder = id.startsWith("delta-") ? "delta" : "full";
   return { content: `${folder}/${id}.data`, record: `${folder}/${id}.json` };

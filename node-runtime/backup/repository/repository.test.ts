@@ -24,7 +24,7 @@ import { backupStoreOwner } from "./location.ts";
 
 const noon = new Date("2026-11-20T12:00:00Z");
 
-test("what was stored comes back, encrypted in between", async () => {
+test("restores the stored state, which is encrypted at rest", async () => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));
   const state = new Map([
@@ -98,7 +98,7 @@ test("what was stored comes back, encrypted in between", async () => {
   }
 });
 
-/** What a writer did: a full backup of the state, or a segment of changes. */
+/** A writer's action: a full backup or a delta. */
 type Step = { kind: "full" } | { kind: "changes"; revisions: [string, string | null][][]; overlap: number };
 
 const key = fc.oneof(
@@ -116,14 +116,14 @@ const step: fc.Arbitrary<Step> = fc.oneof(
     weight: 4,
     arbitrary: fc.record({
       kind: fc.constant("changes" as const),
-      // No change is a revision that changed nothing of the state.
+      // An empty list is a revision that did not change the state.
       revisions: fc.array(fc.uniqueArray(change, { maxLength: 4, selector: ([name]) => name }), { maxLength: 6 }),
       overlap: fc.nat(5),
     }),
   },
 );
 
-test("property: any revision of any history is given back, key by key", async (context) => {
+test("property: restores any revision of any history, key by key", async (context) => {
   let restored = 0;
   const property = fc.asyncProperty(
     fc.array(change, { maxLength: 30 }),
@@ -132,7 +132,7 @@ test("property: any revision of any history is given back, key by key", async (c
       using folder = temporaryFolder();
       const plain = { storage: { encryption: false }, password: undefined };
       const repository = await openRepository(folderSettings(folder.path, plain));
-      // One revision a second: states[index] is that of revision 1 + index.
+      // One revision per second: states[index] is the state at revision 1 + index.
       const states = [new Map(start.filter((pair): pair is [string, string] => pair[1] !== null))];
       const history: [string, string | null][][] = [[]];
       const timeOf = (revision: number): Date => new Date(noon.getTime() + revision * 1_000);
@@ -172,7 +172,7 @@ test("property: any revision of any history is given back, key by key", async (c
   context.diagnostic(`${restored} states restored`);
 });
 
-test("how long nothing has changed is told by the key's owner alone", async () => {
+test("trusts a coverage marker only if it was written with the repository key", async () => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));
   const full = await repository.writeFull(imageOf(new Map([["kv/a", "one"]]), 10, noon), testMaker);
@@ -202,7 +202,7 @@ test("how long nothing has changed is told by the key's owner alone", async () =
   }
 });
 
-test("two that make the key at once end with the same one", async () => {
+test("concurrent key creation ends with a single shared key", async () => {
   using folder = temporaryFolder();
   const opened = await Promise.all(Array.from({ length: 4 }, () => openRepository(folderSettings(folder.path))));
   for (const [index, repository] of opened.entries()) {
@@ -213,7 +213,7 @@ test("two that make the key at once end with the same one", async () => {
   assert.deepEqual(readdirSync(join(folder.path, "orders")).sort(), ["full", "key"]);
 });
 
-test("an error of the store comes out as it is, and leaves nothing", async () => {
+test("rethrows a store error unchanged and leaves no objects behind", async () => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));
   const mine = new Error("the history is compacted");
@@ -229,7 +229,7 @@ test("an error of the store comes out as it is, and leaves nothing", async () =>
   assert.deepEqual(await repository.list(), { backups: [], problems: [] });
 });
 
-test("a backup that the place doesn't give back whole is none", async () => {
+test("fails a backup that the object store does not return intact", async () => {
   using folder = temporaryFolder();
   class Forgetful extends FilesystemObjectStore {
     override async get(name: string): Promise<AsyncIterable<Uint8Array> | undefined> {
@@ -245,7 +245,7 @@ test("a backup that the place doesn't give back whole is none", async () => {
   assert.deepEqual(readdirSync(join(folder.path, "full")), []);
 });
 
-test("changes out of order aren't stored", async () => {
+test("rejects changes that are out of order", async () => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));
   const content = deltaOf(10, noon, [[["a", "1"]], [["a", "2"]]]);
@@ -257,14 +257,14 @@ test("changes out of order aren't stored", async () => {
   await assert.rejects(repository.writeDelta({ ...content, toRevision: 10 }, testMaker), RangeError);
 });
 
-test("half a backup is told, and can be removed", async (t) => {
+test("reports an incomplete backup and can remove it", async (t) => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));
   const { id } = await repository.writeFull(imageOf(new Map([["a", "1"]]), 10, noon), testMaker);
   const base = join(folder.path, "orders");
   rmSync(join(base, "full", `${id}.json`));
   writeFileSync(join(base, "full", "notes.txt"), "");
-  // What a writer left that was killed long ago, and what another one writes just now.
+  // One file was left by a writer that was killed long ago; the other is still being written.
   writeFileSync(join(base, "full", ".old.part"), "");
   utimesSync(join(base, "full", ".old.part"), 0, 0);
   writeFileSync(join(base, "full", ".new.part"), "");
@@ -288,7 +288,7 @@ test("half a backup is told, and can be removed", async (t) => {
   ]);
 });
 
-test("settings that don't fit are told", async () => {
+test("rejects invalid settings", async () => {
   using folder = temporaryFolder();
   const code = (expected: string) => (error: unknown) => error instanceof BackupError && error.code === expected;
   const { path } = folder;

@@ -1,4 +1,4 @@
-/** Backups in a place: full ones, backups of changes, and their records. */
+/** A backup repository on an object store: full backups, deltas and their records. */
 import { createHash, type Hash } from "node:crypto";
 import type {
   BackupListing,
@@ -125,7 +125,7 @@ export class PlacedRepository implements BackupRepository {
     const { place } = this.#source;
     for (const id of ids) {
       const { record, content } = objectNames(id);
-      // In this order: what is half removed is no backup any more.
+      // Remove the record first, so that a partially removed backup no longer counts as a backup.
       await place.remove(record);
       await place.remove(content);
     }
@@ -147,7 +147,7 @@ export class PlacedRepository implements BackupRepository {
     const id = newRecordId({ kind, ...position });
     const names = objectNames(id);
     const { place, cipher, spool } = this.#source;
-    // Changes are in memory already.
+    // Deltas are already in memory and need no spool.
     const source = { place, cipher, spool: kind === "full" ? spool : undefined };
     // Files are listed now and uploaded later, because the revision of a full backup may be compacted meanwhile.
     const files = (await this.#datasets?.scan()) ?? [];
@@ -170,14 +170,14 @@ export class PlacedRepository implements BackupRepository {
       await place.put(names.record, cipher.encrypt(only(encodeRecord(record))));
       return record;
     } catch (error) {
-      // Without a record it is none; what can't be removed now is listed as a problem.
+      // Content without a record is not a backup. If it cannot be removed now, it is listed as a problem.
       await place.remove(names.content).catch(() => undefined);
       throw error;
     }
   }
 }
 
-/** The digest is given all of them. */
+/** Yields the blocks and feeds each of them to the digest. */
 async function* digestedBlocks(changes: DeltaContent["changes"], digest: Hash): AsyncGenerator<Uint8Array> {
   for (const { blocks } of changes) {
     for (const block of blocks) {

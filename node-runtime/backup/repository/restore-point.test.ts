@@ -43,13 +43,13 @@ async function assertChain(found: ReturnType<typeof find>, ...expected: readonly
   );
 }
 
-test("latest is the newest full backup with all changes since, and an id is that backup alone", async () => {
+test("latest selects the newest full backup and all later deltas; an id selects only that backup", async () => {
   await assertChain(find(all, latest), late, second, third);
   await assertChain(find(listing(early), latest), early);
   await assertChain(find(all, { backupId: early.id }), early);
 });
 
-test("a time takes the newest full backup before it, and the changes up to it", async () => {
+test("a time selects the newest full backup before it and the deltas up to it", async () => {
   await assertChain(find(all, at("02:00")), early);
   await assertChain(find(all, at("05:00")), early, first);
   await assertChain(find(all, at("11:59")), early, first, second);
@@ -57,7 +57,7 @@ test("a time takes the newest full backup before it, and the changes up to it", 
   await assertChain(find(all, { ...at("12:30"), backupId: early.id }), early, first, second, third);
 });
 
-test("a revision is restored exactly, or refused with the range that exists", async () => {
+test("restores a revision exactly, or rejects it and reports the available range", async () => {
   const revision = (wanted: number) => find(all, { ...latest, revision: wanted });
   await assertChain(revision(160), early, first, second);
   assert.equal((await revision(160)).revision, 160);
@@ -65,7 +65,7 @@ test("a revision is restored exactly, or refused with the range that exists", as
   await assert.rejects(revision(221), /the last one is 220/);
 });
 
-test("of the overlapping deltas of two leaders, those that go furthest are taken", async () => {
+test("selects the furthest-reaching deltas if those of two leaders overlap", async () => {
   const longer = deltaRecord(span("02:00", "05:00"), [101, 180]);
   const within = deltaRecord(span("02:00", "03:00"), [105, 110]);
   const across = deltaRecord(span("03:00", "07:00"), [170, 190]);
@@ -95,7 +95,7 @@ test("timelines and clusters are never mixed", async () => {
   await assert.rejects(find(both, { ...latest, timeline: "legacy" }), /there is no timeline legacy here, only 0+b2/);
 });
 
-test("format 1: an empty cluster that wrote after a lost one does not pass for latest", async () => {
+test("format 1: an empty cluster that wrote after a lost one is not mistaken for latest", async () => {
   const legacy = (record: BackupRecord) => ({ ...record, format: 1 as const, timeline: "legacy", generation: 0 });
   const mixed = listing(...[early, first, fullRecord(time("08:00"), 4)].map(legacy));
   await assert.rejects(find(mixed, latest), /unrelated timelines: legacy-1 .*legacy-2/);
@@ -103,7 +103,7 @@ test("format 1: an empty cluster that wrote after a lost one does not pass for l
   await assertChain(find(mixed, at("05:00")), early, first);
 });
 
-test("missing changes are reported, with what can be restored", async () => {
+test("reports missing changes and the state that can still be restored", async () => {
   await assert.rejects(find(listing(early, third), latest), {
     code: "backup-gap",
     message:
@@ -115,7 +115,7 @@ test("missing changes are reported, with what can be restored", async () => {
   });
 });
 
-test("a time out of range is refused with the range", async () => {
+test("rejects a time out of range and reports the range", async () => {
   const code = "backup-not-found";
   await assert.rejects(find(all, at("01:00")), {
     code,
@@ -127,7 +127,7 @@ test("a time out of range is refused with the range", async () => {
   });
 });
 
-test("a delta that ends at the revision of a full backup says how long nothing came after it", async () => {
+test("a delta that ends at a full backup's revision extends the time that the backup covers", async () => {
   const same = deltaRecord(span("06:00", "13:00"), [151, 200]);
   const further = deltaRecord(span("06:00", "13:00"), [151, 201]);
   await assertChain(find(listing(late, same), at("13:00")), late);
@@ -153,7 +153,7 @@ test("a time after the last change is covered if nothing has changed up to it", 
   await assert.rejects(covered({}, listing(early, first, second, late)), refused("12:01"));
 });
 
-test("ids that name no full backup are refused", async () => {
+test("rejects ids that do not name a full backup", async () => {
   await assert.rejects(find(listing(), latest), /there is no full backup here/);
   await assert.rejects(find(all, { backupId: "full-x" }), new RegExp(`the newest ones are ${early.id}, ${late.id}`));
   await assert.rejects(find(all, { backupId: first.id }), { code: "backup-config", message: /holds changes only/ });
@@ -161,7 +161,7 @@ test("ids that name no full backup are refused", async () => {
   await assert.rejects(find(all, { ...at("03:00"), backupId: late.id }), { code: "backup-not-found" });
 });
 
-test("backups from a clock that was ahead are ordered by revision, and times during that period are refused", async () => {
+test("orders backups from a fast clock by revision, and rejects times in that period", async () => {
   const future = "2026-12-31T00:00:00Z";
   const jump = deltaRecord([time("06:00"), future], [151, 160]);
   const misdated = deltaRecord([future, "2026-12-31T01:00:00Z"], [161, 170]);
@@ -173,13 +173,13 @@ test("backups from a clock that was ahead are ordered by revision, and times dur
   assert.match((await find(listing(early, first, jump), latest)).warnings.join(), /is dated in the future/);
 });
 
-test("a backup from a clock that was behind is not taken for an earlier time", async () => {
+test("does not use a backup from a slow clock for an earlier time", async () => {
   const misdated = fullRecord("2026-10-01T00:00:00Z", 300);
   await assertChain(find(listing(...all.backups, misdated), latest), misdated);
   await assert.rejects(find(listing(...all.backups, misdated), at("05:00")), /a clock was wrong/);
 });
 
-test("an unreadable backup is not skipped if it would go further", async () => {
+test("does not skip an unreadable backup that would extend the chain", async () => {
   const broken = (record: BackupRecord, ...backups: readonly BackupRecord[]): BackupListing => ({
     ...listing(...backups),
     problems: [{ id: record.id, code: "backup-damaged", reason: `backup ${record.id} is damaged` }],

@@ -74,7 +74,7 @@ async function cutAtRevision(
 ): Promise<Cut> {
   const last = lastOf(chainUpTo(chain, revision));
   if (revision > last.toRevision) {
-    // Revisions that changed nothing of the state are in no delta.
+    // Revisions that did not change the state are not in any delta.
     const idleUntil = coverage !== undefined && coverage.storedRevision <= last.toRevision ? coverage.revision : 0;
     if (revision > idleUntil) {
       requireNoGap(chain, listing);
@@ -94,12 +94,12 @@ function precedes(full: BackupRecord, { at, revision }: RestoreRequest): boolean
   return full.toTime <= at && Number(full.recordedAt) <= Number(at) + resolutionMilliseconds;
 }
 
-/** The newest full backup before the target, from the newest timeline that has one. */
+/** Returns the newest full backup before the target, from the newest timeline that has one. */
 function newestBase(all: readonly History[], { problems }: BackupListing, request: RestoreRequest): BackupRecord {
   const { at, revision, copied } = request;
   const histories = candidates(all, request);
   const hasBase = ({ backups }: History): boolean => backups.some((one) => isFull(one) && precedes(one, request));
-  // For `latest` an older timeline must not stand in for a newer one whose full backup is missing.
+  // For `latest`, never fall back to an older timeline if the newer one's full backup is missing.
   const isLatest = at === undefined && revision === undefined && copied !== true;
   const [newest, ...others] = isLatest ? histories : histories.filter(hasBase);
   const rivals = others.filter((other) => other.generation === newest?.generation || !hasOwner(other, newest ?? other));
@@ -174,14 +174,14 @@ function listingOf(
 ): TimelineListing {
   const related = histories.filter((history) => hasOwner(history, full));
   const own = related.find(({ timeline }) => timeline === full.timeline);
-  // An unreadable record names no timeline. A restored timeline starts far above the revisions of its parent.
+  // The timeline of an unreadable record is unknown. A restored timeline starts far above its parent's revisions.
   const end = Math.min(
     ...related
       .filter(({ generation }) => generation > (own?.generation ?? 0))
       .map(({ backups }) => backups[0]?.fromRevision ?? Infinity),
   );
   return {
-    // Naming a full backup also says that the dates of earlier backups do not matter.
+    // If the request names a full backup, the dates of earlier backups are irrelevant.
     backups: (own?.backups ?? []).filter(({ toRevision }) => backupId === "latest" || toRevision >= full.toRevision),
     problems: problems.filter(({ id }) => (parseRecordId(id)?.toRevision ?? 0) < end),
   };

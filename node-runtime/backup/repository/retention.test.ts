@@ -11,7 +11,7 @@ const day = 24 * hour;
 const now = new Date("2026-11-21T20:00:00Z");
 const ago = (milliseconds: number): Date => new Date(Number(now) - milliseconds);
 
-// With a yearly schedule no interval here skips a slot.
+// With a yearly schedule, no interval in these tests skips a run.
 const base = { schedule: "@yearly", minimum: 1 };
 const policy: RetentionPolicy = {
   ...base,
@@ -26,7 +26,7 @@ function backupsToRemove(backups: readonly BackupRecord[], options: Parameters<t
   return expiredBackups(listing(...backups), options).map((id) => ({ id }));
 }
 
-/** A full backup every night at 2, the youngest of today. */
+/** Returns a full backup for every night at 02:00, up to today. */
 function nightly(days: number): BackupRecord[] {
   const today = new Date("2026-11-21T02:00:00Z");
   return Array.from({ length: days }, (_, index) => {
@@ -46,15 +46,15 @@ function daysKept(
   return backups.filter(({ id }) => !gone.has(id)).map(({ toTime }) => toTime.toISOString().slice(5, 10));
 }
 
-test("days, weeks and months keep their newest backup", () => {
+test("keeps the newest backup of each day, week and month", () => {
   const week = ["11-15", "11-16", "11-17", "11-18", "11-19", "11-20", "11-21"];
-  // The Sundays of the two weeks before those seven days; this week and the one before have theirs among them.
+  // The Sundays of the two weeks before those seven days. The seven days include the backups for this week and last week.
   assert.deepEqual(daysKept(nightly(60), {}, null), ["11-01", "11-08", ...week]);
   assert.deepEqual(daysKept(nightly(60), { monthly: 2 }, null)[0], "10-31");
   assert.deepEqual(daysKept(nightly(60), { daily: 1, weekly: 0, monthly: 0, deltaRetention: hour }, null), ["11-21"]);
 });
 
-test("nothing that is older than the retention stays, but for the newest and the newest verified", () => {
+test("removes everything older than the retention, except the newest and the newest verified backup", () => {
   const backups = nightly(60);
   const verified = backups[0]?.id ?? "";
   const wide = { weekly: 100, monthly: 100, retention: 5 * day };
@@ -63,7 +63,7 @@ test("nothing that is older than the retention stays, but for the newest and the
   assert.deepEqual(backupsToRemove([old], { policy, now, verified: null }), []);
 });
 
-test("all full backups of the time in which any minute can be restored stay, and the one before", () => {
+test("keeps all full backups in the PITR window and the last one before it", () => {
   const backups = [60, 50, 40, 30, 20, 10].map((hours) => fullRecord(ago(hours * hour), 1_000 - hours));
   const removed = backupsToRemove(backups, {
     policy: { ...policy, daily: 1, weekly: 0, monthly: 0 },
@@ -73,7 +73,7 @@ test("all full backups of the time in which any minute can be restored stay, and
   assert.deepEqual(removed, [{ id: backups[0]?.id }]);
 });
 
-test("changes go with their full backup, or when they are too old", () => {
+test("removes deltas with their full backup, or when they are too old", () => {
   const lost = deltaRecord([ago(101 * hour), ago(100 * hour)], [1, 10]);
   const older = fullRecord(ago(90 * hour), 20);
   const tooOld = deltaRecord([ago(90 * hour), ago(80 * hour)], [21, 30]);
@@ -84,12 +84,12 @@ test("changes go with their full backup, or when they are too old", () => {
   assert.deepEqual(backupsToRemove(backups, { policy, now, verified: null }), [{ id: lost.id }, { id: tooOld.id }]);
 });
 
-test("the minimum number of backups stays, however old they are", () => {
+test("keeps the minimum number of backups regardless of their age", () => {
   const changes = { retention: hour, daily: 1, weekly: 0, monthly: 0, deltaRetention: hour, minimum: 3 };
   assert.deepEqual(daysKept(nightly(10), changes, null), ["11-19", "11-20", "11-21"]);
 });
 
-test("a jump of the clock does not count as age, also when the clock stays wrong", () => {
+test("a clock jump does not count as age, even if the clock stays wrong", () => {
   const schedule = "0 2 * * *";
   const backups = nightly(20);
   const wide = { ...policy, schedule, daily: 100 };
@@ -104,7 +104,7 @@ test("a jump of the clock does not count as age, also when the clock stays wrong
   assert.deepEqual(expiredAt(52), [backups[0]?.id]);
 });
 
-test("the deltas of a full backup that cannot be read at the moment stay", () => {
+test("keeps the deltas of a full backup that is temporarily unreadable", () => {
   const archived = fullRecord(ago(3 * hour), 10);
   const delta = deltaRecord([ago(3 * hour), ago(2 * hour)], [11, 20]);
   const problems = [{ id: archived.id, code: "backup-archived" as const, reason: "" }];
@@ -112,7 +112,7 @@ test("the deltas of a full backup that cannot be read at the moment stay", () =>
   assert.deepEqual(expiredBackups({ backups, problems }, { policy, now, verified: null }), []);
 });
 
-/** Full backups at any times, and changes without a gap from the first one on. */
+/** Full backups at arbitrary times, and gapless deltas from the first one on. */
 const history = fc
   .record({
     fullHours: fc.uniqueArray(fc.integer({ min: 0, max: 24 * 45 }), { minLength: 1, maxLength: 40 }),
@@ -126,7 +126,7 @@ const history = fc
     const deltas: BackupRecord[] = [];
     for (let age = oldest; age > 0; age -= deltaHours) {
       const end = Math.max(0, age - deltaHours);
-      // Those before are gone already.
+      // Earlier deltas have already been removed.
       if (age > cutOff && age !== oldest) continue;
       deltas.push(deltaRecord([ago(age * hour), ago(end * hour)], [revisionAt(age) + 1, revisionAt(end)]));
     }
@@ -143,7 +143,7 @@ const policies = fc.record({
   deltaRetention: fc.integer({ min: 1, max: 24 * 10 }).map((hours) => hours * hour),
 });
 
-test("property: what has to stay stays, and any minute of the window is restored as before", () => {
+test("property: keeps all protected backups, and every minute of the PITR window restores as before", () => {
   const property = fc.property(history, policies, fc.nat(), (past, anyPolicy, pick) => {
     const { backups, fulls } = past;
     const verified = pick % 3 === 0 ? null : (fulls[pick % fulls.length]?.id ?? null);
@@ -173,7 +173,7 @@ test("property: what has to stay stays, and any minute of the window is restored
   fc.assert(property, { numRuns: 300 });
 });
 
-/** The backups that a time is restored from; undefined where it can't be. */
+/** Returns the backups needed to restore a time, or undefined if it cannot be restored. */
 function reached(backups: readonly BackupRecord[], at: Date): string[] | undefined {
   const ordered = listing(...backups).backups;
   const full = ordered.findLast(({ kind, toTime }) => kind === "full" && toTime <= at);
@@ -183,7 +183,7 @@ function reached(backups: readonly BackupRecord[], at: Date): string[] | undefin
   return last && [full, ...chainUpTo(longest, last.toRevision).deltas].map(({ id }) => id);
 }
 
-test("what a node left half-made goes when nobody can be at it any more", () => {
+test("removes an unfinished backup once it can no longer be in progress", () => {
   const problem = (id: string, code: "backup-unfinished" | "backup-damaged") => ({ id, code, reason: "" });
   const [old, young] = ["delta-20261120T120000Z-7-00ff", "delta-20261121T120000Z-9-00ff"];
   const problems = [

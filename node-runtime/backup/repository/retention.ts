@@ -1,8 +1,7 @@
 /**
- * Decides which backups have expired. Pure.
- *
- * A clock that jumps looks the same as a long outage, and neither may cost backups. So a backup only ages while the cluster
- * keeps to its schedule: an interval between two full backups that skips a slot, or runs backwards, does not count.
+ * Decides which backups have expired. Pure. A clock jump looks the same as a long outage, and neither may expire backups. So
+ * a backup ages only while the cluster keeps to its schedule: an interval between two full backups that skips a scheduled
+ * run, or is negative, does not count.
  */
 import { defaultMinimumBackups, parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { nextSlot } from "../../common/schedule.ts";
@@ -16,7 +15,7 @@ export interface RetentionPolicy {
   readonly retention: number;
   /** The number of newest full backups that never expire. */
   readonly minimum: number;
-  /** Days, weeks and months (UTC; weeks begin on Monday) with a backup of which the newest one stays. */
+  /** Number of daily, weekly and monthly backups to keep: the newest of each period (UTC; weeks start on Monday). */
   readonly daily: number;
   readonly weekly: number;
   readonly monthly: number;
@@ -32,7 +31,7 @@ interface RetentionOptions {
 }
 
 const dayMilliseconds = 86_400_000;
-/** On a schedule of minutes, a restart is enough to skip a slot. */
+/** With a schedule of every few minutes, even a restart can skip a run. */
 const graceMilliseconds = 3_600_000;
 
 export function retentionPolicy({ schedule, retention, keep, delta }: NodeConfig["backup"]): RetentionPolicy {
@@ -45,7 +44,7 @@ export function retentionPolicy({ schedule, retention, keep, delta }: NodeConfig
   };
 }
 
-/** The total time up to `now` that does not count as age. @param previous the newest full backup */
+/** Returns the total time up to `now` that does not count as age. @param previous the newest full backup */
 export function uncountedUntil(now: Date, previous: BackupRecord | undefined, schedule: string): number {
   if (previous === undefined) return 0;
   const finished = Number(previous.toTime) + previous.tookMilliseconds;
@@ -56,15 +55,15 @@ export function uncountedUntil(now: Date, previous: BackupRecord | undefined, sc
 }
 
 /**
- * The ids to delete, oldest first.
- * @param listing the backups of the cluster's timeline and of its ancestors, in timeline order
+ * Returns the ids to delete, oldest first. @param listing the backups of the cluster's timeline and its ancestors, in
+ * timeline order
  */
 export function expiredBackups({ backups, problems }: BackupListing, options: RetentionOptions): string[] {
   const { policy, now, verified } = options;
   const fulls = backups.filter(isFull);
   const uncounted = uncountedUntil(now, fulls.at(-1), policy.schedule);
   const ageOf = (full: BackupRecord): number => +now - uncounted - (+full.toTime - full.uncountedMilliseconds);
-  // After a jump, backups with wrong dates would displace daily and weekly ones. Alerts get a day to be noticed.
+  // After a jump, backups with wrong dates would displace daily and weekly ones. Operators get a day to notice the alerts.
   const sinceJump = fulls.findLast((full) => full.uncountedMilliseconds !== uncounted);
   if (sinceJump !== undefined && ageOf(sinceJump) < dayMilliseconds) return [];
 
@@ -82,7 +81,7 @@ export function expiredBackups({ backups, problems }: BackupListing, options: Re
   const kept = fulls.filter((full) => needed.includes(full) || guaranteed.has(full) || full.id === verified);
 
   const windowStart = base === undefined ? 0 : backups.indexOf(base);
-  // A full backup that is archived or unreadable now may be readable again, and then needs its deltas.
+  // An archived or unreadable full backup may become readable again, and then needs its deltas.
   const unreadable = problems.flatMap(({ id, code }) =>
     code === "backup-unfinished" ? [] : (parseRecordId(id) ?? []),
   );
@@ -101,13 +100,13 @@ export function expiredBackups({ backups, problems }: BackupListing, options: Re
   ];
 }
 
-/** Uploads that a node left unfinished more than a day ago. */
+/** Returns the uploads that a node left unfinished more than a day ago. */
 function abandoned(problems: BackupListing["problems"], now: Date): string[] {
   const left = problems.filter(({ code }) => code === "backup-unfinished").map(({ id }) => id);
   return left.filter((id) => Number(now) - Number(parseRecordId(id)?.toTime ?? now) > dayMilliseconds);
 }
 
-/** The newest one of each of the latest periods that have any. */
+/** Returns the newest backup from each of the latest `count` periods that have a backup. */
 function newestOfEach(
   fulls: readonly BackupRecord[],
   periodOf: (time: Date) => string,
@@ -125,7 +124,7 @@ function dayOf(time: Date): string {
   return time.toISOString().slice(0, 10);
 }
 
-/** Its Monday. */
+/** Returns the week's Monday. */
 function weekOf(time: Date): string {
   const sinceMonday = (time.getUTCDay() + 6) % 7;
   return dayOf(new Date(Number(time) - sinceMonday * dayMilliseconds));

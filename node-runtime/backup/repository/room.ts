@@ -1,15 +1,15 @@
-/** Room that backups leave to a node whose data is on the same disk: they may fail, its writes may not. */
+/** Reserves free space for a node whose data shares a disk with its backups. Backups may fail; the node's writes must not. */
 import { stat, statfs } from "node:fs/promises";
 import { formatSize } from "../../common/format-size.ts";
 import { BackupError } from "../errors.ts";
 
-/** A tenth of the disk, and no more than this: etcd alone takes the next 64 MB of its log at once. */
+/** The reserve is a tenth of the disk, up to this limit. etcd alone preallocates 64 MB of WAL at a time. */
 const mostReserved = 1024 ** 3;
 const reservedShare = 0.1;
-/** The node writes meanwhile, too: after so much is written the disk is looked at again. */
+/** Free space is rechecked after this many bytes, because the node is writing too. */
 const stepBytes = 8 * 1024 ** 2;
 
-/** The room for one file. */
+/** Guards the reserve while one file is written. */
 export class Room {
   readonly #folder: string;
   readonly #dataDirectory: string | undefined;
@@ -20,7 +20,7 @@ export class Room {
     this.#dataDirectory = dataDirectory;
   }
 
-  /** Call it before so much is written. @throws BackupError backup-storage-full */
+  /** Call it before writing `bytes`. @throws BackupError backup-storage-full */
   async take(bytes: number): Promise<void> {
     if (this.#granted < bytes) this.#granted = await this.#grant(bytes);
     this.#granted -= bytes;

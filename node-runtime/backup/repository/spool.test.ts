@@ -8,7 +8,7 @@ import { removeSpooled, spooled } from "./spool.ts";
 
 const words = ["one", "two", "three", "four"];
 
-test("a state is read to its end before a place has any of it, as far as there is room", async (t) => {
+test("reads the source to the end before the upload starts, as far as disk space allows", async (t) => {
   const directory = folderFor(t);
   for (const [fitting, readAtFirst] of [
     [4, 4],
@@ -38,7 +38,7 @@ test("a state is read to its end before a place has any of it, as far as there i
   }
 });
 
-test("one that is given up, and one of a node that was killed, leave nothing", async (t) => {
+test("leaves no files after an abandoned upload or a killed node", async (t) => {
   const directory = folderFor(t);
   const source = async function* () {
     yield await Promise.resolve(Buffer.from("one"));

@@ -1,6 +1,6 @@
 /**
- * Takes a state to this node's disk before it goes to a place elsewhere. What a state is read from keeps the store's log from
- * being tidied, or is compacted after a while: neither may depend on how fast that place is.
+ * Spools a snapshot to the local disk before it is uploaded. An open snapshot blocks the store's WAL checkpoints or is
+ * eventually compacted, so its lifetime must not depend on the upload speed.
  */
 import { randomBytes } from "node:crypto";
 import { open, readdir, rm } from "node:fs/promises";
@@ -12,9 +12,9 @@ import { Room } from "./room.ts";
 const prefix = "backup-on-its-way-";
 
 /**
- * The same content, read to its end before the first block is given. Where the disk has no more room for it, the rest comes
- * from its source as it is asked for.
- * @param directory of the node's data
+ * Yields the same content, but reads it to the end before the first block. If the disk fills up, the rest is streamed from
+ * the source on demand.
+ * @param directory the node's data directory
  */
 export async function* spooled(
   content: AsyncIterable<Uint8Array>,
@@ -35,7 +35,7 @@ export async function* spooled(
   }
 }
 
-/** @returns the first block that there was no room for */
+/** @returns the first block that did not fit */
 async function fill(
   path: string,
   content: AsyncIterator<Uint8Array>,
@@ -63,7 +63,7 @@ async function hasRoom(room: Pick<Room, "take">, bytes: number): Promise<boolean
   }
 }
 
-/** What a node that was killed has left. */
+/** Removes spool files left behind by a killed node. */
 export async function removeSpooled(directory: string): Promise<void> {
   const names = await readdir(directory);
   for (const name of names) if (name.startsWith(prefix)) await rm(join(directory, name), { force: true });

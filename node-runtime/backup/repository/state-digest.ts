@@ -1,6 +1,6 @@
 /**
- * What a state comes to: the same digest for the same keys and values, whatever engine and whatever pages they come in,
- * and where it is cut to be read back.
+ * Summarizes a state: a digest that depends only on keys and values (not on the engine or the paging), and the split points
+ * for reading it back.
  */
 import { createHash, type Hash } from "node:crypto";
 import { compareKeys } from "../../store/keys.ts";
@@ -11,8 +11,8 @@ const lengthBytes = 4;
 const blockBytes = 64 * 1024;
 
 /**
- * SHA-256 over the entries in the order of their keys' UTF-8 bytes. Of each: length of the key (4 bytes, big-endian), key,
- * length of the value (4 bytes), value; so no two states have the same bytes.
+ * SHA-256 over the entries, ordered by the UTF-8 bytes of their keys. Each entry is framed as key length (4 bytes,
+ * big-endian), key, value length (4 bytes), value, so that no two states have the same encoding.
  */
 export class StateDigest {
   readonly #hash: Hash = createHash("sha256");
@@ -21,12 +21,12 @@ export class StateDigest {
   #previous: string | undefined;
   #items = 0;
 
-  /** Entries so far. */
+  /** Number of entries added so far. */
   get items(): number {
     return this.#items;
   }
 
-  /** @throws StateOrderError when the key doesn't come after the one before */
+  /** @throws StateOrderError if the key does not sort after the previous one */
   add(entry: StateEntry): void {
     if (this.#previous !== undefined && compareKeys(this.#previous, entry.key) >= 0) {
       throw new StateOrderError(this.#previous, entry.key);
@@ -37,7 +37,7 @@ export class StateDigest {
     this.#addText(entry.value);
   }
 
-  /** Hex. Nothing can be added after it. */
+  /** Returns the hex digest. No entries can be added afterwards. */
   finish(): string {
     this.#flush();
     return this.#hash.digest("hex");
@@ -66,7 +66,7 @@ export class StateDigest {
   }
 }
 
-/** Keys that aren't ascending, or one that is there twice. */
+/** Keys are out of order or duplicated. */
 export class StateOrderError extends Error {
   override readonly name = "StateOrderError";
 
@@ -79,36 +79,36 @@ export class StateOrderError extends Error {
   }
 }
 
-/** A section is full with so many keys or bytes: it is read back in one go, whatever the size of the values is. */
+/** Section limits. They let a section be read back in one request, regardless of value sizes. */
 const sectionKeys = 512;
 const sectionBytes = 1024 * 1024;
 
-/** What is compared: the same for the same keys and values. */
+/** Equal for states with the same keys and values. */
 export interface StateSum {
   readonly keys: number;
   /** UTF-8 bytes of keys and values. */
   readonly bytes: number;
-  /** As in the records of backups. */
+  /** The same digest as in backup records. */
   readonly digest: string;
   /**
-   * Keys at which it is cut to be read back in sections. etcd counts all that is behind the first key of a range, also
-   * where it has a limit: going from page to page would take time by the square of the keys.
+   * Keys that split the state into sections for reading back. etcd counts all keys after the start of a range even if there
+   * is a limit, so plain paging would take quadratic time.
    */
   readonly cuts: readonly string[];
 }
 
-/** Keys from `start` (included; empty: the first) to `end` (excluded; none: the last). */
+/** The keys from `start` (inclusive; empty for the first key) to `end` (exclusive; absent for no upper bound). */
 interface Section {
   readonly start: string;
   readonly end?: string;
 }
 
-/** Sums a state up, in the order of the keys. */
+/** Summarizes a state. Entries must be added in key order. */
 export class StateSummer {
   readonly #digest = new StateDigest();
   readonly #cuts: string[] = [];
   bytes = 0;
-  /** Keys and bytes before the latest cut. */
+  /** Totals at the latest cut. */
   #cut = { keys: 0, bytes: 0 };
 
   /** @throws StateOrderError */
@@ -127,13 +127,12 @@ export class StateSummer {
     return this.#digest.items;
   }
 
-  /** Ends it. */
   finish(): StateSum {
     return { keys: this.keys, bytes: this.bytes, digest: this.#digest.finish(), cuts: this.#cuts };
   }
 }
 
-/** The sections between cuts: together all keys there are, also those that should not be. */
+/** Returns the sections between the cuts. They cover the entire keyspace, so unexpected keys are found too. */
 export function sectionsOf(cuts: readonly string[]): Section[] {
   return [...cuts, undefined].map((end, index) => ({
     start: cuts[index - 1] ?? "",
@@ -141,7 +140,7 @@ export function sectionsOf(cuts: readonly string[]): Section[] {
   }));
 }
 
-/** Every entry that a store holds, in the order of the keys. Nothing else may write meanwhile. */
+/** Yields every entry of a store in key order. There must be no concurrent writes. */
 export async function* allEntries(
   store: { range(options: RangeOptions): Promise<RangeResult> },
   cuts: readonly string[],

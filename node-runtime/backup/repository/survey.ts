@@ -1,4 +1,4 @@
-/** What can be told about a backup location without its key. */
+/** Inspects a backup location without its key. */
 import { openPlace } from "./open.ts";
 import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { RepositorySettings } from "./location.ts";
@@ -7,7 +7,7 @@ import { parseRecordId } from "./record.ts";
 export interface LocationSurvey {
   /** For messages: a directory, or `s3://bucket/prefix`. */
   readonly location: string;
-  /** Ids of the full backups, by their dates. */
+  /** Ids of the full backups, sorted by date. */
   readonly fullBackups: readonly string[];
 }
 

@@ -27,7 +27,7 @@ export function isFull({ kind }: BackupRecord): boolean {
   return kind === "full";
 }
 
-/** Orders a listing, oldest first, and assigns timelines to the records that name none. */
+/** Sorts a listing, oldest first, and assigns timelines to the records that have none. */
 export function inTimelineOrder(backups: readonly BackupRecord[]): BackupRecord[] {
   const legacy = Map.groupBy(
     backups.filter(({ format }) => format === 1),
@@ -42,7 +42,7 @@ export function inTimelineOrder(backups: readonly BackupRecord[]): BackupRecord[
   );
 }
 
-/** Format 1 let a new cluster take a location over after 90 s, so two histories are at least this far apart. */
+/** Format 1 let a new cluster claim a location after 90 s, so two histories are at least this far apart. */
 const takeoverMilliseconds = 60_000;
 
 /**
@@ -64,7 +64,7 @@ function splitLegacy(backups: readonly BackupRecord[]): BackupRecord[] {
   );
 }
 
-/** The newest timeline first. @param backups in timeline order */
+/** Returns the newest timeline first. @param backups in timeline order */
 export function historiesOf(backups: readonly BackupRecord[]): History[] {
   const groups = Map.groupBy(backups, ({ cluster, system, timeline }) => `${cluster} ${system} ${timeline}`);
   return [...groups.values()]
@@ -77,7 +77,7 @@ export function historiesOf(backups: readonly BackupRecord[]): History[] {
     .sort((one, other) => other.generation - one.generation);
 }
 
-/** The generation that makes a timeline the newest one among these backups. It keeps its own if it already is. */
+/** Returns the generation that a timeline needs to be the newest among these backups, which is its own if it already is. */
 export function nextGeneration(backups: readonly BackupRecord[], timeline: string): number {
   const [newest, second] = historiesOf(backups);
   if (newest === undefined) return 1;

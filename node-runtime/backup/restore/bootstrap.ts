@@ -16,7 +16,7 @@ interface BootstrapOptions {
   readonly signal: AbortSignal;
 }
 
-/** Finds the restore point, with every check that needs no data directory. Writes nothing. @throws BackupError */
+/** Finds the restore point and runs every check that needs no data directory. Writes nothing. @throws BackupError */
 export function planBootstrap(
   config: NodeConfig,
   restore: RestoreOption,
@@ -27,7 +27,7 @@ export function planBootstrap(
   }));
 }
 
-/** The data directory must be empty, and no other member may have data. @throws BackupError; nothing was changed then */
+/** The data directory must be empty, and no other member may have data. @throws BackupError, in which case nothing has changed */
 export function bootstrapFromBackup(
   config: NodeConfig,
   restore: RestoreOption,
@@ -86,7 +86,7 @@ async function findPoint(
   const owner = { cluster: config.cluster.name, system: config.system };
   const request: RestoreRequest = { backupId: "latest", revision, timeline, copied, owner };
   const point = await repository.find(at === "latest" ? request : { ...request, at: new Date(at) });
-  // A clone may have another name.
+  // A clone may have a different name.
   requireOurs(point, { ...owner, cluster: point.cluster }, false);
   if (timeline === undefined) await refuseRepeat(config, restore, point);
   return point;
@@ -114,7 +114,7 @@ async function refuseRepeat(config: NodeConfig, restore: RestoreOption, point: R
   }
 }
 
-/** The cluster's own backup location. Undefined if it is empty, or if no password at hand opens it. */
+/** Opens the cluster's own backup location. Returns undefined if it is empty or no available password opens it. */
 async function openOwn(config: NodeConfig, restore: RestoreOption): Promise<BackupRepository | undefined> {
   if (!config.backup.enabled) return undefined;
   for (const source of [secretOf(restore), {}]) {

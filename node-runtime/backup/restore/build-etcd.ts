@@ -1,7 +1,7 @@
 /**
- * Makes the data of a node's own etcd out of a restored state: a member that is alone in a new cluster, so that old
- * members can't find it. An empty etcd is first brought to a revision that the old cluster never had, and filled from
- * there: revisions, of which fencing tokens are made, only grow.
+ * Builds the data of a node's managed etcd from a restored state. The result is the only member of a new cluster, so that
+ * old members cannot reach it. An empty etcd is first bumped to a revision that the old cluster never reached and is then
+ * filled, so that revisions, and the fencing tokens derived from them, only increase.
  */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -24,9 +24,9 @@ type Environment = Readonly<Record<string, string | undefined>>;
 const outputBytes = 16 * 1024 * 1024;
 
 /**
- * The `etcdutl` beside the etcd that the node runs, else the one on the PATH.
- * @param etcd path of the etcd
- * @throws BackupError restore-failed where there is none
+ * Finds `etcdutl` next to the node's etcd binary, or else on the PATH.
+ * @param etcd path of the etcd binary
+ * @throws BackupError restore-failed if it is not found
  */
 async function locateEtcdutl(etcd: string, environment: Environment = process.env): Promise<string> {
   const beside = join(dirname(etcd), "etcdutl");
@@ -45,22 +45,19 @@ interface SnapshotRestore {
   readonly snapshot: string;
   /** A new directory for etcd's data. */
   readonly dataDirectory: string;
-  /** A new directory for its log, where that has a place of its own. */
+  /** A new directory for the WAL, if it is stored separately. */
   readonly walDirectory?: string | undefined;
-  /** Of the only member. */
+  /** Name of the only member. */
   readonly name: string;
   readonly peerUrl: string;
-  /** New for each restore: etcd works the id of cluster and member out of it. */
+  /** Unique per restore, because etcd derives the cluster and member ids from it. */
   readonly token: string;
-  /** Raises the revision by so many, and marks all before as compacted. */
+  /** Raises the revision by this amount and marks all earlier revisions as compacted. */
   readonly bumpRevision?: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-/**
- * Makes an etcd's data out of a snapshot, by the tool that comes with it.
- * @throws BackupError restore-failed with what that says
- */
+/** Creates an etcd data directory from a snapshot. @throws BackupError restore-failed with etcdutl's error */
 async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
   const { etcdutl, snapshot, dataDirectory, walDirectory, name, peerUrl, token, bumpRevision, signal } = request;
   const words = [
@@ -88,20 +85,20 @@ async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
   }
 }
 
-/** What etcd takes in one request, with room for what surrounds keys and values. */
+/** etcd's limits for one request, with headroom for the encoding overhead. */
 const batchOperations = 128;
 const batchBytes = 1024 * 1024;
 
 interface EtcdBuildRequest extends BuildRequest {
-  /** Of the node that is to start on the data. */
+  /** Config of the node that will start on the data. */
   readonly config: NodeConfig;
-  /** A new directory for its log, where `storage.wal_dir` gives that a place of its own. */
+  /** A new directory for the WAL, if `storage.wal_dir` is set. */
   readonly walDirectory?: string | undefined;
 }
 
 /**
- * Makes `<directory>/etcd` and `<directory>/formation.json`.
- * @throws EtcdError, StoreError, BackupError restore-failed, and what `finish` throws
+ * Creates `<directory>/etcd` and `<directory>/formation.json`. @throws EtcdError, StoreError, BackupError restore-failed,
+ * and errors from `finish`
  */
 export async function buildEtcd(request: EtcdBuildRequest): Promise<void> {
   const { config, directory, entries, revisionBeyond, finish, walDirectory, signal } = request;
@@ -124,22 +121,22 @@ export async function buildEtcd(request: EtcdBuildRequest): Promise<void> {
 }
 
 interface FoundingRequest {
-  /** Of the node that is to start on the data. */
+  /** Config of the node that will start on the data. */
   readonly config: NodeConfig;
-  /** `etcd` and `formation.json` are made in it. */
+  /** The directory in which `etcd` and `formation.json` are created. */
   readonly directory: string;
-  /** A new directory for its log, where `storage.wal_dir` gives that a place of its own. */
+  /** A new directory for the WAL, if `storage.wal_dir` is set. */
   readonly walDirectory: string | undefined;
-  /** What the new cluster has at first, as etcd's snapshots are. */
+  /** An etcd snapshot with the new cluster's initial data. */
   readonly snapshot: string;
-  /** Revisions go on so far above that of the snapshot. */
+  /** How far to bump the revision above the snapshot's. */
   readonly raiseRevision: number;
-  /** What comes on top; nothing else uses the store. */
+  /** Writes additional data, with exclusive access to the store. */
   readonly fill: (store: Store) => Promise<void>;
   readonly signal: AbortSignal | undefined;
 }
 
-/** Makes a node the only member of a new cluster, on a snapshot. @throws as {@link buildEtcd} */
+/** Bootstraps a new single-member cluster from a snapshot. @throws the same errors as {@link buildEtcd} */
 export async function foundOn(request: FoundingRequest): Promise<void> {
   const { config, directory, walDirectory, snapshot, raiseRevision, fill, signal } = request;
   const binary = await locateEtcd(config.consensus.binary);
@@ -168,7 +165,7 @@ export async function foundOn(request: FoundingRequest): Promise<void> {
   });
   await writeFormation(directory, {
     ...{ cluster: config.cluster.name, nodeId: config.node.id, system: config.system },
-    // No other node has noted a founding by this name: whoever starts without data joins.
+    // No other node has recorded a bootstrap with this id, so a node that starts without data joins.
     formationId: restoredPrefix + newToken(),
     start: { initialCluster: [{ name: config.node.id, peerUrl }], state: "new" },
     at: new Date().toISOString(),
@@ -176,7 +173,7 @@ export async function foundOn(request: FoundingRequest): Promise<void> {
   await rm(work, { recursive: true });
 }
 
-/** Transactions that etcd takes. A value alone is never too large for one: the store refuses those. */
+/** Splits entries into transactions within etcd's limits. A single value always fits, because the store rejects larger ones. */
 async function* batchesOf(entries: AsyncIterable<readonly StateEntry[]>): AsyncGenerator<PutOperation[], void> {
   let batch: PutOperation[] = [];
   let bytes = 0;

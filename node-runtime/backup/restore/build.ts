@@ -1,4 +1,4 @@
-/** Makes the data of a node out of a restore point, and proves that it is the same state. Touches nothing that is there. */
+/** Builds a node's data from a restore point and verifies that it has the same state. Existing data is not touched. */
 import { randomBytes } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -21,19 +21,19 @@ import { buildEtcd } from "./build-etcd.ts";
 export interface BuildRequest {
   /** Ascending by key. Read once. */
   readonly entries: AsyncIterable<readonly StateEntry[]>;
-  /** A new directory, which what is built lies in. */
+  /** A new directory for the built data. */
   readonly directory: string;
-  /** Every key gets a revision above this one, so that no revision of the old cluster comes a second time. */
+  /** Every key gets a revision above this one, so that no revision of the old cluster is reused. */
   readonly revisionBeyond: number;
   /**
-   * Called when all is in, with a store on it that nothing else uses: looks whether it is what it should be, and puts
-   * down what is new. Data is only made when it resolves.
+   * Called after all entries are written, with exclusive access to the store. It verifies the state and adds new records.
+   * The build succeeds only if it resolves.
    */
   readonly finish: (store: Store) => Promise<void>;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Makes the embedded store, `<directory>/store`. @throws StoreError, and what SQLite and `finish` throw */
+/** Builds the embedded store in `<directory>/store`. @throws StoreError, and errors from SQLite and `finish` */
 async function buildEmbedded({ entries, directory, revisionBeyond, finish, signal }: BuildRequest): Promise<void> {
   const place = join(directory, "store");
   await mkdir(place, { recursive: true, mode: 0o700 });
@@ -56,8 +56,8 @@ async function buildEmbedded({ entries, directory, revisionBeyond, finish, signa
 }
 
 /**
- * Starts a new timeline, and writes the restore into the log of events that came back. Terms begin anew in a new cluster: elections of the old one
- * must not pass for those of the new one, so the marks by which they would be known go.
+ * Starts a new timeline and appends the restore to the restored event log. Raft terms restart in a new cluster, so the old
+ * election event ids are deleted. Otherwise new elections would be mistaken for old ones.
  */
 export async function noteRestore(store: Store, event: ClusterEvent, origin?: Origin): Promise<void> {
   await branchTimeline(store, origin);
@@ -67,29 +67,29 @@ export async function noteRestore(store: Store, event: ClusterEvent, origin?: Or
 
 interface StateBuild {
   readonly state: RestoredState;
-  /** Of the node that is to start on the data; its engine is the one that is made. */
+  /** Config of the node that will start on the data. It selects the engine. */
   readonly config: NodeConfig;
-  /** New; removed where the build fails. */
+  /** A new directory. It is removed if the build fails. */
   readonly directory: string;
-  /** New as well, of etcd's log where it has a place of its own. */
+  /** A new directory for etcd's WAL, if it is stored separately. */
   readonly walDirectory?: string | undefined;
   readonly revisionBeyond: number;
   readonly now: () => number;
-  /** Told how many keys are in. */
+  /** Called with the number of keys written so far. */
   readonly onKeys?: (keys: number) => void;
-  /** Told when all keys are in, and will now be read back. */
+  /** Called when all keys are written, before they are read back. */
   readonly onVerify?: () => void;
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface BuiltState extends StateSum {
-  /** That of the restored state, before the restore is noted in it. */
+  /** Revision of the restored state, before the restore event is recorded. */
   readonly revision: number;
 }
 
 /**
- * @throws BackupError: what reading the backup throws; restore-mismatch where what was read back differs from it;
- * restore-no-room; restore-failed with the reason
+ * @throws BackupError: errors from reading the backup; restore-mismatch if verification fails; restore-no-room;
+ * restore-failed with the reason
  */
 export async function buildState(build: StateBuild): Promise<BuiltState> {
   const { state, config, directory, walDirectory, revisionBeyond, signal } = build;

@@ -1,4 +1,4 @@
-/** Where a node's data lies, and what a restore calls its own beside it. */
+/** The paths of a node's data, and the names that a restore uses next to it. */
 import { readdir, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
@@ -8,12 +8,15 @@ import { BackupError } from "../errors.ts";
 import { recoveryDirectory } from "../settings.ts";
 import type { RestorePoint } from "../types.ts";
 
-/** What a restore replaces. The node's peer id, checkpoints and primary datasets that are not backed up stay. */
+/**
+ * The directories that a restore changes. It keeps the node's peer id, checkpoints, and primary datasets that are not backed
+ * up.
+ */
 export interface DataPlaces {
   readonly dataDirectory: string;
-  /** Of etcd's log, where that has a place of its own. */
+  /** etcd's WAL directory, if it is stored separately. */
   readonly walDirectory: string | undefined;
-  /** Work and what was replaced. */
+  /** Holds working files and replaced data. */
   readonly recoveryDirectory: string;
 }
 
@@ -25,15 +28,15 @@ export function dataPlacesOf(config: Pick<NodeConfig, "storage" | "recovery">): 
   };
 }
 
-/** Names that a restore takes for itself in the data directory and in that of the log. */
+/** Prefix of a restore's temporary names in the data and WAL directories. */
 export const workPrefix = "restoring-";
 
 /** Names in the data directory that hold state. */
 export const stateNames = ["store", "etcd", "formation.json", "member.json"] as const;
-/** Name in the directory of the log. */
+/** Name of etcd's entry in the WAL directory. */
 export const walName = "etcd";
 
-/** What says that a node has data here; none where it has never run, or only its locks are there. */
+/** Returns the paths that show that a node has data here. Empty if it has never run or only lock files exist. */
 export async function findData({ dataDirectory, walDirectory }: DataPlaces): Promise<string[]> {
   const found = await Promise.all(
     [
@@ -47,7 +50,7 @@ export async function findData({ dataDirectory, walDirectory }: DataPlaces): Pro
   return found.filter((path) => path !== undefined);
 }
 
-/** What restores that did not come to their end have left. */
+/** Returns the paths left behind by interrupted restores. */
 export async function findLeftovers({ dataDirectory, walDirectory }: DataPlaces): Promise<string[]> {
   const directories = [dataDirectory, ...(walDirectory === undefined ? [] : [walDirectory])];
   const names = await Promise.all(
@@ -67,14 +70,11 @@ async function namesIn(directory: string): Promise<string[]> {
 }
 
 const mebibyte = 1024 * 1024;
-/**
- * How much larger a state is than its backup, compressed as JSON usually is. What is larger still is told by the full
- * disk.
- */
+/** Typical ratio of a state's size to its compressed JSON backup. A larger state is caught when the disk fills up. */
 const inflation = 6;
 /**
- * What an engine takes on top, and how often the state lies on the disk while it is made: etcd fills log files of 64 MB
- * beforehand, and the private one, its snapshot and the new data are there at once.
+ * Each engine's fixed overhead, and how many copies of the state are on disk during the build. etcd preallocates 64 MB WAL
+ * files, and the private etcd, its snapshot and the new data exist at the same time.
  */
 const needs = {
   embedded: { fixedBytes: 4 * mebibyte, copies: 1.5 },
@@ -83,14 +83,17 @@ const needs = {
 
 export type Engine = keyof typeof needs;
 
-/** Bytes that restoring takes at its largest, about. */
+/** Estimates the peak disk usage of a restore, in bytes. */
 export function roomFor(engine: Engine, { full, deltas }: RestorePoint): number {
   const stored = [full, ...deltas].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   const { fixedBytes, copies } = needs[engine];
   return fixedBytes + stored * inflation * copies;
 }
 
-/** @param option that names the place, for people. @throws BackupError restore-no-room */
+/**
+ * @param option advice that names the option for this directory
+ * @throws BackupError restore-no-room
+ */
 export async function requireRoom(directory: string, wantedBytes: number, option: string): Promise<void> {
   const place = await nearestExisting(directory);
   const { bavail, bsize } = await statfs(place);
@@ -102,7 +105,7 @@ export async function requireRoom(directory: string, wantedBytes: number, option
   );
 }
 
-/** The directory itself, or the one around it that is there. */
+/** Returns the directory, or its nearest existing ancestor. */
 export async function nearestExisting(directory: string): Promise<string> {
   let place = directory;
   while (!(await exists(place)) && dirname(place) !== place) place = dirname(place);

@@ -1,6 +1,6 @@
 /**
- * Replaces the contents of a node's datasets. A dataset may be a volume of its own, which cannot be renamed and to which
- * nothing can be moved. So the new files are staged in a hidden directory inside it, and its entries are swapped.
+ * Replaces the contents of a node's datasets. A dataset may be a separate volume, which cannot be renamed or be the target
+ * of a rename. So the new files are staged in a hidden directory inside it, and its entries are swapped.
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import type { RestorePoint } from "../types.ts";
 import type { SwitchNote } from "./switch.ts";
 
 interface DatasetPlan {
-  /** Those in the backup, and derived ones. */
+  /** The datasets in the backup, and all derived datasets. */
   readonly replaced: readonly Dataset[];
   /** Undefined unless the backup lacks a dataset that should be backed up, as a checkpoint does. */
   readonly incomplete: string | undefined;

@@ -4,12 +4,12 @@ import { recoveryPointOf } from "./drill.ts";
 
 const recovered = { startedAt: 100_000, stateAt: new Date(40_000), coveredUntil: null, isLatest: true };
 
-test("without a cluster that says more, the newest change that came back counts", () => {
+test("RPO is the age of the newest restored change if the cluster reports no coverage", () => {
   assert.equal(recoveryPointOf(recovered), 60_000);
   assert.equal(recoveryPointOf({ ...recovered, stateAt: new Date(120_000) }), 0);
 });
 
-test("of an idle cluster that has stored all changes, the time until which it has counts", () => {
+test("RPO is measured from the coverage time if an idle cluster has backed up all changes", () => {
   assert.equal(recoveryPointOf({ ...recovered, coveredUntil: new Date(95_000) }), 5_000);
   assert.equal(recoveryPointOf({ ...recovered, coveredUntil: new Date(20_000) }), 60_000);
   assert.equal(recoveryPointOf({ ...recovered, coveredUntil: new Date(95_000), isLatest: false }), 60_000);

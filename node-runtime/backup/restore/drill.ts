@@ -1,4 +1,4 @@
-/** A restore drill: the newest backup becomes a node that runs, is compared with what it should be, and goes again. */
+/** A restore drill: restores the newest backup to a throwaway node, starts and verifies the node, and removes it. */
 import { randomBytes } from "node:crypto";
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { freemem } from "node:os";
@@ -24,30 +24,33 @@ import { lowerPriority, startThrowaway, throwawayConfig } from "./throwaway-node
 
 interface DrillOptions {
   readonly config: NodeConfig;
-  /** Opened as a part of the drill: its time counts. */
+  /** Called during the drill, so that the time to open the repository counts. */
   readonly openRepository: () => Promise<BackupRepository>;
-  /** Default: those of the config's workload. */
+  /** Default: the datasets of the config's workload. */
   readonly datasets?: readonly Dataset[];
   /** Id of a full backup, or latest. */
   readonly backupId: string;
   readonly timeline?: string | undefined;
-  /** The place is a copy, whose files arrive in any order. */
+  /** The location is a replica whose files arrive in any order. */
   readonly copied?: boolean | undefined;
-  /** Until when the running cluster has stored all changes; null where nobody says. Idle clusters have no newer change. */
+  /**
+   * The time up to which the running cluster has backed up all changes; null if unknown. An idle cluster has no newer
+   * changes.
+   */
   readonly coveredUntil: Date | null;
-  /** Where the throwaway node's folder is made; the recovery directory where none is given. */
+  /** Parent of the throwaway node's directory. Default: the recovery directory. */
   readonly directory?: string | undefined;
-  /** What the throwaway node finds its programs by. */
+  /** The environment in which the throwaway node finds its programs. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly onProgress: (text: string) => void;
   readonly signal: AbortSignal;
   readonly now?: () => number;
 }
 
-/** What was tried, apart from how it went. */
+/** The drill's result and what it restored. */
 export interface DrillReport {
   readonly result: DrillResult;
-  /** Null where the drill ended before. */
+  /** Null if the drill ended before that step. */
   readonly keys: number | null;
   readonly digest: string | null;
   readonly deltas: number | null;
@@ -55,7 +58,7 @@ export interface DrillReport {
 
 const prefix = "drill-";
 
-/** Never rejects: what goes wrong is what a drill is for, and is in the result. */
+/** Never rejects. Failures are reported in the result. */
 export async function runDrill(options: DrillOptions): Promise<DrillReport> {
   const { now = Date.now } = options;
   const drill = new Drill(options, now());
@@ -176,7 +179,7 @@ function mismatch(point: RestorePoint, wanted: number, found: number): BackupErr
   );
 }
 
-/** Folders of drills that were killed. */
+/** Removes the directories of killed drills. */
 async function removeLeftovers(base: string): Promise<void> {
   const names = await readdir(base).catch(() => []);
   for (const name of names) {
@@ -195,32 +198,32 @@ function isAlive(pid: number): boolean {
 }
 
 interface Recovered {
-  /** When the drill began, milliseconds since the epoch. */
+  /** Start of the drill, in milliseconds since the epoch. */
   readonly startedAt: number;
-  /** The newest change in the restored state. */
+  /** Time of the newest change in the restored state. */
   readonly stateAt: Date;
-  /** Until when the running cluster has stored all changes; null where nobody says. */
+  /** The time up to which the running cluster has backed up all changes; null if unknown. */
   readonly coveredUntil: Date | null;
-  /** Whether all that is stored was restored. */
+  /** Whether the latest stored state was restored. */
   readonly isLatest: boolean;
 }
 
 /**
- * How old a state is that a drill gave back (RPO), in milliseconds. A cluster that was idle since has no newer change
- * to lose.
+ * Returns the age of the restored state (RPO) in milliseconds. A cluster that has been idle since has no newer changes to
+ * lose.
  */
 export function recoveryPointOf({ startedAt, stateAt, coveredUntil, isLatest }: Recovered): number {
   const times = [stateAt, ...(isLatest && coveredUntil !== null ? [coveredUntil] : [])].map(Number);
-  // A time in the future proves nothing, and must not pass for an RPO of zero.
+  // A time in the future proves nothing and must not count as an RPO of zero.
   const ages = times.map((time) => (isInFuture(time, startedAt) ? time - startedAt : Math.max(0, startedAt - time)));
   return Math.min(...ages);
 }
 
 const mebibyte = 1024 * 1024;
-/** A node with nothing to do, the command itself, and etcd, as measured, with some room. */
+/** Measured memory use of an idle node, this command and etcd, plus some headroom. */
 const neededBytes: Readonly<Record<Engine, number>> = { embedded: 200 * mebibyte, etcd: 280 * mebibyte };
 
-/** Whether a machine can bear a drill beside what runs on it. @throws BackupError restore-no-room */
+/** Checks that the host has enough free memory for a drill. @throws BackupError restore-no-room */
 export async function requireMemory(engine: Engine, available = availableMemory): Promise<void> {
   const free = await available();
   const needed = neededBytes[engine];
@@ -232,14 +235,14 @@ export async function requireMemory(engine: Engine, available = availableMemory)
   );
 }
 
-/** What the machine, and every limit around this process, leaves, in bytes. */
+/** Returns the bytes of memory available on the host and under every cgroup limit of this process. */
 export async function availableMemory(): Promise<number> {
   const files = limitFiles((await tryReadText("/proc/self/cgroup")) ?? "");
   const left = await Promise.all(files.map(leftInGroup));
   return Math.min(freemem(), ...left.filter((bytes) => bytes !== undefined));
 }
 
-/** Files that are only cached are given back when memory is needed. */
+/** Inactive file cache counts as available, because the kernel reclaims it on demand. */
 async function leftInGroup(limitFile: string): Promise<number | undefined> {
   const limit = limitIn((await tryReadText(limitFile)) ?? "");
   if (limit === undefined) return undefined;

@@ -21,7 +21,7 @@ function markerPath({ storage }: NodeConfig): string {
   return join(storage.dataDir, "empty.json");
 }
 
-/** Call it when the node accepts no more requests. Needs no quorum. @throws StoreError, EtcdError */
+/** Call it once the node has stopped accepting requests. Needs no quorum. @throws StoreError, EtcdError */
 export async function markIfEmpty(config: NodeConfig, store: Pick<Store, "get" | "range">): Promise<void> {
   if (!config.backup.enabled || (await readLatestBackup(store)).conflict === null) return;
   const { entries, more } = await store.range({ prefix: "", keysOnly: true, limit: mostKeys, consistency: "stale" });
@@ -34,12 +34,12 @@ export async function willDiscard(config: NodeConfig): Promise<boolean> {
 }
 
 /**
- * Call it before the store is opened. With `restore` set, a store that is marked as empty is moved aside.
- * @returns where it is now; null if nothing was moved
+ * Call it before the store is opened. If `restore` is set, a store that is marked as empty is moved aside.
+ * @returns its new path, or null if nothing was moved
  */
 export async function discardIfEmpty(config: NodeConfig, now: number): Promise<string | null> {
   if (!(await exists(markerPath(config)))) return null;
-  // First, so that the marker can never apply to a store that has run since.
+  // Remove the marker first, so that it can never apply to a store that has run since.
   await rm(markerPath(config));
   await syncDirectories([config.storage.dataDir]);
   if (config.restore === undefined) return null;

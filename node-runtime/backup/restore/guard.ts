@@ -1,4 +1,4 @@
-/** Whether a restore may touch a data directory. Looking changes nothing. */
+/** Checks whether a restore may modify a data directory. The checks themselves change nothing. */
 import { constants } from "node:fs";
 import { access } from "node:fs/promises";
 import { join } from "node:path";
@@ -65,10 +65,7 @@ export async function requireNoData(places: DataPlaces): Promise<void> {
   );
 }
 
-/**
- * Refuses to make a second cluster beside one that runs.
- * @throws BackupError restore-target-in-use
- */
+/** Prevents creating a second cluster next to a running one. @throws BackupError restore-target-in-use */
 export async function requirePeersStopped(config: NodeConfig, joinToken: string | undefined): Promise<void> {
   if (joinToken === undefined || !isManagedMember(config)) return;
   const signer = new PeerSigner({ nodeId: config.node.id, cluster: config.cluster.name, token: joinToken });
@@ -108,9 +105,9 @@ export async function requireWritable({ dataDirectory, walDirectory }: DataPlace
   }
 }
 
-/** What keeps nodes and other restores away until it is released. */
+/** Locks out nodes and other restores until it is released. */
 interface DataLock extends DirectoryLock {
-  /** @throws BackupError restore-target-in-use where a node has begun on an empty directory meanwhile */
+  /** @throws BackupError restore-target-in-use if a node has started on the empty directory in the meantime */
   requireAlone(): Promise<void>;
 }
 
@@ -127,7 +124,7 @@ export async function lockData({ dataDirectory }: DataPlaces): Promise<DataLock>
     return {
       release,
       requireAlone: async () => {
-        // Looking at a lock that is this process' own would give it up.
+        // Probing a lock that this process holds would release it.
         if (locks.length > 1 || !(await exists(store))) return;
         throw new BackupError(
           "restore-target-in-use",
@@ -142,7 +139,7 @@ export async function lockData({ dataDirectory }: DataPlaces): Promise<DataLock>
   }
 }
 
-/** Takes the lock and gives it back, without a word about it in the directory. */
+/** Acquires and releases the lock without recording a holder in the directory. */
 async function isLocked(directory: string): Promise<boolean> {
   const file = join(directory, "lock.sqlite");
   if (!(await exists(file))) return false;
@@ -159,7 +156,7 @@ async function isLocked(directory: string): Promise<boolean> {
 
 const holder = z.object({ process_id: z.int() });
 
-/** Id of the process that has locked a directory, or was the last to. */
+/** Returns the id of the process that holds or last held a directory's lock. */
 export async function holderOf(directory: string): Promise<number | undefined> {
   return holder.safeParse(await tryReadJson(join(directory, "holder.json"))).data?.process_id;
 }

@@ -1,4 +1,4 @@
-/** An etcd of a restore's own, on loopback, which ends with it. */
+/** A temporary etcd on the loopback interface that runs only during a restore. */
 import { once } from "node:events";
 import { createWriteStream } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
@@ -13,7 +13,7 @@ import { openEtcdStore } from "../../store/etcd/etcd-store.ts";
 import { startMemberMonitor } from "../../store/etcd/monitor.ts";
 import type { Store } from "../../store/store.ts";
 
-/** Ports of the loopback address that nothing listened on a moment ago. */
+/** Returns loopback ports that were free a moment ago. */
 export async function freePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer());
   const ports = await Promise.all(
@@ -33,9 +33,8 @@ const callMilliseconds = 60_000;
 
 interface PrivateEtcdOptions {
   readonly binary: EtcdBinary;
-  /** Its data is `etcd` in it; what is there already is gone on with. */
+  /** etcd's data is in the subdirectory `etcd`. Existing data is reused. */
   readonly directory: string;
-  /** Bytes that its database may take. */
   readonly quotaBytes: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -43,12 +42,12 @@ interface PrivateEtcdOptions {
 interface PrivateEtcd {
   readonly client: EtcdClient;
   openStore(): Promise<Store>;
-  /** Writes the whole state to a file that `etcdutl snapshot restore` takes. */
+  /** Writes a snapshot file for `etcdutl snapshot restore`. */
   snapshotTo(path: string): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** Starts it, and waits until it answers. @throws EtcdError */
+/** Starts etcd and waits until it serves requests. @throws EtcdError */
 export async function startPrivateEtcd(options: PrivateEtcdOptions): Promise<PrivateEtcd> {
   const { binary, signal } = options;
   const plan = await privatePlan(options);
@@ -93,7 +92,7 @@ export async function startPrivateEtcd(options: PrivateEtcdOptions): Promise<Pri
   };
 }
 
-/** Writes the whole state of an etcd to a new file. */
+/** Writes an etcd snapshot to a new file. */
 export function writeSnapshot(client: EtcdClient, path: string): Promise<void> {
   return pipeline(blobsOf(client), createWriteStream(path, { flags: "wx", mode: 0o600, flush: true }));
 }
@@ -102,7 +101,7 @@ async function* blobsOf(client: EtcdClient): AsyncGenerator<Buffer, void> {
   for await (const { blob } of client.snapshot()) yield blob;
 }
 
-/** The peer URL is not served to anybody; etcd wants one all the same. */
+/** The peer URL is unused, but etcd requires one. */
 async function privatePlan({ directory, quotaBytes, binary }: PrivateEtcdOptions): Promise<EtcdPlan> {
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
   const clientUrl = urlOf("http", host, clientPort);

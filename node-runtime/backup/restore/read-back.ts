@@ -1,6 +1,6 @@
 /**
- * Reads the state that a running throwaway node was started with (its own writes since are seen through), and asks it for
- * some of the keys, as its users would.
+ * Reads the state that a running throwaway node started with, ignoring its own later writes, and requests sample keys
+ * through its API as a client would.
  */
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -17,10 +17,7 @@ import type { StateEntry } from "../types.ts";
 
 const callMilliseconds = 30_000;
 
-/**
- * Through the running etcd, by reads that its leader has to agree to, at the revision that was restored.
- * @param cuts of the restored state
- */
+/** Reads the restored revision from the running etcd with linearizable reads. @param cuts split points of the restored state */
 export async function* etcdStateAt(
   clientUrl: string,
   { revision, cuts }: { revision: number; cuts: readonly string[] },
@@ -36,10 +33,7 @@ export async function* etcdStateAt(
   }
 }
 
-/**
- * From the database that the running node has open, as of one revision of now; what the node has changed since is taken
- * back with the help of its history.
- */
+/** Reads the running node's database at its current revision, and uses the history to undo the changes after `revision`. */
 export async function* embeddedStateAt(
   dataDirectory: string,
   revision: number,
@@ -79,11 +73,10 @@ function* merged(
   for (; next !== undefined; next = old.shift()) yield next;
 }
 
-/** Where keys of users lie in the state. */
 const userPrefix = "kv/";
 const mostSamples = 100;
 
-/** Takes keys of users out of a state as it passes, evenly spread whatever the number of keys is. */
+/** Samples user keys from a stream of entries, evenly spread regardless of the number of keys. */
 export class Samples {
   #taken: StateEntry[] = [];
   #seen = 0;

@@ -1,4 +1,4 @@
-/** `restore-data`: puts a backup in the place of a node's data, or changes nothing. */
+/** `restore-data`: replaces a node's data with a backup, or changes nothing. */
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { engineOfNode, nearest, type NodeConfig } from "@quorumkit/schema";
@@ -26,16 +26,16 @@ import {
 } from "./guard.ts";
 import { discard, finishSwitch, planSwitch, switchData, workPlaces, type WorkPlaces } from "./switch.ts";
 
-/** More revisions than a cluster makes between a backup and its loss. */
+/** More revisions than a cluster creates between a backup and its loss. */
 export const revisionGap = 1_000_000_000;
 
-/** What is restored, for people. */
+/** Describes a restore point for messages. */
 export function namesOf({ full, deltas }: RestorePoint): string {
   const changes = deltas.length === 1 ? "1 backup of changes" : `${deltas.length} backups of changes`;
   return deltas.length === 0 ? full.id : `${full.id} and ${changes}`;
 }
 
-/** Suggests an id where one was mistyped. @throws BackupError backup-not-found */
+/** Suggests a similar id if the given one looks mistyped. @throws BackupError backup-not-found */
 function requireKnown({ backups, problems }: BackupListing, id: string): void {
   if ([...backups, ...problems].some((backup) => backup.id === id)) return;
   const ids = backups.filter(({ kind }) => kind === "full").map((backup) => backup.id);
@@ -58,7 +58,7 @@ export function requireOurs(point: RestorePoint, { cluster, system }: StateOwner
   );
 }
 
-/** Finds a restore point of the config's cluster, or with `force` of any cluster. @throws BackupError */
+/** Finds a restore point of the config's cluster or, with `force`, of any cluster. @throws BackupError */
 export async function findOwnPoint(
   config: NodeConfig,
   repository: BackupRepository,
@@ -72,7 +72,7 @@ export async function findOwnPoint(
   return point;
 }
 
-/** A revision that the old cluster has not come to, as far as anybody can know. */
+/** Returns a revision that the old cluster can be assumed not to have reached. */
 export function revisionBeyond({ backups }: Pick<BackupListing, "backups">, point: RestorePoint): number {
   return Math.max(point.revision, ...backups.map(({ toRevision }) => toRevision)) + revisionGap;
 }
@@ -80,19 +80,19 @@ export function revisionBeyond({ backups }: Pick<BackupListing, "backups">, poin
 interface RestoreDataOptions extends RestoreRequest {
   readonly config: NodeConfig;
   readonly repository: BackupRepository;
-  /** Of the cluster, where it has one: other members are asked whether they run. */
+  /** The cluster's join token, if any. It is used to check whether other members are running. */
   readonly joinToken?: string | undefined;
-  /** Moves data that is there aside, and takes backups of other clusters. */
+  /** Moves existing data aside, and accepts backups of other clusters. */
   readonly force: boolean;
-  /** Restored in place of the request, if the caller has already found and checked it. */
+  /** Overrides the request, if the caller has already found and checked a restore point. */
   readonly point?: RestorePoint;
-  /** Default: those of the config's workload. */
+  /** Default: the datasets of the config's workload. */
   readonly datasets?: readonly Dataset[];
   /** Called with each page of restored keys. */
   readonly onPage?: (page: readonly StateEntry[]) => void;
   /** Called when the new data is verified and not yet in place. */
   readonly beforeSwitch?: () => Promise<void>;
-  /** Told what is done now, a sentence for each step. */
+  /** Called with a sentence for each step. */
   readonly onProgress: (text: string) => void;
   readonly now?: () => number;
   readonly signal?: AbortSignal;
@@ -103,12 +103,12 @@ export interface RestoreReport {
   readonly built: BuiltState;
   readonly engine: "embedded" | "etcd";
   readonly dataDirectory: string;
-  /** Where the old data is now; null where there was none. */
+  /** The new path of the old data; null if there was none. */
   readonly replaced: string | null;
   readonly tookMilliseconds: number;
 }
 
-/** @throws BackupError; the data is as it was then, apart from what an earlier restore had left behind */
+/** @throws BackupError, in which case the data is unchanged except for the cleanup of an earlier restore */
 export async function restoreData(options: RestoreDataOptions): Promise<RestoreReport> {
   const { config, repository, joinToken, force, onProgress, now = Date.now, signal } = options;
   const begin = performance.now();
@@ -177,7 +177,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     };
   } finally {
     lock.release();
-    // The lock on the old store went with it, and its journal is looked for where it was.
+    // The old store's lock moved with it, but SQLite looks for the lock's journal at the old path.
     if (replaced !== null) await rm(join(replaced, "store", "lock.sqlite-journal"), { force: true });
   }
 }
@@ -201,7 +201,7 @@ async function openState(repository: BackupRepository, point: RestorePoint, work
   }
 }
 
-/** Brings what an earlier restore has left to its end: the decided switch is done, half-made data goes. */
+/** Cleans up after an interrupted restore: completes a committed switch and removes partially built data. */
 async function clean(places: DataPlaces, onProgress: (text: string) => void): Promise<void> {
   try {
     if (await finishSwitch(places.dataDirectory)) onProgress("an earlier restore was brought to its end");

@@ -1,4 +1,4 @@
-/** Runs the drill that is due in a process of its own, so that its memory and its work aren't the node's. */
+/** Runs a scheduled drill in a separate process, so that its memory and CPU use are isolated from the node. */
 import { spawn } from "node:child_process";
 import type { Logger } from "pino";
 import { z } from "zod";
@@ -7,7 +7,7 @@ import { failureReason } from "../../common/failure-reason.ts";
 import { drillResult, type DrillResult } from "../latest.ts";
 import { nodeCommand } from "./throwaway-node.ts";
 
-/** After being told to end it stops its node and removes its folder. */
+/** Grace period after SIGTERM, in which the drill stops its node and removes its directory. */
 const stopMilliseconds = 30_000;
 
 export interface ScheduledDrillOptions {
@@ -18,7 +18,7 @@ export interface ScheduledDrillOptions {
   readonly signal: AbortSignal;
 }
 
-/** Whoever calls writes the result down. A drill that could not run is one that failed. */
+/** The caller records the result. A drill that could not run counts as failed. */
 export async function runScheduledDrill(options: ScheduledDrillOptions): Promise<DrillResult> {
   const { configFiles, environment, timeoutMilliseconds, log, signal } = options;
   const at = new Date().toISOString();

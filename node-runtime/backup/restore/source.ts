@@ -1,4 +1,4 @@
-/** Where a restore or a drill reads backups from. */
+/** Resolves the location that a restore or a drill reads backups from. */
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
@@ -9,7 +9,7 @@ import { type BackupStorage, type Identity, type RepositorySettings, storageDefa
 import { surveyLocation } from "../repository/survey.ts";
 import type { BackupRepository } from "../types.ts";
 
-/** What differs from `backup.storage`. */
+/** Overrides for `backup.storage`. */
 export interface RestoreSource {
   /** A directory or `s3://bucket/prefix`. */
   readonly from?: string | undefined;
@@ -17,11 +17,11 @@ export interface RestoreSource {
   /** Reads a versioned bucket as it was at this time. */
   readonly versionsAt?: Date | undefined;
   readonly password?: string | undefined;
-  /** Recovery keys, in place of a password. */
+  /** Recovery keys, used instead of a password. */
   readonly identity?: Identity | undefined;
 }
 
-/** Settings that open the source read-only. @throws BackupError backup-config */
+/** Returns settings that open the source read-only. @throws BackupError backup-config */
 export async function sourceSettings(config: NodeConfig, source: RestoreSource = {}): Promise<RepositorySettings> {
   const { from, region, versionsAt, password, identity } = source;
   const located = from === undefined ? config.backup.storage : await storageAt(config.backup.storage, from);
@@ -39,7 +39,7 @@ export async function sourceSettings(config: NodeConfig, source: RestoreSource =
 async function storageAt(storage: BackupStorage, from: string): Promise<BackupStorage> {
   if (!from.startsWith("s3://")) {
     const path = resolve(from);
-    // Checkpoints aren't encrypted, whatever the config says of backups.
+    // Checkpoints are not encrypted, regardless of the backup config.
     const encryption = await stat(join(path, "key")).then(
       () => true,
       () => false,

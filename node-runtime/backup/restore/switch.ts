@@ -1,7 +1,7 @@
 /**
- * Puts new data in the place of the old. Several names change, and a machine can stop between two of them: what is to be
- * done is written down first, as a whole, and from then on it is done, by this process or by whoever comes next (another
- * restore, or the node's start). Before that the old data is untouched; after it the new one is the data.
+ * Atomically replaces a node's data. This takes several renames, and the host can crash between them, so all moves are first
+ * written to a journal. That write is the commit point: before it the old data is untouched, and after it the switch is
+ * completed by this process, the next restore, or the node's next start.
  */
 import { randomBytes } from "node:crypto";
 import { mkdir, readFile, rename, rm, stat } from "node:fs/promises";
@@ -25,7 +25,7 @@ import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 const noteFile = z.object({
   at: z.iso.datetime(),
   moves: z.array(z.object({ from: z.string(), to: z.string() })),
-  /** Removed when all is moved. */
+  /** Paths to remove after all moves. */
   remove: z.array(z.string()),
 });
 
@@ -39,7 +39,7 @@ export function isSwitchPending(dataDirectory: string): Promise<boolean> {
   return exists(notePath(dataDirectory));
 }
 
-/** Does all the moves, or none of them. Nothing may use the data. @throws EtcdError where it can't be written down */
+/** Performs all moves or none. The data must not be in use. @throws EtcdError if the journal cannot be written */
 export async function switchData(dataDirectory: string, note: SwitchNote): Promise<void> {
   await scheduleSwitch(dataDirectory, note);
   await finishSwitch(dataDirectory);
@@ -52,15 +52,15 @@ export async function scheduleSwitch(dataDirectory: string, note: SwitchNote): P
 }
 
 /**
- * Does what is left of a switch that was written down; nothing where there is none.
+ * Completes a journaled switch, if there is one.
  * @returns whether there was one
- * @throws ForeignDataError where the note is damaged
+ * @throws ForeignDataError if the journal is corrupted
  */
 export async function finishSwitch(dataDirectory: string): Promise<boolean> {
   const note = await readNote(dataDirectory);
   if (note === undefined) return false;
   for (const { from, to } of note.moves) {
-    // Old data is moved to names that are new, so what is there was moved before.
+    // Old data is moved to new names, so an existing target means that this move is already done.
     if ((await exists(to)) || !(await exists(from))) continue;
     // A restore and a starting node may finish the switch concurrently.
     await rename(from, to).catch(ignoreMissing);
@@ -73,9 +73,8 @@ export async function finishSwitch(dataDirectory: string): Promise<boolean> {
 }
 
 /**
- * Before a node starts: a restore that was decided is brought to its end, and where one was cut off before, the node doesn't
- * begin without the data that was wanted.
- * @throws ForeignDataError
+ * Runs before a node starts. Completes a committed restore. If a restore was interrupted before its commit, prevents the
+ * node from starting without the intended data. @throws ForeignDataError
  */
 export async function settleRestore(config: Pick<NodeConfig, "storage" | "recovery" | "restore">): Promise<void> {
   const places = dataPlacesOf(config);
@@ -103,19 +102,19 @@ async function readNote(dataDirectory: string): Promise<SwitchNote | undefined> 
   }
 }
 
-/** Whether a rename leads from one to the other. */
+/** Whether both paths are on the same file system, which a rename requires. */
 async function onSameDisk(left: string, right: string): Promise<boolean> {
   const [first, second] = await Promise.all([stat(left), stat(right)]);
   return first.dev === second.dev;
 }
 
-/** Where the new data is made: on the disk that it will stay on. */
+/** The directories in which the new data is built. They are on the same disks as its final paths. */
 export interface WorkPlaces {
   readonly directory: string;
   readonly walDirectory: string | undefined;
 }
 
-/** New names, which nothing has yet. */
+/** Returns new, unused paths. */
 export function workPlaces({ dataDirectory, walDirectory }: DataPlaces, engine: "embedded" | "etcd"): WorkPlaces {
   const name = workPrefix + randomBytes(6).toString("hex");
   const ownLog = engine === "etcd" && walDirectory !== undefined;
@@ -125,7 +124,7 @@ export function workPlaces({ dataDirectory, walDirectory }: DataPlaces, engine: 
   };
 }
 
-/** @returns the moves, and where the old data will be; null where there is none */
+/** @returns the moves, and the future path of the old data (null if there is none) */
 export async function planSwitch(
   places: DataPlaces,
   work: WorkPlaces,
@@ -135,7 +134,7 @@ export async function planSwitch(
   const at = new Date(now).toISOString();
   const name = `replaced-${at.replace(/[:.]/g, "-")}`;
   await mkdir(recoveryDirectory, { recursive: true, mode: 0o700 });
-  // A rename stays on its disk.
+  // A rename cannot cross file systems.
   const near = (await onSameDisk(dataDirectory, recoveryDirectory))
     ? recoveryDirectory
     : join(dataDirectory, "recovery");
@@ -154,7 +153,7 @@ export async function planSwitch(
   return { note: { at, moves, remove: [work.directory] }, replaced: any ? replaced : null };
 }
 
-/** Removes what was half made. */
+/** Removes partially built data. */
 export async function discard({ directory, walDirectory }: WorkPlaces): Promise<void> {
   await rm(directory, { recursive: true, force: true });
   if (walDirectory !== undefined) await rm(walDirectory, { recursive: true, force: true });

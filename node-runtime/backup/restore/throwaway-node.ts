@@ -1,4 +1,4 @@
-/** The node that a drill starts: a process of its own, which ends with it. */
+/** The node that a drill starts. It runs as a child process that ends with the drill. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants, setPriority } from "node:os";
@@ -24,12 +24,12 @@ const stopMilliseconds = 20_000;
 const keptErrors = 16_000;
 
 interface ThrowawayNode {
-  /** Resolves when it says that it is ready. @throws BackupError restore-failed where it ends before */
+  /** Resolves when the node logs that it is ready. @throws BackupError restore-failed if it exits first */
   ready(signal: AbortSignal): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** @param environment what it finds etcd by; nothing in it may be an option of the node */
+/** @param environment used to locate etcd; it must not set any node option */
 export async function startThrowaway(
   configFile: string,
   environment: Readonly<Record<string, string | undefined>>,
@@ -63,7 +63,7 @@ export async function startThrowaway(
       const given = once(signal, "abort", { signal: waiting.signal }).then(() => {
         signal.throwIfAborted();
       });
-      // Whichever comes second is nobody's concern any more.
+      // Ignore rejections from the promises that lose the race.
       for (const promise of [early, given]) promise.catch(() => undefined);
       try {
         await Promise.race([ready, early, given]);
@@ -75,12 +75,12 @@ export async function startThrowaway(
   };
 }
 
-/** Everything that a drill does yields to what else runs on the machine. */
+/** Lowers a process's priority, so that a drill yields to other work on the host. */
 export function lowerPriority(pid = 0): void {
   try {
     setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL);
   } catch {
-    // Some systems don't let it; the drill goes on as it is.
+    // Some systems do not allow it. The drill then runs at normal priority.
   }
 }
 
@@ -105,8 +105,9 @@ interface ThrowawayPorts {
 const throwawayId = "drill";
 
 /**
- * The config of the node: alone, on loopback, with nothing that reaches out. In files' form, and as the node reads it.
- * @param config of the node that drills: its engine is the one that is tried
+ * Returns the config of the throwaway node, in file format and parsed: a single node on loopback, without outbound
+ * connections.
+ * @param config config of the node that runs the drill, whose engine is tested
  */
 export function throwawayConfig(
   config: NodeConfig,
@@ -115,7 +116,7 @@ export function throwawayConfig(
   ports: ThrowawayPorts,
 ): { wire: Record<string, unknown>; config: NodeConfig } {
   const { consensus } = config;
-  // The state of an external etcd isn't this node's to run; any engine shows that the backup is whole.
+  // This node does not run an external etcd, and any engine can verify the backup.
   const engine = consensus.mode === "external" ? "embedded" : engineOfNode(config);
   const workload = workloads.find(({ system }) => system.name === owner.system);
   const wire = {

@@ -1,4 +1,4 @@
-/** An encrypted repository that backs up the dataset `blobs` of a made-up workload. */
+/** An encrypted repository that backs up the dataset `blobs` of a fake workload. */
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import type { TestContext } from "node:test";
@@ -17,7 +17,7 @@ export async function writeFiles(directory: string, files: Record<string, string
   }
 }
 
-/** All files under a directory, by their relative paths. */
+/** Returns all files under a directory, keyed by relative path. */
 export async function readFiles(directory: string): Promise<Record<string, string>> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true });
   const paths = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name));
@@ -61,7 +61,7 @@ export class DatasetFixture {
     return this.repository.writeDelta(delta, this.writer);
   }
 
-  /** The paths of the stored objects of files, without the manifests of these backups. */
+  /** Returns the paths of the stored file objects, excluding the manifests of these backups. */
   async objects(...backups: readonly BackupRecord[]): Promise<string[]> {
     const names = (await readdir(join(this.location, "datasets"))).map((name) => `datasets/${name}`);
     const manifests = backups.map(({ datasets }) => datasets?.manifest.name);

@@ -28,7 +28,7 @@ export const testMaker: BackupWriter = {
 
 export const testPassword = "correct horse battery staple";
 
-/** A folder, encrypted. */
+/** Returns settings for an encrypted repository in a directory. */
 export function folderSettings(
   path: string,
   {
@@ -45,7 +45,7 @@ export function folderSettings(
   };
 }
 
-/** The state of a map, in pages of a few entries. */
+/** Returns an image of a map, in pages of a few entries. */
 export function imageOf(state: ReadonlyMap<string, string>, revision: number, at: Date): StateImage {
   const entries = sortedEntries(state);
   return {
@@ -64,7 +64,7 @@ export function sortedEntries(state: ReadonlyMap<string, string>): StateEntry[] 
   return [...state].map(([key, value]) => ({ key, value })).sort((one, other) => compareKeys(one.key, other.key));
 }
 
-/** Without `earliest` its time is exact. */
+/** If `earliest` is omitted, the time is exact. */
 export type TestChange = Omit<StateChange, "earliest"> & Partial<StateChange>;
 
 export function asSeen({ revision, at, earliest = at, changes }: TestChange): SeenChanges {
@@ -74,7 +74,7 @@ export function asSeen({ revision, at, earliest = at, changes }: TestChange): Se
   return lines;
 }
 
-/** As a restore reads them. */
+/** Decodes a batch the way a restore does. */
 export function changesIn({ texts }: SeenChanges): StateChange[] {
   return texts.join("").split("\n").slice(0, -1).map(decodeChange);
 }
@@ -85,7 +85,7 @@ export function encodedChanges(changes: Iterable<TestChange>): EncodedChanges {
   return encoded;
 }
 
-/** The format allows it, though no node writes one. */
+/** The format allows a line without changes, although no node writes one. */
 function emptyLine({ revision, at }: TestChange): SeenChanges {
   return {
     revision,
@@ -98,7 +98,7 @@ function emptyLine({ revision, at }: TestChange): SeenChanges {
   };
 }
 
-/** Changes of consecutive revisions, one each second. */
+/** Returns a delta of consecutive revisions, one per second. */
 export function deltaOf(
   fromRevision: number,
   fromTime: Date,
@@ -124,7 +124,6 @@ export function deltaOf(
   };
 }
 
-/** Everything that can be iterated. */
 export async function allEntries(pages: AsyncIterable<readonly StateEntry[]>): Promise<StateEntry[]> {
   const entries: StateEntry[] = [];
   for await (const page of pages) entries.push(...page);

@@ -125,7 +125,7 @@ export class MockS3 {
     }
   }
 
-  /** One upload at a time. */
+  /** Supports one upload at a time. */
   #multipart({ method, name, query, body }: S3Request, response: ServerResponse): void {
     if (method === "PUT") this.#parts.push(body);
     else if (method === "POST" && query.has("uploadId")) this.store(name, Buffer.concat(this.#parts));
