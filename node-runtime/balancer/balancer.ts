@@ -1,4 +1,4 @@
-/** The balancer: asks the nodes, and tells nginx who gets what. */
+/** The balancer checks the health of the nodes and configures nginx's upstreams. */
 import { readFile } from "node:fs/promises";
 import { nodeConfigSchema, parseDuration } from "@quorumkit/schema";
 import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
@@ -19,10 +19,9 @@ import type { NodeTls } from "./node-check.ts";
 import { NodeWatch } from "./node-watch.ts";
 import { renderUpstreams } from "./upstreams.ts";
 
-/** Larger files of nginx are none of ours. */
 const maximumNginxBytes = 1024 * 1024;
 
-/** What the two files say. */
+/** The content of the balancer's config file and of nginx.conf. */
 interface Settings {
   config: BalancerConfig;
   main: string;
@@ -40,15 +39,15 @@ export class Balancer {
   #watch: NodeWatch;
   #certificates: CertificateFiles | undefined;
   #applying: Loop | undefined;
-  /** Set where nginx has to read its files again though they are the same. */
+  /** Set if nginx must reload even though its config is unchanged. */
   #again = false;
   readonly #reloads = new Turns();
-  /** nginx's files are written by one at a time. */
+  /** Serializes writes to nginx's files. */
   readonly #writes = new Turns();
 
   /**
-   * Reads the files, asks the nodes once, and starts nginx.
-   * @throws ConfigError where a file can't be used
+   * Reads the files, checks the nodes once, and starts nginx.
+   * @throws ConfigError if a file is invalid
    */
   static async start(file: string): Promise<Balancer> {
     const settings = await readSettings(file);
@@ -96,12 +95,12 @@ export class Balancer {
     return [this.#file, this.#settings.config.nginx.configFile];
   }
 
-  /** Resolves with how nginx ended, whoever ended it. */
+  /** Resolves with a description of how nginx exited, for whatever reason. */
   get ended(): Promise<string> {
     return this.#nginx.ended;
   }
 
-  /** Reads the files again. What can't be used is refused as a whole, and said in the log; never rejects. */
+  /** Rereads the files. An invalid config is logged and nothing of it is applied. Never rejects. */
   reload(steady: Steady = () => Promise.resolve(true)): Promise<void> {
     return this.#reloads.take(async () => {
       const reading = readSettings(this.#file);
@@ -110,7 +109,7 @@ export class Balancer {
     });
   }
 
-  /** Finishes what is being answered, and ends. */
+  /** Finishes in-flight requests and stops. */
   async stop(): Promise<void> {
     this.#log.info("stopping");
     await this.#nginx.stop(parseDuration(this.#settings.config.nginx.stopTimeout));
@@ -125,7 +124,7 @@ export class Balancer {
     this.#closing.push(
       await listenForRequests(config.requestsPort, getRouteClasses(config.system), (request) => {
         this.#meter.answered(request);
-        // A node failed a request: whether it is still there shouldn't be asked only at the next interval.
+        // A node failed a request, so check now instead of at the next interval.
         if (request.furtherNodes > 0) this.#watch.wake();
       }),
     );
@@ -166,7 +165,7 @@ export class Balancer {
     return { main, upstreams: renderUpstreams(watch.decision, config) };
   }
 
-  /** Has nginx take over what has changed since it last did. */
+  /** Reloads nginx if anything has changed since its last reload. */
   async #apply(): Promise<void> {
     const files = this.#files();
     const again = this.#again;
@@ -192,9 +191,9 @@ export class Balancer {
         this.#settings = settings;
       });
       await old.close();
-      // In a container nothing tells of files that are written over.
+      // In a container, overwritten files raise no change events.
       await this.#certificates?.check();
-      // What the new watch saw in between.
+      // Applies changes that the new monitor observed during the reload.
       this.#applying?.wake();
       this.#meter.reloaded("done");
       this.#log.info("config taken over");
@@ -248,7 +247,7 @@ async function readSettings(file: string): Promise<Settings> {
   return { config, main, tls: { authority: { certificate, name: nodeAuthority.name } } };
 }
 
-/** What only a new container takes over. */
+/** Rejects changes that require a new container. */
 function refuseFixed(file: string, before: BalancerConfig, after: BalancerConfig): void {
   const fixed = ["nginx", "requestsPort", "metrics", "certificate", "system"] as const;
   const changed = fixed.filter((key) => JSON.stringify(before[key]) !== JSON.stringify(after[key]));

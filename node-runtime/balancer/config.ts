@@ -1,4 +1,4 @@
-/** The config file of the balancer; components/services/load-balancer writes it. */
+/** The balancer's config file, which components/services/load-balancer generates. */
 import { parseDuration, systemNames, validateWire, type Model } from "@quorumkit/schema";
 import { z } from "zod";
 import { readConfigFile } from "../config/file.ts";
@@ -7,7 +7,7 @@ import { ConfigError } from "../config/problems.ts";
 const duration = z.string().refine(isDuration, "a duration, for example 500ms or 5s");
 const absolutePath = z.string().regex(/^\/[^\0]*$/, "an absolute path");
 const port = z.int().min(1).max(65_535);
-/** These stand in nginx's configuration as they are. */
+/** Hosts are written to nginx's config unescaped. */
 const host = z.string().regex(/^[A-Za-z0-9.:_-]{1,253}$/, "a host name or an IP address");
 
 const node = z.strictObject({
@@ -24,7 +24,7 @@ const balancerSchema = z.strictObject({
   cluster: z.string().min(1),
   logLevel: z.enum(["debug", "info", "warn", "error"]),
   nodes: z.array(node).min(1),
-  /** Checks the certificates of the nodes; without it any is accepted. */
+  /** The CA that verifies node certificates. Without it, any certificate is accepted. */
   nodeAuthority: z.strictObject({ file: absolutePath, name: host }).optional(),
   healthCheck: z.strictObject({
     interval: duration,
@@ -45,17 +45,16 @@ const balancerSchema = z.strictObject({
     runDirectory: absolutePath,
     stopTimeout: duration,
   }),
-  /** UDP port of the loopback address on which nginx tells of each request. */
+  /** Loopback UDP port on which nginx reports each request. */
   requestsPort: port,
   metrics: z.strictObject({ host, port }),
-  /** What nginx shows to clients; followed, so that a new one is taken over. */
+  /** The client-facing certificate. It is watched and reloaded when it changes. */
   certificate: z.strictObject({ certFile: absolutePath, keyFile: absolutePath }).optional(),
 });
 
-/** What the balancer does. Durations as in files. */
+/** Durations are strings, as in the file. */
 export type BalancerConfig = z.output<typeof balancerSchema>;
 
-/** A node as the balancer knows it. */
 export type BalancedNode = BalancerConfig["nodes"][number];
 
 const model: Model<BalancerConfig> = {
@@ -79,8 +78,8 @@ const model: Model<BalancerConfig> = {
 };
 
 /**
- * Reads and checks the file.
- * @throws ConfigError with every problem at once
+ * Reads and validates the file.
+ * @throws ConfigError that lists all problems
  */
 export async function readBalancerConfig(path: string): Promise<BalancerConfig> {
   const file = await readConfigFile(path);

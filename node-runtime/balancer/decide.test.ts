@@ -31,20 +31,20 @@ function statesOf(views: readonly View[]): Map<string, NodeState> {
 
 const leaderOf = (...views: View[]) => decide(nodes, statesOf(views)).leader;
 
-test("the highest term says who leads", () => {
+test("takes the leader from the highest term", () => {
   assert.equal(leaderOf({ leader: "a", term: 1 }, { leader: "b", term: 2 }, { leader: "a", term: 1 }), "b");
   assert.equal(leaderOf({ leader: "a", term: 1 }, { leader: null, term: 2 }, { leader: "a", term: 1 }), null);
   assert.equal(leaderOf({ leader: null, term: 2 }, { leader: "b", term: 2 }, undefined), "b");
 });
 
-test("a leader that isn't ready, or isn't known, gets nothing of its own", () => {
+test("has no leader if the reported leader is not ready or unknown", () => {
   assert.equal(leaderOf(undefined, { leader: "a", term: 1 }, { leader: "a", term: 1 }), null);
   assert.equal(leaderOf({ leader: "z", term: 1 }, { leader: "z", term: 1 }, undefined), null);
   assert.equal(leaderOf({ leader: undefined, term: 0 }, undefined, undefined), null);
   assert.equal(leaderOf(undefined, undefined, undefined), null);
 });
 
-test("a node is ready with the address where it answered", () => {
+test("a ready node has the address at which it responded", () => {
   const { ready } = decide(nodes, statesOf([undefined, { leader: "a", term: 1 }, { leader: null, term: 0 }]));
   assert.deepEqual(
     ready.map(({ id, address }) => [id, address]),
@@ -55,7 +55,7 @@ test("a node is ready with the address where it answered", () => {
   );
 });
 
-test("whoever is said to lead is ready, and no ready node knows of a later term", () => {
+test("the chosen leader is ready, and no ready node reports a later term", () => {
   const view = fc.option(
     fc.record({ leader: fc.constantFrom("a", "b", "c", null, undefined), term: fc.integer({ min: 0, max: 4 }) }),
     { nil: undefined },
@@ -82,12 +82,12 @@ function after(...observations: Observation[]): NodeState {
   return observations.reduce((state, one) => observe(state, one, thresholds), unknownNode);
 }
 
-test("the first good answer counts at once", () => {
+test("marks a node up if its first check succeeds", () => {
   assert.equal(after(ready).up, true);
   assert.deepEqual(after(ready).answer, ready);
 });
 
-test("silence is given several chances, a no and a refused connection none", () => {
+test("tolerates several timeouts, but no not-ready response or refused connection", () => {
   assert.equal(after(ready, silent, silent).up, true);
   assert.equal(after(ready, silent, silent, silent).up, false);
   assert.equal(after(ready, silent, silent, ready, silent, silent).up, true, "in a row");
@@ -96,14 +96,14 @@ test("silence is given several chances, a no and a refused connection none", () 
   assert.equal(after(ready, refused).reason, "nobody listens");
 });
 
-test("who was down has to be well several times in a row", () => {
+test("a node that was down needs several consecutive successes", () => {
   assert.equal(after(ready, refused, ready).up, false);
   assert.equal(after(ready, refused, ready, ready).up, true);
   assert.equal(after(ready, refused, ready, silent, ready).up, false);
   assert.equal(after(notReady, ready).up, false);
 });
 
-test("a node gets requests exactly while it has a good answer to show, and the thresholds hold", () => {
+test("a node is up exactly if it has a ready result, and the thresholds apply", () => {
   const observations = fc.array(fc.constantFrom(ready, notReady, silent, refused), { maxLength: 40 });
   const bounds = fc.record({
     failureThreshold: fc.integer({ min: 1, max: 5 }),

@@ -1,31 +1,26 @@
-/** What is known of each node, and so who gets reads and who gets writes. Pure. */
+/** Tracks the health of each node and derives where reads and writes go. Pure. */
 import type { BalancedNode } from "./config.ts";
 
-/** What came of asking a node. */
 export type Observation =
-  /**
-   * It takes requests. `leader` is the node that it follows, null where it knows of none, undefined where it doesn't
-   * say.
-   */
+  /** The node accepts requests. `leader` is null if it knows no leader, and undefined if it does not report one. */
   | { outcome: "ready"; address: string; leader: string | null | undefined; term: number }
-  /** It says itself that it doesn't. */
+  /** The node reports that it is not ready. */
   | { outcome: "not-ready"; reason: string }
-  /** It says nothing that can be understood. `refused`: nobody listens there, so there is nothing to wait for. */
+  /** No valid response. `refused` means that nothing listens at the address, so waiting will not help. */
   | { outcome: "failed"; refused: boolean; reason: string };
 
-/** A node at a moment. */
 export interface NodeState {
-  /** Whether it has been asked at all. */
+  /** Whether the node has been checked at all. */
   asked: boolean;
-  /** Whether it gets requests. */
+  /** Whether it receives requests. */
   up: boolean;
-  /** Failures in a row. */
+  /** Consecutive failures. */
   failures: number;
-  /** Successes in a row. */
+  /** Consecutive successes. */
   successes: number;
-  /** The latest ready answer; undefined while it isn't up. */
+  /** The latest ready result; undefined while the node is down. */
   answer: Extract<Observation, { outcome: "ready" }> | undefined;
-  /** Why it isn't up. */
+  /** Why the node is down. */
   reason: string;
 }
 
@@ -34,7 +29,6 @@ interface Thresholds {
   recoveryThreshold: number;
 }
 
-/** Before the first answer. */
 export const unknownNode: NodeState = {
   asked: false,
   up: false,
@@ -45,8 +39,8 @@ export const unknownNode: NodeState = {
 };
 
 /**
- * The state after an observation. A node that was never down gets requests with its first good answer. What a node says
- * itself, and a refused connection, hold at once; only silence is given several chances.
+ * Returns the state after a check. If a node's first check succeeds, it is up immediately. A not-ready response or a refused
+ * connection marks it down immediately; other failures count towards the threshold.
  */
 export function observe(state: NodeState, observation: Observation, thresholds: Thresholds): NodeState {
   if (observation.outcome === "ready") {
@@ -64,21 +58,20 @@ export function observe(state: NodeState, observation: Observation, thresholds: 
   return { asked: true, up: false, failures, successes: 0, answer: undefined, reason: observation.reason };
 }
 
-/** A node that gets requests, and the address where it answered. */
+/** A node that receives requests, with the address at which it responded. */
 export interface ReadyNode extends BalancedNode {
   address: string;
 }
 
-/** What nginx should do. */
 export interface Decision {
   ready: readonly ReadyNode[];
-  /** Id of the ready node that leads; null where nobody is known to. */
+  /** ID of the ready node that is the leader, or null if none is known. */
   leader: string | null;
 }
 
 /**
- * Decides. Nodes may disagree about the leader while it changes: two leaders of one term can't be, so the highest term
- * is right. Where the leader isn't known, or isn't ready, writes go to any ready node, which gives them to whoever leads.
+ * Nodes may disagree during a leader change. A term has at most one leader, so the highest term wins. If the leader is
+ * unknown or not ready, writes go to any ready node, which forwards them.
  */
 export function decide(nodes: readonly BalancedNode[], states: ReadonlyMap<string, NodeState>): Decision {
   const ready: ReadyNode[] = [];
@@ -89,7 +82,7 @@ export function decide(nodes: readonly BalancedNode[], states: ReadonlyMap<strin
     ready.push({ ...node, address: answer.address });
     const { leader, term } = answer;
     if (leader === undefined) continue;
-    // Of one term, a node that knows the leader wins over one that doesn't yet.
+    // Within a term, a node that knows the leader wins over one that does not yet.
     if (term > latest.term || (term === latest.term && latest.leader === null)) latest = { leader, term };
   }
   return { ready, leader: ready.some(({ id }) => id === latest.leader) ? latest.leader : null };

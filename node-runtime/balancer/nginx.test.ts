@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listenEverywhere, readErrorLine } from "./nginx.ts";
 
-test("nginx's errors keep their level, and lose their queries", () => {
+test("keeps the level of nginx errors and removes query strings", () => {
   const text =
     '2026/11/21 10:10:21 [error] 7205#7205: *1 connect() failed (111: Connection refused) while connecting to upstream, client: 127.0.0.1, server: _, request: "GET /a?token=abc HTTP/1.1", upstream: "http://127.0.0.1:1/a?token=abc", host: "a", referrer: "http://a/?t=abc"';
   const { level, message } = readErrorLine(text);
@@ -17,7 +17,7 @@ test("nginx's errors keep their level, and lose their queries", () => {
   assert.deepEqual(readErrorLine("something else"), { level: "error", message: "something else" });
 });
 
-test("nginx listens on IPv6 where there is nothing else", () => {
+test("listens on IPv6 if the host has no other address", () => {
   const main = "listen 0.0.0.0:80 default_server;\nlisten 127.0.0.1:8088;\n";
   assert.equal(listenEverywhere(main, "0.0.0.0"), main);
   assert.equal(

@@ -1,4 +1,4 @@
-/** nginx as a child: its files, its test of them, and its process. */
+/** Runs nginx as a child process and manages and validates its config files. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { rename, writeFile } from "node:fs/promises";
@@ -8,7 +8,7 @@ import type { Logger } from "pino";
 import { listenHost } from "../common/networks.ts";
 import { reasonOf } from "../config/file.ts";
 
-/** A line of its error log that was understood as far as it goes. */
+/** A parsed line of nginx's error log. */
 interface ErrorRecord {
   level: "info" | "warn" | "error" | "fatal";
   message: string;
@@ -25,7 +25,7 @@ const levels: Readonly<Record<string, ErrorRecord["level"]>> = {
   emerg: "fatal",
 };
 
-/** Reads a line. Queries are taken out: nginx writes the whole first line of a request that failed. */
+/** Removes query strings, because nginx logs the full request line of a failed request. */
 export function readErrorLine(line: string): ErrorRecord {
   const words = /^(?:\S+ \S+ |nginx: )\[(\w+)\] (?:\d+#\d+: )?(.*)$/s.exec(line);
   const [, level = "", message = line] = words ?? [];
@@ -36,26 +36,24 @@ function withoutQueries(message: string): string {
   return message.replace(/\?[^\s"]*/g, "?…").replace(/, referrer: "[^"]*"/g, "");
 }
 
-/** nginx.conf as this machine needs it: on IPv6, too, where others have nothing else to reach it by. */
+/** Adds IPv6 listeners to nginx.conf if this host is reachable only over IPv6. */
 export function listenEverywhere(main: string, everywhere = listenHost("0.0.0.0")): string {
   return everywhere === "::" ? main.replaceAll(/listen 0\.0\.0\.0(:.*;)/g, "$& listen [::]$1") : main;
 }
 
-/** What nginx reads. */
 export interface NginxFiles {
-  /** nginx.conf: everything that stays as the nodes come and go. */
+  /** nginx.conf: everything that does not change when nodes join or leave. */
   main: string;
-  /** upstreams.conf, which it includes. */
+  /** upstreams.conf, which nginx.conf includes. */
   upstreams: string;
 }
 
-/** Where it runs. */
 interface NginxPlace {
   program: string;
   runDirectory: string;
 }
 
-/** nginx doesn't take its files. */
+/** nginx rejected its config. */
 export class NginxRefusedError extends Error {
   override readonly name = "NginxRefusedError";
 }
@@ -72,12 +70,11 @@ export class Nginx {
     this.#log = log;
   }
 
-  /** Whether these are the files that it has. */
   has(files: NginxFiles): boolean {
     return this.#applied?.main === files.main && this.#applied.upstreams === files.upstreams;
   }
 
-  /** Resolves with how it ended. */
+  /** Resolves with a description of how nginx exited. */
   get ended(): Promise<string> {
     return this.#ended ?? Promise.reject(new Error("nginx was not started"));
   }
@@ -101,16 +98,16 @@ export class Nginx {
   }
 
   /**
-   * Gives it other files, or the same ones again where certificates beside them have changed. Requests that it is
-   * answering are finished as they began.
-   * @throws NginxRefusedError; then it goes on with what it has
+   * Reloads nginx with these files, which may be unchanged if only certificates have changed. In-flight requests finish with
+   * the old config.
+   * @throws NginxRefusedError, in which case nginx keeps its current config
    */
   async reload(files: NginxFiles): Promise<void> {
     await this.#put(files);
     this.#child?.kill("SIGHUP");
   }
 
-  /** Lets it finish what it is answering, up to a limit in ms. */
+  /** Stops nginx after in-flight requests have finished, or after `limit` ms. */
   async stop(limit: number): Promise<void> {
     if (this.#child === undefined) return;
     this.#child.kill("SIGQUIT");
@@ -119,7 +116,7 @@ export class Nginx {
     clearTimeout(timer);
   }
 
-  /** Writes the files and has them tested; where they are refused, those before are put back. */
+  /** Writes and validates the files. If nginx rejects them, restores the previous ones. */
   async #put(files: NginxFiles): Promise<void> {
     const before = this.#applied;
     await this.#write(files);
@@ -143,7 +140,7 @@ export class Nginx {
     await rename(`${path}.new`, path);
   }
 
-  /** What is wrong with the files, in nginx's words; undefined where nothing is. */
+  /** Returns nginx's error message, or undefined if the files are valid. */
   async #test(): Promise<string | undefined> {
     const child = this.#spawn(["-t", "-q"]);
     let text = "";
@@ -163,23 +160,23 @@ export class Nginx {
 
   #spawn(args: readonly string[]): ChildProcess {
     const { program, runDirectory } = this.#place;
-    // It writes the access log to the standard output that it shares with the balancer.
+    // nginx writes the access log to the balancer's standard output.
     return spawn(program, ["-e", "stderr", "-p", runDirectory, "-c", join(runDirectory, "nginx.conf"), ...args], {
       cwd: runDirectory,
       env: { PATH: process.env["PATH"] ?? "" },
       stdio: ["ignore", "inherit", "pipe"],
-      // A group of its own: a terminal's Ctrl+C is for the balancer, which then stops nginx as it should be.
+      // A separate process group, so that Ctrl+C reaches only the balancer, which then stops nginx gracefully.
       detached: true,
     });
   }
 }
 
-/** Workers whose master was killed would go on for ever, and keep the ports. */
+/** Workers whose master was killed would otherwise run forever and hold the ports. */
 function endRemains({ pid }: ChildProcess): void {
   if (pid === undefined) return;
   try {
     process.kill(-pid, "SIGKILL");
   } catch {
-    // Nobody of the group is left: that is how it should be.
+    // No process is left in the group, which is the normal case.
   }
 }

@@ -30,7 +30,7 @@ const answering = (answers: Readonly<Record<string, [number, unknown]>>): Reques
 
 const ready = { ready: true, node_id: "node-1", reasons: [] };
 
-test("a node that is ready, and whom it follows", async (t) => {
+test("reports a ready node and its leader", async (t) => {
   const { observation } = await check(
     t,
     answering({ "/api/v1/ready": [200, ready], "/api/v1/cluster/leader": [200, { leader: "node-2", term: 7 }] }),
@@ -38,12 +38,12 @@ test("a node that is ready, and whom it follows", async (t) => {
   assert.deepEqual(observation, { outcome: "ready", address: "127.0.0.1", leader: "node-2", term: 7 });
 });
 
-test("one that says it with its readiness isn't asked twice", async (t) => {
+test("sends no second request if the readiness response includes the leader", async (t) => {
   const { observation } = await check(t, answering({ "/api/v1/ready": [200, { ...ready, leader: null, term: 8 }] }));
   assert.deepEqual(observation, { outcome: "ready", address: "127.0.0.1", leader: null, term: 8 });
 });
 
-test("one that tells nobody whom it follows is ready all the same", async (t) => {
+test("a node that does not reveal its leader is still ready", async (t) => {
   const { observation } = await check(
     t,
     answering({ "/api/v1/ready": [200, ready], "/api/v1/cluster/leader": [401, { code: "unauthorized" }] }),
@@ -51,7 +51,7 @@ test("one that tells nobody whom it follows is ready all the same", async (t) =>
   assert.deepEqual(observation, { outcome: "ready", address: "127.0.0.1", leader: undefined, term: 0 });
 });
 
-test("one that isn't ready says why", async (t) => {
+test("reports why a node is not ready", async (t) => {
   const { observation } = await check(
     t,
     answering({ "/api/v1/ready": [503, { ready: false, node_id: "node-1", reasons: ["draining", "slow"] }] }),
@@ -59,7 +59,7 @@ test("one that isn't ready says why", async (t) => {
   assert.deepEqual(observation, { outcome: "not-ready", reason: "draining; slow" });
 });
 
-test("what isn't the node has failed", async (t) => {
+test("fails if something other than the node responds", async (t) => {
   const others: RequestListener[] = [
     answering({}),
     answering({ "/api/v1/ready": [200, { ...ready, node_id: "node-2" }] }),
@@ -73,7 +73,7 @@ test("what isn't the node has failed", async (t) => {
   }
 });
 
-test("silence fails after the timeout, a closed port at once", async (t) => {
+test("fails after the timeout without a response, and immediately on a closed port", async (t) => {
   const { observation } = await check(t, () => undefined, 50);
   assert.deepEqual(observation, { outcome: "failed", refused: false, reason: "no answer within 50 ms" });
   const { checker, node } = await check(t, answering({ "/api/v1/ready": [200, ready] }));
@@ -82,7 +82,7 @@ test("silence fails after the timeout, a closed port at once", async (t) => {
   assert.deepEqual([closed.outcome, "refused" in closed && closed.refused], ["failed", true]);
 });
 
-/** Lookups that the test answers. */
+/** DNS lookups that the test resolves manually. */
 function lookups() {
   const asked: { host: string; resolve: (address: string) => void; reject: (error: Error) => void }[] = [];
   const addresses = new Addresses(
@@ -100,7 +100,7 @@ function lookups() {
   return { asked, addresses };
 }
 
-test("a name is resolved once at a time, and nobody waits for what was known", async () => {
+test("runs one lookup per name at a time, and returns a cached address without waiting", async () => {
   const { asked, addresses } = lookups();
   const first = [addresses.of("a"), addresses.of("a"), addresses.of("b")];
   assert.deepEqual(
@@ -110,7 +110,7 @@ test("a name is resolved once at a time, and nobody waits for what was known", a
   asked[0]?.resolve("10.0.0.1");
   asked[1]?.resolve("10.0.0.2");
   assert.deepEqual(await Promise.all(first), ["10.0.0.1", "10.0.0.1", "10.0.0.2"]);
-  // The name server is silent now.
+  // The DNS server has stopped responding.
   assert.equal(await addresses.of("a"), "10.0.0.1");
   assert.equal(await addresses.of("a"), "10.0.0.1");
   assert.equal(asked.length, 3);
@@ -119,7 +119,7 @@ test("a name is resolved once at a time, and nobody waits for what was known", a
   assert.equal(await addresses.of("a"), "10.0.0.9");
 });
 
-test("a name that was never resolved is an error; a known one survives that", async () => {
+test("a failed lookup rejects only if no address is cached", async () => {
   const { asked, addresses } = lookups();
   const lost = addresses.of("a");
   asked[0]?.reject(new Error("ENOTFOUND"));

@@ -1,4 +1,4 @@
-/** Asks a node whether it takes requests, and whom it follows. */
+/** Checks whether a node is ready and which leader it follows. */
 import { lookup } from "node:dns/promises";
 import { Agent as HttpAgent, request as httpRequest, type RequestOptions } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
@@ -9,13 +9,12 @@ import { reasonOf } from "../config/file.ts";
 import type { BalancedNode } from "./config.ts";
 import type { Observation } from "./decide.ts";
 
-/** Finds the address of a name. */
 type Lookup = (host: string) => Promise<{ address: string }>;
 
 /**
- * Keeps what a name was last resolved to, and resolves it again beside. For a name that is gone a lookup may take seconds
- * (a container that was stopped), and holds one of the few threads that all lookups share: one at a time is under way for
- * a name, and nobody waits for one whose answer was known before.
+ * Caches DNS results and refreshes them in the background. A lookup for a vanished name (a stopped container) can take
+ * seconds and blocks one of the few threads that all lookups share. So each name has at most one pending lookup, and callers
+ * do not wait if an address is cached.
  */
 export class Addresses {
   readonly #lookup: Lookup;
@@ -26,12 +25,12 @@ export class Addresses {
     this.#lookup = find;
   }
 
-  /** The latest address. Rejects where none was ever found. */
+  /** Returns the latest address. Rejects if the name has never been resolved. */
   of(host: string): Promise<string> {
     const found = this.#underWay.get(host) ?? this.#resolve(host);
     const known = this.#known.get(host);
     if (known === undefined) return found;
-    // What is known holds while the name can't be resolved: whether the node is there, its answer says.
+    // Keep the cached address if the lookup fails. The health check determines whether the node is up.
     found.catch(() => undefined);
     return Promise.resolve(known);
   }
@@ -50,14 +49,13 @@ export class Addresses {
   }
 }
 
-/** Larger answers are none of a node. */
 const maximumBytes = 64 * 1024;
 
-/** Nobody listens at the address, or there is no such name: waiting doesn't help. */
+/** Nothing listens at the address, or the name does not exist, so waiting will not help. */
 const refusals: ReadonlySet<unknown> = new Set(["ECONNREFUSED", "ENOTFOUND"]);
 
 const leadership = { leader: z.string().nullable(), term: z.int() };
-/** A node may say whom it follows with its readiness, which needs no credential and no second question. */
+/** A node may include its leader in the readiness response, which needs no credential and saves a request. */
 const readyAnswer = z.object({
   ready: z.boolean(),
   node_id: z.string(),
@@ -66,9 +64,8 @@ const readyAnswer = z.object({
 });
 const leaderAnswer = z.object(leadership);
 
-/** How to speak TLS with nodes. */
 export interface NodeTls {
-  /** Authority that signed their certificates, in PEM, and the name in them; without it any certificate is accepted. */
+  /** The CA certificate (PEM) and the name in the node certificates. Without it, any certificate is accepted. */
   authority?: { certificate: string; name: string };
 }
 
@@ -77,14 +74,14 @@ interface Answer {
   body: unknown;
 }
 
-/** Asks nodes over connections that stay open. */
+/** Checks nodes over keep-alive connections. */
 export class NodeChecker {
   readonly #timeout: number;
   readonly #addresses = new Addresses();
   readonly #http = new HttpAgent({ keepAlive: true });
   readonly #https: HttpsAgent;
 
-  /** @param timeout for everything that is asked of a node at one time, in ms */
+  /** @param timeout for all requests of one check together, in ms */
   constructor(timeout: number, { authority }: NodeTls) {
     this.#timeout = timeout;
     this.#https = new HttpsAgent({
@@ -95,11 +92,11 @@ export class NodeChecker {
     });
   }
 
-  /** Asks a node. Never rejects. */
+  /** Never rejects. */
   async check(node: BalancedNode): Promise<Observation> {
     const signal = AbortSignal.timeout(this.#timeout);
     try {
-      // nginx gets the address that was asked: it would refuse a name that can't be resolved, and all others with it.
+      // nginx gets the checked address, because one unresolvable name would make it reject the entire config.
       const address = await within(this.#addresses.of(node.host), this.#timeout);
       const ready = await this.#ask(node, address, "/api/v1/ready", signal);
       const answer = readyAnswer.safeParse(ready.body);
@@ -122,7 +119,7 @@ export class NodeChecker {
     this.#https.destroy();
   }
 
-  /** A node that doesn't tell strangers whom it follows is ready all the same. */
+  /** A node that does not reveal its leader to unauthenticated clients still counts as ready. */
   async #leadership(
     node: BalancedNode,
     address: string,
@@ -146,7 +143,7 @@ export class NodeChecker {
         ? httpsRequest({ ...options, agent: this.#https })
         : httpRequest({ ...options, agent: this.#http });
       sent.on("error", (error: NodeJS.ErrnoException) => {
-        // A connection that the node had closed when it was used again says nothing about the node.
+        // The node had already closed this reused connection, which does not indicate a failure.
         if (sent.reusedSocket && error.code === "ECONNRESET") resolve(this.#ask(node, address, path, signal));
         else reject(error);
       });

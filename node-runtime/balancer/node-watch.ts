@@ -1,4 +1,4 @@
-/** Follows the nodes: each is asked again and again, on its own. */
+/** Checks each node periodically and independently of the others. */
 import { parseDuration } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
@@ -10,11 +10,11 @@ interface WatchOptions {
   config: BalancerConfig;
   tls: NodeTls;
   log: Logger;
-  /** Told of each answer. */
+  /** Called after each check. */
   onCheck: (node: string, outcome: Observation["outcome"]) => void;
-  /** Told after each answer that changes what {@link NodeWatch.decision} gives. */
+  /** Called after each check that changes {@link NodeMonitor.routing}. */
   onChange: () => void;
-  /** The watch that this one takes over from: nodes that stay are no strangers, so that one late answer is forgiven. */
+  /** The monitor that this one replaces. Remaining nodes keep their state, so one late response does not mark them down. */
   after?: NodeWatch | undefined;
 }
 
@@ -35,19 +35,19 @@ export class NodeWatch {
     this.#checker = new NodeChecker(parseDuration(options.config.healthCheck.timeout), options.tls);
   }
 
-  /** What follows from the latest answers. */
+  /** The routing derived from the latest checks. */
   get decision(): Decision {
     return this.#decision;
   }
 
-  /** What is known of a node; undefined where it isn't followed, or somewhere else. */
+  /** Returns undefined if the node is not monitored or its address has changed. */
   stateOf(node: BalancedNode): NodeState | undefined {
     const followed = this.#options.config.nodes.find(({ id }) => id === node.id);
     const same = followed?.host === node.host && followed.port === node.port && followed.secure === node.secure;
     return same ? this.#states.get(node.id) : undefined;
   }
 
-  /** Asks every node once, and from then on at every interval. */
+  /** Checks every node once and then at every interval. */
   async start(): Promise<void> {
     const { nodes, healthCheck } = this.#options.config;
     const interval = parseDuration(healthCheck.interval);
@@ -67,7 +67,7 @@ export class NodeWatch {
     );
   }
 
-  /** Asks all nodes at once: something went wrong with one. */
+  /** Checks all nodes immediately, for example after a failed request. */
   wake(): void {
     for (const loop of this.#loops) loop.wake();
   }

@@ -6,7 +6,7 @@ import { readRequestLine } from "./requests.ts";
 const read = (text: string) => readRequestLine(text, getRouteClasses("ollamamax"));
 const line = (words: string) => `<190>Nov 21 10:26:12 quorumkit_request: ${words}`;
 
-test("a request that was answered", () => {
+test("parses a request record", () => {
   assert.deepEqual(read(line("read read 200 0.008 PASSED,PASSED 200")), {
     kind: "read",
     status: "200",
@@ -26,7 +26,7 @@ test("a request that was answered", () => {
   }
 });
 
-test("anything else is not counted", () => {
+test("ignores other lines", () => {
   for (const text of ["", "hello", line("read"), line("read read abc 1 , 200")]) {
     assert.equal(read(text), undefined, text);
   }

@@ -1,4 +1,4 @@
-/** Hears from nginx what was answered, and counts it with what the balancer itself does. */
+/** Receives nginx's request log and records metrics for it and for the balancer's own activity. */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { loadBalancerMetrics as registry } from "@quorumkit/schema";
@@ -6,28 +6,28 @@ import type { RouteClass } from "@quorumkit/schema/internal/workloads.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import type { Decision, Observation } from "./decide.ts";
 
-/** An answered request, as the format `requests` of components/services/load-balancer/nginx-config.ts tells it. */
+/** A record in the `requests` log format of components/services/load-balancer/nginx-config.ts. */
 interface AnsweredRequest {
   kind: string;
   status: string;
-  /** From its first byte to the last of the answer; undefined for a stream, whose length says nothing. */
+  /** From the first request byte to the last response byte. Undefined for streams, whose duration is meaningless. */
   seconds: number | undefined;
-  /** Nodes that it was given to after the first one. */
+  /** The number of retries on other nodes. */
   furtherNodes: number;
-  /** Whether a limit refused it. */
+  /** Whether a rate or connection limit rejected the request. */
   limited: boolean;
 }
 
-/** The built-in values of the label `kind`; route classes of workloads add theirs. */
+/** The built-in values of the `kind` label. The workloads' route classes add more. */
 const kinds: ReadonlySet<string> = new Set(["read", "write", "search", "admin", "health"]);
 
 /** Built-in routes whose requests last as long as the client listens or there is data to send. */
 const streams: ReadonlySet<string> = new Set(["stream", "regions"]);
 
-/** The tag of the lines. */
+/** The syslog tag. */
 const tag = "quorumkit_request: ";
 
-/** Reads a line of syslog; undefined for anything else. */
+/** Parses a syslog line. Returns undefined if it is not a request record. */
 export function readRequestLine(line: string, classes: ReadonlyMap<string, RouteClass>): AnsweredRequest | undefined {
   const start = line.indexOf(tag);
   if (start === -1) return undefined;
@@ -39,29 +39,27 @@ export function readRequestLine(line: string, classes: ReadonlyMap<string, Route
     kind: kinds.has(kind) || kind === routeClass?.kind ? kind : "other",
     status,
     seconds: streams.has(route) || routeClass?.streaming !== undefined ? undefined : Number(seconds),
-    // `502, 200` within a group, `502 : 200` from one group to another.
+    // nginx writes `502, 200` within an upstream group and `502 : 200` across groups.
     furtherNodes: (nodes.match(/[,:]/g) ?? []).length,
     limited: limits.split(",").includes("REJECTED"),
   };
 }
 
 interface MeterSources {
-  /** Ids of all nodes, and what was decided last. */
+  /** The IDs of all nodes, and the current routing. */
   nodes: () => readonly string[];
   decision: () => Decision;
-  /** Whether clients see a certificate, and when it ends. */
+  /** Whether there is a client-facing certificate, and when it expires. */
   withCertificate: boolean;
   certificateEnds: () => Date | undefined;
 }
 
-/** Counts what happens. */
 export interface BalancerMeter {
   checked: (node: string, outcome: Observation["outcome"]) => void;
   reloaded: (outcome: "done" | "refused") => void;
   answered: (request: AnsweredRequest) => void;
 }
 
-/** Makes the instruments. */
 export function meterBalancer(metrics: Metrics, sources: MeterSources): BalancerMeter {
   metrics.gauge(registry.backendReady, (gauge) => {
     gauge.reset();
@@ -101,10 +99,13 @@ export function meterBalancer(metrics: Metrics, sources: MeterSources): Balancer
   };
 }
 
-/** Room for what comes while the balancer is busy; the system may give less. */
+/** Buffers records while the balancer is busy. The OS may grant less. */
 const bufferBytes = 4 * 1024 * 1024;
 
-/** Syslog over UDP on the loopback address: counting never holds up a request. @returns what ends it */
+/**
+ * Uses syslog over loopback UDP, so metrics never delay a request.
+ * @returns a function that closes the socket
+ */
 export async function listenForRequests(
   port: number,
   classes: ReadonlyMap<string, RouteClass>,

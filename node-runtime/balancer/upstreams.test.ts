@@ -33,7 +33,7 @@ function nodeOf(number: number, more: Partial<ReadyNode> = {}): ReadyNode {
   };
 }
 
-/** The lines of a group. */
+/** Returns the lines of an upstream block. */
 function group(text: string, name: string): string[] {
   const [, inside = ""] = new RegExp(`upstream ${name} \\{\\n([^}]*)\\}`).exec(text) ?? [];
   return inside
@@ -47,7 +47,7 @@ const serversOf = (text: string, name: string) =>
     .filter((line) => line.startsWith("server ") && !line.includes("backup"))
     .map((line) => line.split(" ")[1]);
 
-test("readers are all, the leader is one, and the others stand in for it", () => {
+test("sends reads to all nodes and writes to the leader, with followers as backups", () => {
   const text = renderUpstreams({ ready: [nodeOf(1), nodeOf(2), nodeOf(3)], leader: "node-2" }, settings);
   assert.deepEqual(serversOf(text, "readers"), ["10.0.0.1:8080", "10.0.0.2:8080", "10.0.0.3:8080"]);
   assert.deepEqual(group(text, "leader"), [
@@ -63,7 +63,7 @@ test("readers are all, the leader is one, and the others stand in for it", () =>
   assert.match(text, /default 3;/);
 });
 
-test("nobody leads: every ready node gets writes; nobody is ready: nginx is told", () => {
+test("sends writes to all ready nodes without a leader, and signals nginx if no node is ready", () => {
   const unled = renderUpstreams({ ready: [nodeOf(1), nodeOf(3)], leader: null }, settings);
   assert.deepEqual(serversOf(unled, "leader"), ["10.0.0.1:8080", "10.0.0.3:8080"]);
   const none = renderUpstreams({ ready: [], leader: null }, settings);
@@ -71,7 +71,7 @@ test("nobody leads: every ready node gets writes; nobody is ready: nginx is told
   assert.deepEqual(serversOf(none, "readers"), ["127.0.0.1:1"]);
 });
 
-test("strategies in nginx's words; a group that hashes has no spares, and counts no failures", () => {
+test("maps strategies to nginx directives; hashing groups have no backups and count no failures", () => {
   const ready = [nodeOf(1, { weight: 5 }), nodeOf(2, { address: "fd00::2", role: "gateway" })];
   const render = (strategy: Parameters<typeof renderUpstreams>[1]["upstreams"]["strategy"]) =>
     renderUpstreams({ ready, leader: "node-1" }, { ...settings, upstreams: { ...settings.upstreams, strategy } });
@@ -94,7 +94,7 @@ test("strategies in nginx's words; a group that hashes has no spares, and counts
   assert.deepEqual(serversOf(render("adaptive"), "readers"), ["[fd00::2]:8080"], "the gateways adapt");
 });
 
-test("the same decision gives the same text, and every group has somebody in it", () => {
+test("is deterministic and never renders an empty group", () => {
   const ids = [1, 2, 3, 4, 5];
   fc.assert(
     fc.property(fc.subarray(ids), fc.option(fc.constantFrom(...ids)), (chosen, leading) => {

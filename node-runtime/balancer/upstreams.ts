@@ -1,4 +1,4 @@
-/** Renders the groups of nodes for nginx. Pure: the same decision gives the same text. */
+/** Renders nginx's upstream groups. Pure and deterministic. */
 import { parseDuration } from "@quorumkit/schema";
 import type { BalancerConfig } from "./config.ts";
 import type { Decision, ReadyNode } from "./decide.ts";
@@ -6,37 +6,37 @@ import type { Decision, ReadyNode } from "./decide.ts";
 type Settings = Pick<BalancerConfig, "upstreams" | "healthCheck">;
 type Strategy = BalancerConfig["upstreams"]["strategy"];
 
-/** How nginx chooses within a group; round robin has no word. */
+/** The load-balancing directive for each strategy. Round robin is nginx's default. */
 const methods: Readonly<Record<Strategy, string | undefined>> = {
   least_connections: "least_conn;",
-  // The gateways adapt; nginx spreads over them by connections.
+  // The gateways do the adaptive routing; nginx balances across them by connections.
   adaptive: "least_conn;",
   round_robin: undefined,
   ip_hash: "ip_hash;",
   consistent_hash: "hash $balance_key consistent;",
 };
 
-/** Nodes that one request is given to at most. */
+/** The maximum number of nodes tried for one request. */
 const mostTries = 3;
 
-/** nginx can't have spare nodes in a group that hashes. */
+/** nginx does not allow backup servers with these strategies. */
 const hashing: ReadonlySet<Strategy> = new Set(["ip_hash", "consistent_hash"]);
 
-/** The text of upstreams.conf. */
+/** Returns the content of upstreams.conf. */
 export function renderUpstreams({ ready, leader }: Decision, settings: Settings): string {
   const leading = ready.filter(({ id }) => id === leader);
   const following = ready.filter(({ id }) => id !== leader);
   const { strategy } = settings.upstreams;
   const gateways = ready.filter(({ role }) => role === "gateway");
   const readers = strategy === "adaptive" && gateways.length > 0 ? gateways : ready;
-  // Which of the ready nodes gives a write to the leader makes no difference, so a hash would be of no use.
+  // Any ready node can forward a write to the leader, so hashing would have no benefit.
   const forwarding = hashing.has(strategy) ? "least_connections" : strategy;
   return [
     "# Written by the balancer.",
     `map "" $ready_nodes {`,
     `    default ${ready.length};`,
     "}",
-    // Not more than there are nodes: nginx would answer 502 in place of what the last one said.
+    // At most one try per node. Otherwise nginx would return 502 instead of the last node's response.
     `proxy_next_upstream_tries ${Math.min(mostTries, Math.max(1, ready.length))};`,
     ...group("readers", strategy, readers, ready, settings),
     ...group(
@@ -52,10 +52,9 @@ export function renderUpstreams({ ready, leader }: Decision, settings: Settings)
 }
 
 /**
- * One group. nginx leaves alone a node that failed several times, and what counts as a failure a client can bring about:
- * a search that takes too long, say. So that nobody can have all nodes left alone, the ready ones are there again as
- * spares, whose failures don't count; and where a group hashes and can't have spares, no failures count at all: there
- * the balancer's own checks alone decide.
+ * nginx disables a server after repeated failures, and a client can provoke failures, for example with a slow search. To
+ * prevent a client from disabling all nodes, the ready nodes are also listed as backups whose failures do not count. A
+ * hashing group cannot have backups, so it counts no failures and relies only on the balancer's health checks.
  */
 function group(
   name: string,
@@ -77,7 +76,7 @@ function group(
     ...(method === undefined ? [] : [method]),
     ...nodes.map((node) => `server ${placeOf(node)} weight=${node.weight} ${failures}${most};`),
     ...(hashes ? [] : spares.map((node) => `server ${placeOf(node)} backup max_fails=0${most};`)),
-    // The group must have something in it; nobody asks it while no node is ready.
+    // A group must not be empty. It is never used while no node is ready.
     ...(nodes.length === 0 ? ["server 127.0.0.1:1 down;"] : []),
     ...(keepAlive > 0
       ? [`keepalive ${keepAlive};`, `keepalive_timeout ${Math.round(parseDuration(keepAliveTimeout))}ms;`]
