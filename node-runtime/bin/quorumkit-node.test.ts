@@ -6,8 +6,8 @@ import { promisify } from "node:util";
 
 const program = fileURLToPath(new URL("quorumkit-node.ts", import.meta.url));
 
-test("a command ends when it is done, whatever is still open", async () => {
-  // As a connection would that is being made to a machine which is gone.
+test("exits after the command completes, even with open handles", async () => {
+  // Simulates a pending connection to an unreachable host.
   const open = "--import=data:text/javascript,setInterval(()=>{},1e6)";
   const { stdout } = await promisify(execFile)(process.execPath, [open, program, "--version"]);
   assert.equal(stdout, "0.1.0\n");

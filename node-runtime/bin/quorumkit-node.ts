@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The command `quorumkit-node`. What it does is in cli/; this only sees to the Node.js that runs it. */
+/** Entry point of `quorumkit-node`. It only prepares the Node.js process; the commands are in cli/. */
 const args = process.argv.slice(2);
 const major = Number(process.versions.node.split(".")[0]);
 if (major < 24) {
@@ -14,6 +14,6 @@ if (major < 24) {
   keepCompiledCode();
   const { main } = await import("../cli/main.ts");
   process.exitCode = await main(args);
-  // A connection that is being made to a machine which is gone would hold the process for two minutes.
+  // A pending connection to an unreachable host would keep the process alive for two minutes.
   setTimeout(() => process.exit(), 1_000).unref();
 }
