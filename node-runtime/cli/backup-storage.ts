@@ -1,4 +1,4 @@
-/** What is done with the storage of backups itself, without a running node: `backup-data --check`, `backups --identity`. */
+/** Commands that access backup storage without a running node: `backup-data --check`, `backups --identity`. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { recordFields } from "../backup/repository/record.ts";
 import { checkPlace } from "../backup/repository/check.ts";
@@ -9,7 +9,7 @@ import { configOfNode } from "../command/node-client.ts";
 import { count, type Output, printResult } from "../command/output.ts";
 import { openFlaggedSource, tellingCodes } from "./restore.ts";
 
-/** @throws ConfigError, CommandError that says which option or right is missing */
+/** @throws ConfigError, or a CommandError that names the missing option or permission */
 export async function checkStorageCommand(files: readonly string[], output: Output): Promise<void> {
   const config = await configOfNode(files, output);
   const { storage } = config.backup;

@@ -18,7 +18,7 @@ function listener() {
   return { said, output: { json: false, out: say, err: say, style: (_format: unknown, text: string) => text } };
 }
 
-test("where no node answers, the storage itself says what backups there are", async (t) => {
+test("lists backups from the storage if no node responds", async (t) => {
   const path = await temporaryDirectory(t);
   const storage = { type: "filesystem", encryption: false } as const;
   const defaults = { path: join(path, "backups"), prefix: "orders" };
@@ -38,7 +38,7 @@ test("where no node answers, the storage itself says what backups there are", as
   assert.ok(listed?.includes(id) === true, listed);
 });
 
-test("a backup is asked for again where nobody answers yet, and not where a node refuses it", async (t) => {
+test("retries a backup request if the node is unreachable, but not if it rejects the request", async (t) => {
   let connections = 0;
   const server = createServer((_request, response) => {
     response.writeHead(503, { "content-type": "application/problem+json" }).end('{"detail":"no leader"}');

@@ -1,4 +1,4 @@
-/** `backups` and `backup-data`: what is in the storage, and a full backup now, both asked of the running node. */
+/** `backups` and `backup-data`: ask the running node to list the backups or to take a full backup. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
@@ -12,13 +12,12 @@ import { CommandError, count, formatTable, type Output, printResult } from "../c
 export type ListedBackup = z.output<typeof backupAnswer>;
 export type BackupList = z.output<typeof backupsAnswer>;
 
-/** A backup takes as long as it takes. */
 const backupTimeoutMilliseconds = 6 * 3_600_000;
 const listTimeoutMilliseconds = 60_000;
-/** Most that one answer lists. */
+/** Maximum number of backups per response. */
 const mostListed = 400;
 
-/** @param origin that is asked instead of the node of the config @throws CommandError */
+/** @param origin queried instead of the node in the config @throws CommandError */
 export function listBackups(
   config: NodeConfig,
   { full = false, limit = mostListed, origin }: { full?: boolean; limit?: number; origin?: string | undefined } = {},
@@ -28,7 +27,7 @@ export function listBackups(
   return readFromNode(config, request, backupsAnswer);
 }
 
-/** The flags that say where backups are read from, in place of `backup.storage`. */
+/** Flags that override `backup.storage` as the source of backups. */
 export interface SourceFlags {
   from?: string;
   fromRegion?: string;
@@ -54,7 +53,7 @@ export async function backupsCommand(options: BackupsCommand, output: Output): P
   try {
     list = await listBackups(config, { full });
   } catch (error) {
-    // Whoever restores a cluster that is gone wants to know what there is.
+    // An operator who restores a lost cluster still needs to see which backups exist.
     if (!(error instanceof CommandError) || !(isAway(error) || isConflict(error))) throw error;
     output.err(error.message);
     output.err("this is what the storage itself has:");
@@ -65,18 +64,18 @@ export async function backupsCommand(options: BackupsCommand, output: Output): P
   printResult(output, { ok: true, ...list }, describeBackups(list, Date.now(), output));
 }
 
-/** Whether no node answers, or none that could know. */
+/** Whether the node is unreachable or responds with 503. */
 function isAway(error: CommandError): boolean {
   const { url, problem } = error.document as { url?: string; problem?: { status?: number } };
   return url !== undefined || problem?.status === 503;
 }
 
-/** Whether the cluster refuses its backup location because another timeline is there. */
+/** Whether the cluster rejects its backup location because it contains a different timeline. */
 export function isConflict({ document }: CommandError): boolean {
   return (document as { problem?: { timeline_conflict?: boolean } }).problem?.timeline_conflict === true;
 }
 
-/** A line for each backup, then the problems and what is known of them all. */
+/** Formats one line per backup, followed by the problems and a summary. */
 function describeBackups(list: BackupList, now: number, output: Pick<Output, "style">): string {
   return [
     ...describeStored(list, now, output),
@@ -85,7 +84,7 @@ function describeBackups(list: BackupList, now: number, output: Pick<Output, "st
   ].join("\n");
 }
 
-/** What the storage itself tells. */
+/** Formats the information that is available from the storage alone. */
 export function describeStored(
   list: Pick<BackupList, "place" | "backups" | "problems"> & { readonly total?: number },
   now: number,
@@ -147,7 +146,7 @@ function summaryOf(
     .join("; ");
 }
 
-/** `45 s ago`. A wrong clock must not look like a fresh backup. */
+/** Formats an age such as `45 s ago`. Clock skew must not look like a fresh backup. */
 export function describeAge(time: Date, now: number): string {
   return isInFuture(time, now) ? `${formatAge(+time - now)} in the future` : `${formatAge(now - +time)} ago`;
 }
@@ -161,7 +160,7 @@ function formatAge(milliseconds: number): string {
   return `${Math.floor(seconds / 86_400)} d`;
 }
 
-/** @throws ConfigError; CommandError when the backup was not made */
+/** @throws ConfigError; CommandError if the backup failed */
 export async function backupDataCommand(
   { config: files, url: origin, check }: { config: readonly string[]; url?: string; check?: boolean },
   output: Output,
@@ -184,7 +183,7 @@ export async function backupDataCommand(
   }
 }
 
-/** Asks again for a minute where nobody answers: network policies know a new pod only after some seconds. */
+/** Retries for a minute if there is no response: network policies take a few seconds to admit a new pod. */
 async function patiently<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
   const end = performance.now() + 60_000;
   for (;;) {
@@ -198,7 +197,7 @@ async function patiently<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
   }
 }
 
-/** How far it is, on standard error, each second that it takes. */
+/** Prints the progress to stderr every second. */
 function showProgress(look: () => Promise<BackupList>, output: Output): { close: () => Promise<void> } {
   let looked = false;
   let said = "";
@@ -214,7 +213,7 @@ function showProgress(look: () => Promise<BackupList>, output: Output): { close:
       said = text;
       return 1_000;
     },
-    // The answer to the request itself says what is wrong.
+    // The backup request itself reports errors.
     onError: () => undefined,
     backoffMilliseconds: { first: 1_000, most: 10_000 },
   });

@@ -1,16 +1,16 @@
-/** `balance`: runs the load balancer until it is told to stop. */
+/** `balance`: runs the load balancer until it receives a stop signal. */
 import { resolve } from "node:path";
 import { Balancer } from "../balancer/balancer.ts";
 import { ConfigWatch } from "../config/watch.ts";
 import { CommandError, exitCode } from "../command/output.ts";
 import { waitForStop } from "./stop.ts";
 
-/** Resolves when it has stopped. @throws ConfigError, CommandError */
+/** Resolves after the balancer has stopped. @throws ConfigError, CommandError */
 export async function balanceCommand({ config, watch }: { config: string; watch: boolean }): Promise<void> {
   const stopRequested = waitForStop();
   const running: { balancer?: Balancer } = {};
   process.on("SIGHUP", () => {
-    // The outcome is in the log and in the metrics. Before the start is over the files are new anyway.
+    // The log and metrics report the outcome. During startup, the files are freshly read anyway.
     void running.balancer?.reload();
   });
   const balancer = await Balancer.start(resolve(config));
@@ -22,7 +22,7 @@ export async function balanceCommand({ config, watch }: { config: string; watch:
   if (end !== undefined) throw new CommandError(`nginx ended ${end}`, exitCode.failure);
 }
 
-/** What changed before the first look is read once more, which costs a reload and misses nothing. */
+/** Starts with empty content: this costs one extra reload, but no change before the first poll is missed. */
 function watchFiles(balancer: Balancer): ConfigWatch {
   return new ConfigWatch({
     files: () => balancer.files,

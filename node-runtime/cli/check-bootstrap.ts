@@ -1,4 +1,4 @@
-/** `check-bootstrap`: what a node with this config would find if it started without data. Previews run it. */
+/** `check-bootstrap`: reports what a node with this config would do if it started without data. Used by previews. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { timelineConflict } from "../backup/making/admission.ts";
 import { storageDefaults } from "../backup/repository/location.ts";
@@ -10,7 +10,7 @@ import { configOfNode } from "../command/node-client.ts";
 import { CommandError, exitCode, type Output, printResult } from "../command/output.ts";
 import { tellingCodes } from "./restore.ts";
 
-/** Changes nothing. @throws ConfigError; CommandError if the restore would fail, or backups would be refused */
+/** Read-only. @throws ConfigError; CommandError if the restore would fail or backups would be rejected */
 export async function checkBootstrapCommand(
   { config: files }: { config: readonly string[] },
   output: Output,

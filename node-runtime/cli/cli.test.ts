@@ -28,7 +28,7 @@ async function files(t: TestContext, ...texts: string[]): Promise<string[]> {
   return paths;
 }
 
-test("help and version go to standard output with code 0", async () => {
+test("prints help and version to stdout with exit code 0", async () => {
   const version = await run("--version");
   assert.deepEqual(version, { code: 0, out: "0.1.0", err: "" });
   const help = await run("--help");
@@ -52,7 +52,7 @@ test("help and version go to standard output with code 0", async () => {
   }
 });
 
-test("a command line that makes no sense is code 2, on standard error", async () => {
+test("reports an invalid command line on stderr with exit code 2", async () => {
   for (const args of [
     ["nonsense"],
     ["start"],
@@ -69,7 +69,7 @@ test("a command line that makes no sense is code 2, on standard error", async ()
   }
 });
 
-test("validate-config says that a file is valid", async (t) => {
+test("validate-config accepts a valid file", async (t) => {
   const [file = ""] = await files(t, base);
   const human = await run("validate-config", "--config", file);
   assert.equal(human.code, 0);
@@ -78,7 +78,7 @@ test("validate-config says that a file is valid", async (t) => {
   assert.deepEqual([json["ok"], json["problems"]], [true, []]);
 });
 
-test("rust-log: validate-config judges the environment as start does, unless it is told not to", async (t) => {
+test("rust-log: validate-config checks the environment like start, unless that is disabled", async (t) => {
   const [file = ""] = await files(t, `${base}api: { prot: 1 }\n`);
   const { env } = process;
   t.after(() => (process.env = env));
@@ -95,7 +95,7 @@ test("rust-log: validate-config judges the environment as start does, unless it 
   assert.doesNotMatch((await run("validate-config", "--config", file, "--without-environment")).err, /PORT/);
 });
 
-test("validate-config says everything that is wrong at once, with code 78", async (t) => {
+test("validate-config reports all problems with exit code 78", async (t) => {
   const [file = ""] = await files(t, `${base}api: { prot: 1 }\nmonitoring:\n  log_level: loud\n  metrics_port: 0\n`);
   const { code, out, err } = await run("validate-config", "--config", file);
   assert.equal(code, 78);
@@ -119,7 +119,7 @@ test("validate-config says everything that is wrong at once, with code 78", asyn
   assert.match(missing.err, /there is no such file/);
 });
 
-test("start has itself started again where a file may come later, and not where one is wrong", async (t) => {
+test("start exits with a retryable code if a file may appear later, but not if a file is invalid", async (t) => {
   const secured = `${base}security: { admin_token_file: TOKEN }\n`;
   const [token = "", file = ""] = await files(t, "", secured);
   await writeFile(file, secured.replace("TOKEN", token));
@@ -134,7 +134,7 @@ test("start has itself started again where a file may come later, and not where 
   assert.equal(await start(file), 78);
 });
 
-test("check-config lists what each change does", async (t) => {
+test("check-config lists the effect of each change", async (t) => {
   const [current = "", next = ""] = await files(
     t,
     base,
@@ -159,11 +159,11 @@ test("check-config lists what each change does", async (t) => {
   assert.equal((await run("check-config", "--current", current, "--new", current)).out, "nothing changes");
 });
 
-/** A running node with a file, and the file's text for its real port. */
+/** Starts a node with a config file, and returns the file's content for the actual port. */
 async function runningNode(t: TestContext, more = "") {
   const dataDirectory = await temporaryDirectory(t);
   const file = join(dataDirectory, "node.yaml");
-  // The node listens on a free port; the file is then written to name it, as an operator's file does.
+  // The node listens on a free port, which is then written to the file, as in an operator's config.
   const node = await startTestNode(t, more === "" ? {} : { fault_tolerance: { retry_attempts: 7 } }, {
     dataDirectory,
     configFile: file,
@@ -172,7 +172,7 @@ async function runningNode(t: TestContext, more = "") {
   return { node, file, text };
 }
 
-test("reload-config says that no node answers", async (t) => {
+test("reload-config reports an unreachable node", async (t) => {
   const [file = ""] = await files(t, `${base}api: { port: 1 }\n`);
   const { code, err } = await run("reload-config", "--config", file);
   assert.equal(code, 1);
@@ -182,16 +182,16 @@ test("reload-config says that no node answers", async (t) => {
   );
 });
 
-test("reload-config finds the node by the file and passes its refusal on", async (t) => {
+test("reload-config locates the node through the file and reports its rejection", async (t) => {
   const { node, file, text } = await runningNode(t);
-  // The port in the file differs from the one that the node was started with, so the node refuses, and says why.
+  // The port in the file differs from the node's startup config, so the node rejects the reload.
   await writeFile(file, `${text}api: { port: ${node.apiPort ?? 0} }\n`);
   const refused = await run("reload-config", "--config", file);
   assert.equal(refused.code, 1);
   assert.match(refused.err, /needs a restart: api\.port \(rolling\); nothing was changed/);
 });
 
-test("reset-config writes the defaults, and says when no node takes them over", async (t) => {
+test("reset-config writes the defaults and reports if no node applied them", async (t) => {
   const [file = ""] = await files(t, `${base}api: { port: 1 }\nfault_tolerance: { retry_attempts: 7 } # more\n`);
   const { code, out } = await run("reset-config", "--config", file, "--component", "fault-tolerance");
   assert.equal(code, 0);
@@ -205,7 +205,7 @@ test("reset-config writes the defaults, and says when no node takes them over", 
   assert.match(cold.err, /needs a restart: api\.port \(rolling\)/);
 });
 
-test("import-config prints a stack file, and what became of each key", async (t) => {
+test("import-config prints a stack file and how each key was converted", async (t) => {
   const [file = ""] = await files(
     t,
     'node: { id: "node-1", region: "us-west-2" }\nconsensus: { algorithm: "raft", election_timeout: "5s", heartbeat_interval: "1s" }\n' +
@@ -227,7 +227,7 @@ test("import-config prints a stack file, and what became of each key", async (t)
   assert.match(err, /^quorumkit-node: dropped: node\.id: .* \(docs\/guide-rulings\.md: import\.node-identity\)$/m);
 });
 
-test("import-config refuses a file with the reason, and prints no stack file", async (t) => {
+test("import-config rejects an invalid file with the reason and prints no stack file", async (t) => {
   const [file = ""] = await files(t, "consensus: { election_timeout: 1s, heartbeat_interval: 1s }\napi: { prot: 1 }\n");
   const { code, out, err } = await run("import-config", "--config", file, "--format", "ollamamax");
   assert.equal(code, 78);

@@ -1,4 +1,4 @@
-/** The commands about config files: validate, check, reload, reset. */
+/** Config file commands: validate, check, reload, reset. */
 import { realpath } from "node:fs/promises";
 import {
   type Apply,
@@ -22,7 +22,7 @@ import {
   problemLines,
 } from "../command/output.ts";
 
-/** `validate-config`: every problem of the files and the environment at once. @throws ConfigError */
+/** `validate-config`: reports all problems in the files and the environment. @throws ConfigError */
 export async function validateCommand(
   { config: files, withoutEnvironment }: { config: readonly string[]; withoutEnvironment: boolean },
   output: Output,
@@ -51,7 +51,7 @@ const applyColours: Readonly<Record<Apply, "green" | "yellow" | "red">> = {
   migrate: "red",
 };
 
-/** `check-config`: what a new file changes, and what each change does. @throws ConfigError */
+/** `check-config`: lists the changes in a new file and the effect of each. @throws ConfigError */
 export async function checkCommand(files: { current: string; new: string }, output: Output): Promise<void> {
   const [current, next] = await Promise.all([checkConfig({ file: files.current }), checkConfig({ file: files.new })]);
   if (next.warnings.length > 0) output.err(problemLines(output, next.warnings));
@@ -60,7 +60,7 @@ export async function checkCommand(files: { current: string; new: string }, outp
   printResult(output, { ok: true, apply, changes }, describeChanges(changes, output));
 }
 
-/** A line for each change and one for all of them. */
+/** Formats one line per change and a summary line. */
 function describeChanges(changes: readonly Change[], output: Output): string {
   const strongest = strongestApply(changes);
   if (strongest === undefined) return "nothing changes";
@@ -72,19 +72,18 @@ function describeChanges(changes: readonly Change[], output: Output): string {
   return [...lines, "", `${strongest}: ${effects[strongest]}`].join("\n");
 }
 
-/** What the node answers to a reload. */
 interface ReloadAnswer {
   outcome: "applied" | "unchanged";
   changes: Change[];
   generation: number;
   checksum: string;
-  /** A list where there are several. */
+  /** An array if there are several files. */
   file: string | string[];
 }
 
 /**
- * `reload-config`: has the running node read its files again.
- * @throws ConfigError when the files aren't valid; CommandError when the node doesn't answer or refuses
+ * `reload-config`: makes the running node reload its files. @throws ConfigError if the files are invalid; CommandError if
+ * the node does not respond or rejects the reload
  */
 export async function reloadCommand({ config: files }: { config: readonly string[] }, output: Output): Promise<void> {
   const answer = await reloadNode(await configOfNode(files, output), files);
@@ -113,13 +112,12 @@ async function sameFiles(theirs: readonly string[], mine: readonly string[]): Pr
   return !same.includes(false);
 }
 
-/** Undefined where the node's file can't be seen from here. */
+/** Returns undefined if the node's file is not accessible from this process. */
 async function samePath(left: string, right: string): Promise<boolean | undefined> {
   const found = await Promise.all([left, right].map((path) => realpath(path).catch(() => undefined)));
   return found[0] === undefined ? undefined : found[0] === found[1];
 }
 
-/** What the command line says. */
 export interface ResetOptions {
   config: string;
   component: string;
@@ -155,7 +153,7 @@ export async function resetCommand(options: ResetOptions, output: Output): Promi
   }
 }
 
-/** What became of the node, in words. The file is written in any case. */
+/** Returns a message that describes the result of the reload. The file has already been written. */
 async function reloadIfRunning(file: string): Promise<string> {
   try {
     const { config } = await checkConfig({ file, environment: process.env });

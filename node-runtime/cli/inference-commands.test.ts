@@ -1,4 +1,4 @@
-/** `models`, `backends`, `drain` and `undrain` against a stand-in for a node. */
+/** Tests `models`, `backends`, `drain` and `undrain` against a stub node. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
@@ -74,10 +74,10 @@ const fleet = [
   }),
 ];
 
-/** What the stand-in answers, by method and path. */
+/** Keyed by method and path. */
 type Answers = Readonly<Record<string, { status?: number; body: unknown }>>;
 
-/** Starts a stand-in, and writes the config file of the node that it stands for. */
+/** Starts a stub node and writes its config file. */
 async function standIn(t: TestContext, answers: Answers) {
   const asked: { call: string; authorization: string | undefined }[] = [];
   const server = createServer((request: IncomingMessage, response) => {
@@ -103,7 +103,7 @@ async function standIn(t: TestContext, answers: Answers) {
 
 const listed: Answers = { "GET /api/v1/inference/backends": { body: { backends: fleet } } };
 
-test("backends are a table, and the API's own document with --json", async (t) => {
+test("backends prints a table, or the API's document with --json", async (t) => {
   const { file, asked } = await standIn(t, listed);
   const { code, out, err } = await run("backends", "--config", file);
   assert.deepEqual([code, err], [0, ""]);
@@ -120,7 +120,7 @@ test("backends are a table, and the API's own document with --json", async (t) =
   assert.deepEqual(new Set(asked.map(({ authorization }) => authorization)), new Set([`Bearer ${token}`]));
 });
 
-test("models say where they are, which copies are loaded, old or missing", async (t) => {
+test("models shows the locations of copies and which are loaded, outdated or missing", async (t) => {
   const copy = (id: string, loaded: boolean, of = digest) => ({
     backend: id,
     node_id: id.split("/")[0] ?? "",
@@ -160,7 +160,7 @@ test("models say where they are, which copies are loaded, old or missing", async
   assert.deepEqual(JSON.parse((await run("models", "-c", file, "--json")).out), { ok: true, models });
 });
 
-test("nothing there is said in words", async (t) => {
+test("prints a message for an empty list", async (t) => {
   const { file } = await standIn(t, {
     "GET /api/v1/inference/backends": { body: { backends: [] } },
     "GET /api/v1/inference/models": { body: { models: [] } },
@@ -174,7 +174,7 @@ test("nothing there is said in words", async (t) => {
 describe("drain", () => {
   const done = (id: string, draining: boolean) => ({ body: { id, draining } });
 
-  test("takes one model server, or all of a node", async (t) => {
+  test("drains one model server or all of a node's", async (t) => {
     const { file, asked } = await standIn(t, {
       ...listed,
       "POST /api/v1/inference/backends/models-1/local/drain": done("models-1/local", true),
@@ -208,7 +208,7 @@ describe("drain", () => {
     );
   });
 
-  test("names the nearest of a wrong name, and changes nothing", async (t) => {
+  test("suggests the closest match for an unknown name and changes nothing", async (t) => {
     const { file, asked } = await standIn(t, listed);
     const near = await run("drain", "models-1/locla", "--config", file);
     assert.deepEqual(near, {
@@ -224,7 +224,7 @@ describe("drain", () => {
     assert.ok(asked.every(({ call }) => call.startsWith("GET ")));
   });
 
-  test("is ended also where the model server is gone, and the node says what it doesn't know", async (t) => {
+  test("can be undone for a removed model server, and reports a name that the node does not know", async (t) => {
     const { file } = await standIn(t, {
       ...listed,
       "POST /api/v1/inference/backends/models-9/local/undrain": done("models-9/local", false),
@@ -242,7 +242,7 @@ describe("drain", () => {
     );
   });
 
-  test("says what the node says when it refuses, and what was done before", async (t) => {
+  test("reports the node's rejection and the drains already completed", async (t) => {
     const { file } = await standIn(t, {
       ...listed,
       "POST /api/v1/inference/backends/models-1/local/drain": done("models-1/local", true),
@@ -257,8 +257,8 @@ describe("drain", () => {
   });
 });
 
-describe("the commands say clearly that", () => {
-  test("the node is of another system", async (t) => {
+describe("the commands report a clear error if", () => {
+  test("the node belongs to a different system", async (t) => {
     const file = join(await temporaryDirectory(t), "node.yaml");
     await writeFile(file, "system: coordinator\nnode: { id: orders-1 }\n");
     for (const args of [["models"], ["backends"], ["drain", "orders-1"], ["undrain", "orders-1"]]) {
@@ -271,7 +271,7 @@ describe("the commands say clearly that", () => {
     }
   });
 
-  test("no node answers", async (t) => {
+  test("no node responds", async (t) => {
     const file = join(await temporaryDirectory(t), "node.yaml");
     await writeFile(file, "system: ollamamax\nnode: { id: models-1 }\napi: { port: 1 }\n");
     const { code, err } = await run("models", "--config", file);
@@ -279,7 +279,7 @@ describe("the commands say clearly that", () => {
     assert.match(err, /no node answers at http:\/\/127\.0\.0\.1:1: nothing listens there; is the node running\?$/);
   });
 
-  test("the credential is refused, or the answer is of another version", async (t) => {
+  test("the credential is rejected or the response is from a different version", async (t) => {
     const { file } = await standIn(t, {
       "GET /api/v1/inference/backends": { status: 401, body: { detail: "the credential is not known" } },
       "GET /api/v1/inference/models": { body: { models: [{ name: 7 }] } },
@@ -293,7 +293,7 @@ describe("the commands say clearly that", () => {
     );
   });
 
-  test("the config file is wrong", async (t) => {
+  test("the config file is invalid", async (t) => {
     const file = join(await temporaryDirectory(t), "node.yaml");
     await writeFile(file, "system: ollamamax\nnode: { id: models-1 }\napi: { prot: 1 }\n");
     const { code, err } = await run("backends", "--config", file);

@@ -24,7 +24,7 @@ export async function main(
   }
 }
 
-/** @param startedAgain by whoever runs the command, as long as that can help */
+/** @param startedAgain whether a supervisor restarts the command after a failure that may be transient */
 function report(error: unknown, output: Output, startedAgain: boolean): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCode.ok : exitCode.usage;
   if (error instanceof ConfigError) {

@@ -1,4 +1,4 @@
-/** The commands that look after a cluster: backups, restores, the monitor, recovery. */
+/** Operational commands: backups, restores, monitoring and recovery. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { z } from "zod";
 import type { BackupsCommand } from "./backups.ts";
@@ -16,7 +16,7 @@ const identity = [
   "open backup.storage from here with a private key (backup.storage.recovery_recipients), without the password",
 ] as const;
 
-/** The options that say where backups are read from. */
+/** Adds the options that select the source of backups. */
 function withSource(command: Command): Command {
   return command
     .option("--from <place>", "a folder or s3://bucket/prefix with backups, in place of backup.storage")
@@ -81,7 +81,7 @@ const copied = [
   "the place is a copy whose files arrive in any order: take the newest state that is whole, and name what is passed over",
 ] as const;
 
-/** `restore-data` and `drill`. */
+/** Adds `restore-data` and `drill`. */
 export function addRestoreCommands(program: Command, output: Output): void {
   const restore = addCommand(program, "restore-data", {
     description:
@@ -171,9 +171,9 @@ export function addSpaceCommand(program: Command, output: Output): void {
   );
 }
 
-/** `recover`, and the emergency procedures below it. */
+/** Adds `recover` and its emergency subcommands. */
 export function addRecoveryCommands(program: Command, output: Output): void {
-  // A command's own options stand before its subcommand, so that each of those has its own --config.
+  // With positional options, each subcommand can have its own --config.
   program.enablePositionalOptions();
   const recover = program
     .command("recover")
@@ -181,7 +181,7 @@ export function addRecoveryCommands(program: Command, output: Output): void {
       "Find out what is wrong with the cluster (crash, partition, corruption, split brain, divergence, deadlock, exhaustion, slow follower, lost quorum), and with --act do what is safe.",
     )
     .enablePositionalOptions()
-    // Its subcommands have their own.
+    // Optional, because the subcommands have their own.
     .addOption(configOption(ownNode).makeOptionMandatory(false))
     .option("--act", "do what is safe: at most one deed a look, within recovery.* of the config", false)
     .option("--daemon", "look again and again until it is ended; with --act", false)

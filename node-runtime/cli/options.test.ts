@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configFilesIn } from "./options.ts";
 
-test("in the container of a node its config files are known", () => {
+test("finds a node's config files inside its container", () => {
   const program = "/usr/local/bin/quorumkit-node";
   const line = ["/usr/local/bin/node", "--flag", program, "start", "--config", "/a", "-c", "/b", ""];
   assert.deepEqual(configFilesIn(line.join("\0")), ["/a", "/b"]);

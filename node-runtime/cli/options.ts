@@ -1,12 +1,11 @@
-/** What the definitions of commands have in common. */
+/** Helpers shared by the command definitions. */
 import { readFileSync } from "node:fs";
 import { parseDuration } from "@quorumkit/schema";
 import { type Command, InvalidArgumentError, Option } from "commander";
 
-/** The program's name. */
 export const programName = "quorumkit-node";
 
-/** Reads a duration, in ms. */
+/** Parses a duration into milliseconds. */
 export function duration(text: string): number {
   try {
     return parseDuration(text);
@@ -15,13 +14,10 @@ export function duration(text: string): number {
   }
 }
 
-/** Said of `--config` where it may be given several times. */
+/** Help text suffix for a repeatable `--config`. */
 export const layered = "; given again, each file is laid over those before it";
 
-/**
- * The config files of a node, from the command line of its process.
- * @param line as /proc has it
- */
+/** Extracts a node's config files from its process's command line. @param line in the format of /proc */
 export function configFilesIn(line: string): readonly string[] | undefined {
   const args = line.split("\0");
   const start = args.indexOf("start");
@@ -30,17 +26,17 @@ export function configFilesIn(line: string): readonly string[] | undefined {
   return files.length === 0 ? undefined : files;
 }
 
-/** Those of the node that is the first process here: in its container commands are for that one. */
+/** Returns the config files of PID 1 if it is a node. Commands run in its container default to these. */
 function configFilesHere(): readonly string[] | undefined {
   try {
     return configFilesIn(readFileSync("/proc/1/cmdline", "utf8"));
   } catch {
-    // Not everybody may look, and not every system has it.
+    // /proc may be missing or unreadable.
     return undefined;
   }
 }
 
-/** `--config` of a command. In the container of a node it may be left out. */
+/** Creates the `--config` option, which is optional inside a node's container. */
 export function configOption(description: string): Option {
   const here = configFilesHere();
   return new Option("-c, --config <file>", `${description}${layered}`)
@@ -51,12 +47,11 @@ export function configOption(description: string): Option {
     .makeOptionMandatory();
 }
 
-/** Gathers an option that is given several times. */
+/** Collects the values of a repeated option. */
 export function further(file: string, before: readonly string[] | undefined): readonly string[] {
   return [...(before ?? []), file];
 }
 
-/** Reads the origin of an HTTP address. */
 export function httpOrigin(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol) || url.pathname !== "/" || url.search !== "") {
@@ -65,7 +60,7 @@ export function httpOrigin(text: string): string {
   return url.origin;
 }
 
-/** Reads a whole number from 0 on. */
+/** Parses a non-negative integer. */
 export function wholeNumber(text: string): number {
   if (!/^\d+$/.test(text)) throw new InvalidArgumentError("It must be a whole number.");
   return Number(text);
@@ -85,10 +80,10 @@ export function addCommand(
     .addHelpText("after", examples(lines));
 }
 
-/** Of `--config`, where any node will do. */
+/** Help text for `--config` if the config of any node works. */
 export const anyNode = "the config file of a node of the cluster, which also says where it listens";
 
-/** Examples at the end of a help text. */
+/** Formats the examples at the end of a help text. */
 export function examples(lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ ${programName} ${line}`).join("\n")}`;
 }

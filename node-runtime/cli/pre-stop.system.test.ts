@@ -4,12 +4,12 @@ import { RunningCluster } from "../../test/support/running-cluster.ts";
 import { until } from "../../test/support/until.ts";
 import { preStop } from "./testing/pre-stop.ts";
 
-/** Nodes learn of a new leader one after the other. */
+/** Nodes do not all learn of a new leader at the same time. */
 function leads(running: RunningCluster, id: string, ids?: readonly string[]): Promise<true> {
   return until(`${id} leads`, 10_000, async () => ((await running.leader(ids)) === id ? true : undefined));
 }
 
-test("a leader hands over to the lowest; while a member is down the hook holds the others, and gives up in time", async (t) => {
+test("transfers leadership to the lowest ID, blocks while a member is down, and times out", async (t) => {
   const running = await RunningCluster.start(t, 3);
   const file = (id: string) => running.place(id).file;
   const first = await running.leader();
@@ -29,7 +29,7 @@ test("a leader hands over to the lowest; while a member is down the hook holds t
   ]);
   await leads(running, "node-1");
 
-  // The lowest itself hands over to the next.
+  // The node with the lowest ID transfers to the next one.
   const lowest = preStop([file("node-1")]);
   assert.equal(await lowest.code, 0, lowest.said.join("\n"));
   await leads(running, "node-2");
@@ -53,17 +53,17 @@ test("a leader hands over to the lowest; while a member is down the hook holds t
   assert.equal(held.said.at(-1), "node-2 leads, and node-2, node-3 go on without node-1");
   assert.ok(held.said.length <= 4, held.said.join("\n"));
 
-  // One that is not there is not held, and one that stands alone has nobody to wait for.
+  // The hook does not block for a node that is down or has no peers left to wait for.
   await running.kill("node-3");
   const gone = preStop([file("node-3")]);
   assert.equal(await gone.code, 0);
   assert.match(gone.said.join("\n"), /^nothing to hold: no node answers at .*nothing listens there/);
 });
 
-test("nodes that are all stopped at once don't wait for each other", async (t) => {
+test("nodes that are all stopped together do not wait for each other", async (t) => {
   const running = await RunningCluster.start(t, 3);
   const ids = running.others();
-  // Each goes as soon as its hook is done, as the containers of three pods do.
+  // Each node stops as soon as its hook finishes, like the containers of three pods.
   const hooks = await Promise.all(
     ids.map(async (id) => {
       const hook = preStop([running.place(id).file]);

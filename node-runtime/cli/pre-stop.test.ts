@@ -10,7 +10,7 @@ import { recordingLog, startTestNode, temporaryDirectory, testConfig } from "../
 import { decidePreStop, type ListedMember, timeoutWithin } from "./pre-stop.ts";
 import { preStop } from "./testing/pre-stop.ts";
 
-test("a lone node is not held", async (t) => {
+test("does not delay a single node", async (t) => {
   const directory = await temporaryDirectory(t);
   const own = join(directory, "own.yaml");
   const shared = join(directory, "shared.yaml");
@@ -22,13 +22,13 @@ test("a lone node is not held", async (t) => {
   assert.match(lone.said.join("\n"), /nothing to wait for/);
 });
 
-test("a time that is none is a wrong command line", async () => {
+test("rejects an invalid duration as a usage error", async () => {
   const wrong = preStop(["node.yaml"], "soon");
   assert.equal(await wrong.code, 2);
   assert.match(wrong.said.join("\n"), /must be a duration/);
 });
 
-test("a grace period has room for the drain and for the phases that stop after it", async (t) => {
+test("reserves part of the grace period for the drain and the later shutdown phases", async (t) => {
   const config = testConfig(await temporaryDirectory(t), {
     consensus: { engine: "etcd" },
     api: { drain_timeout: "40s" },
@@ -55,7 +55,7 @@ function voters(...states: [string, string][]): ListedMember[] {
 
 const three = voters(["orders-1", "ready"], ["orders-2", "ready"], ["orders-3", "ready"]);
 
-test("a leader hands over to the lowest number that is ready", () => {
+test("a leader transfers leadership to the ready voter with the lowest number", () => {
   const ten = voters(["orders-10", "ready"], ["orders-2", "ready"], ["orders-9", "ready"]);
   assert.deepEqual(decidePreStop({ nodeId: "orders-9", leader: "orders-9", members: ten }), {
     kind: "transfer",
@@ -78,12 +78,12 @@ test("a leader hands over to the lowest number that is ready", () => {
   });
 });
 
-test("a follower goes when the others are a quorum without it", () => {
+test("a follower may stop if the others form a quorum without it", () => {
   const step = decidePreStop({ nodeId: "orders-3", leader: "orders-1", members: three });
   assert.deepEqual(step, { kind: "done", reason: "orders-1 leads, and orders-1, orders-2 go on without orders-3" });
 });
 
-test("it is held while they are not, and it is said who is missing", () => {
+test("waits while the others lack a quorum, and names the missing members", () => {
   for (const status of ["unreachable", "not-ready"]) {
     const members = voters(["orders-1", "ready"], ["orders-2", "ready"], ["orders-3", status]);
     assert.deepEqual(decidePreStop({ nodeId: "orders-2", leader: "orders-1", members }), {
@@ -95,7 +95,7 @@ test("it is held while they are not, and it is said who is missing", () => {
   assert.deepEqual(unled, { kind: "wait", reason: "no leader is known" });
 });
 
-test("where the whole cluster goes, or the majority has gone, nobody waits for anybody", () => {
+test("does not wait if the whole cluster is stopping or the quorum is lost", () => {
   const states = voters(["orders-1", "unreachable"], ["orders-2", "ready"], ["orders-3", "ready"]);
   const all = states.map((each) => ({ ...each, stopping: true }));
   for (const nodeId of ["orders-2", "orders-3"]) {
@@ -108,18 +108,18 @@ test("where the whole cluster goes, or the majority has gone, nobody waits for a
   }
   const gone = voters(["orders-1", "unreachable"], ["orders-2", "unreachable"], ["orders-3", "ready"]);
   assert.equal(decidePreStop({ nodeId: "orders-3", leader: null, members: gone }).kind, "done");
-  // One that only starts has its vote.
+  // A member that is still starting can vote.
   const starting = voters(["orders-1", "not-ready"], ["orders-2", "unreachable"], ["orders-3", "ready"]);
   assert.equal(decidePreStop({ nodeId: "orders-3", leader: "orders-3", members: starting }).kind, "wait");
 });
 
-test("a learner counts for nothing, and is not held", () => {
+test("a learner does not count towards the quorum and is not delayed", () => {
   const members = [...three, { nodeId: "orders-4", status: "learner", voter: false, stopping: false }];
   assert.equal(decidePreStop({ nodeId: "orders-4", leader: "orders-1", members }).kind, "done");
   assert.equal(decidePreStop({ nodeId: "orders-3", leader: "orders-1", members }).kind, "done");
 });
 
-test("with the only other voter ready, or none, there is nothing to wait for", () => {
+test("does not wait if the only other voter is ready or there is none", () => {
   const pair = voters(["orders-1", "ready"], ["orders-2", "ready"]);
   assert.equal(decidePreStop({ nodeId: "orders-2", leader: "orders-1", members: pair }).kind, "done");
   assert.deepEqual(decidePreStop({ nodeId: "orders-1", leader: "orders-1", members: pair }), {

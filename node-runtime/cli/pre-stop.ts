@@ -1,4 +1,4 @@
-/** `pre-stop`: what runs before a node is stopped, for example as the preStop hook of its container. */
+/** `pre-stop`: runs before a node is stopped, for example as its container's preStop hook. */
 import { setTimeout as delay } from "node:timers/promises";
 import { engineOfNode, leastStopSeconds, type NodeConfig, parseDuration, stopPhasesSeconds } from "@quorumkit/schema";
 import { z } from "zod";
@@ -8,20 +8,20 @@ import { detailOf, NodeAsker, type Question } from "../cluster/ask.ts";
 import { askSelf, type NodeAnswer } from "../command/node-client.ts";
 import { byNumber, CommandError, exitCode, type Output } from "../command/output.ts";
 
-/** A member of the consensus, as the node's API lists it. */
+/** A Raft member, as listed by the node's API. */
 export interface ListedMember {
   /** Null for a member that has not started. */
   nodeId: string | null;
   voter: boolean;
-  /** `ready`: it is up, can be reached and says that it is ready. */
+  /** `ready` means that the member is up, is reachable and reports ready. */
   status: string;
-  /** It has been told that it will be stopped, too. */
+  /** The member has also announced that it will stop. */
   stopping: boolean;
 }
 
 export interface PreStopView {
   nodeId: string;
-  /** Null where the node knows of none. */
+  /** Null if the node knows no leader. */
   leader: string | null;
   members: readonly ListedMember[];
 }
@@ -30,12 +30,12 @@ export type PreStopStep =
   /** The node may stop. */
   | { kind: "done"; reason: string }
   | { kind: "wait"; reason: string }
-  /** The node leads, and this one is to lead in its place. */
+  /** The node is the leader and should transfer leadership to `to`. */
   | { kind: "transfer"; to: string };
 
 /**
- * Whether the cluster can spare a node now: holds a voter until enough others are ready to decide without it, and hands
- * its leadership to the lowest of them.
+ * Decides whether a node can stop now. A voter waits until enough other voters are ready to form a quorum without it, and
+ * transfers leadership to the ready voter with the lowest ID.
  */
 export function decidePreStop({ nodeId, leader, members }: PreStopView): PreStopStep {
   const voters = members.filter(({ voter }) => voter);
@@ -45,7 +45,7 @@ export function decidePreStop({ nodeId, leader, members }: PreStopView): PreStop
   const others = voters.filter((voter) => voter.nodeId !== nodeId);
   if (others.length === 0) return { kind: "done", reason: `${nodeId} is the only voter: nobody could take over` };
   const ready = others.flatMap((other) => (other.status === "ready" && other.nodeId !== null ? [other.nodeId] : []));
-  // Of two voters none can be spared; when the other one is ready there is nothing more to wait for.
+  // Two voters cannot tolerate a loss. Once the other voter is ready, waiting longer does not help.
   const needed = Math.min(majorityOf(voters.length), others.length);
   if (ready.length < needed) {
     const up = others.filter(({ status }) => status === "ready" || status === "not-ready");
@@ -67,23 +67,22 @@ export function decidePreStop({ nodeId, leader, members }: PreStopView): PreStop
   return { kind: "done", reason: `${leader} leads, and ${ready.join(", ")} go on without ${nodeId}` };
 }
 
-/** What the command line says. */
 export interface PreStopOptions {
   config: readonly string[];
   /** Milliseconds. */
   timeout: number;
-  /** Of the pod, in milliseconds. It decides in place of the timeout. */
+  /** The pod's grace period, in milliseconds. Overrides the timeout. */
   gracePeriod?: number;
 }
 
-/** A node that takes longer for an answer can't be held any more. */
+/** If the node responds more slowly than this, the hook stops delaying its shutdown. */
 const answerMilliseconds = 3_000;
-/** Until a transfer has arrived. */
+/** Timeout for a leadership transfer. */
 const transferMilliseconds = 15_000;
 const pauseMilliseconds = 500;
-/** The node forgets after 30 s that it is about to be stopped. */
+/** The node's stop announcement expires after 30 s. */
 const announceMilliseconds = 10_000;
-/** Longer than an election: a node that has not been ready for so long holds no majority together. */
+/** Longer than an election. A node that has been unready this long is not keeping a quorum alive. */
 const unreadyMilliseconds = 15_000;
 
 const membersAnswer = z.object({
@@ -94,8 +93,8 @@ const membersAnswer = z.object({
 });
 
 /**
- * Waits until the cluster can spare the node of this config, and hands its leadership over.
- * @throws ConfigError; CommandError when the time is over, with what it waited for
+ * Waits until the node can stop safely, and transfers its leadership. @throws ConfigError; CommandError on timeout, with the
+ * condition that was not met
  */
 export async function preStopCommand(
   { config: files, timeout, gracePeriod }: PreStopOptions,
@@ -103,12 +102,12 @@ export async function preStopCommand(
 ): Promise<void> {
   const { config } = await checkConfig({ file: files, environment: process.env });
   if (gracePeriod === undefined) return untilSpared(config, timeout, output);
-  // Services send requests here until every machine has heard of the stop.
+  // Services keep routing requests here until the termination has propagated to every Kubernetes node.
   const heard = delay(leastStopSeconds * 1_000);
   return untilSpared(config, timeoutWithin(gracePeriod, config), output).finally(() => heard);
 }
 
-/** What a grace period has room for beside the stop of the node itself, in milliseconds. */
+/** Returns the part of the grace period that the node's own shutdown does not need, in milliseconds. */
 export function timeoutWithin(gracePeriod: number, { api }: Pick<NodeConfig, "api">): number {
   const stop = parseDuration(api.drainTimeout) + stopPhasesSeconds * 1_000;
   return Math.max(gracePeriod - stop, leastStopSeconds * 1_000);
@@ -135,7 +134,7 @@ async function untilSpared(config: NodeConfig, timeout: number, output: Output):
   );
 }
 
-/** @returns whether the node may stop; false where the time is over */
+/** @returns true if the node may stop, false on timeout */
 async function hold(node: OwnNode, end: number, tell: (text: string) => void): Promise<boolean> {
   const held = await node.unready();
   if (held !== undefined) {
@@ -186,7 +185,7 @@ class OwnNode {
     this.#end = end;
   }
 
-  /** Why there is nothing to hold; undefined for a node that is ready. */
+  /** Returns undefined if the node is ready. */
   async unready(): Promise<string | undefined> {
     const answer = await this.#ask({ path: "/api/v1/ready" });
     if (typeof answer === "string") return answer;
@@ -196,16 +195,16 @@ class OwnNode {
     return `${this.#config.node.id} is not ready: ${reasons}`;
   }
 
-  /** Tells the others. What comes of it shows in their answers. */
+  /** Announces the stop to the other members. The result is visible in their responses. */
   async announce(): Promise<void> {
     await this.#ask({ method: "POST", path: "/api/v1/cluster/announce-stop", peers: true });
   }
 
-  /** Undefined where the time of the hook was over before there was an answer: that says nothing of the node. */
+  /** Returns undefined if the hook's deadline passed before the response, which is not a node failure. */
   async nextStep(): Promise<PreStopStep | undefined> {
     const { id: nodeId } = this.#config.node;
     const answer = await this.#ask({ path: "/api/v1/cluster/members", peers: true });
-    // A node that has ended meanwhile can't be held; one that refuses the question can't be asked again either.
+    // There is no point in waiting if the node has exited or rejects the request.
     if (typeof answer === "string") {
       if (performance.now() >= this.#end) return undefined;
       return { kind: "done", reason: `nothing to hold: ${nodeId} does not answer any more` };
@@ -219,7 +218,7 @@ class OwnNode {
     return decidePreStop({ nodeId, leader: read.data.leader, members });
   }
 
-  /** @returns why it was not done; undefined where it was */
+  /** @returns the reason for the failure, or undefined on success */
   async handOver(to: string): Promise<string | undefined> {
     const path = "/api/v1/cluster/transfer-leadership";
     const question = { method: "POST", path, body: { target_node: to }, peers: true } as const;
@@ -228,7 +227,7 @@ class OwnNode {
     return answer.status === 200 ? undefined : detailOf(answer);
   }
 
-  /** @returns why there was no answer, where there was none */
+  /** @returns the response, or an error message if there was none */
   async #ask(question: Question, limitMilliseconds = answerMilliseconds): Promise<NodeAnswer | string> {
     const left = Math.max(1, Math.ceil(this.#end - performance.now()));
     const timeoutMilliseconds = Math.min(limitMilliseconds, left);

@@ -1,4 +1,4 @@
-/** The commands and their help. */
+/** Defines the commands and their help. */
 import { defineImportCommand } from "@quorumkit/schema/import-command";
 import { Command, Option } from "commander";
 import { maximumFileBytes, readText } from "../config/file.ts";
@@ -27,8 +27,8 @@ import { addRegionsCommands } from "./regions-commands.ts";
 import type { StartCommandOptions } from "./start.ts";
 
 /**
- * Builds the program. What a command is made of is loaded when it runs, so that most needn't load the whole node. Nothing
- * exits the process: what commander would exit with is thrown.
+ * Builds the program. Command implementations are loaded lazily, so most commands do not load the whole node. commander
+ * throws instead of exiting the process.
  */
 export function buildProgram(output: Output): Command {
   const program = new Command(name)

@@ -1,4 +1,4 @@
-/** The commands of `regions`. What they are made of is loaded when one runs. */
+/** Defines the `regions` subcommands. Their implementation is loaded lazily. */
 import { type Command, InvalidArgumentError } from "commander";
 import { examples, wholeNumber } from "./options.ts";
 import type { Output } from "../command/output.ts";

@@ -1,4 +1,4 @@
-/** `regions …`: needs the address of one region that answers and the admin token; neither Pulumi nor a cloud. */
+/** `regions …`: needs only the URL of one reachable region and the admin token, not Pulumi or cloud access. */
 import { readFile } from "node:fs/promises";
 import { z } from "zod";
 import { clockLeewayMilliseconds } from "../cluster/peer-auth/signer.ts";
@@ -160,7 +160,7 @@ async function drill(context: Context): Promise<void> {
   report(output, document, text, kept ? [] : ["the targets were not kept"]);
 }
 
-/** A JSON document on each line, whatever the options: it is for programs that send the writes again. */
+/** Always prints JSON lines, because the output is meant for programs that replay the writes. */
 async function listSetAside(context: Context): Promise<void> {
   const { calls, token, output } = context;
   const { url } = placeOf(context, context.options.region);
@@ -169,7 +169,7 @@ async function listSetAside(context: Context): Promise<void> {
     const path: string = `${regionsPath}/set-aside?cursor=${encodeURIComponent(cursor)}`;
     const page = await calls.json({ url, path, token, answer: setAsideForm, timeoutMilliseconds });
     for (const { value, ...write } of page.writes) {
-      // As it was written: numbers keep their digits. In JSON a line can only end between values.
+      // Prints the value verbatim to preserve number precision. JSON allows line breaks only between tokens.
       const text =
         value === null || parseJson(value) === undefined ? JSON.stringify(value) : value.replaceAll(/[\r\n]/g, " ");
       output.out(`${JSON.stringify({ ...write, deleted: value === null }).slice(0, -1)},"value":${text}}`);
@@ -190,7 +190,7 @@ async function clearSetAside(context: Context): Promise<void> {
   printResult(output, answer, `${name} has forgotten ${count(answer.cleared, "write")}.`);
 }
 
-/** Prints a result, and fails where there are problems. */
+/** Prints a result, and throws if there are problems. */
 function report(output: Output, document: Record<string, unknown>, text: string, problems: readonly string[]): void {
   if (problems.length === 0 || !output.json) printResult(output, { ok: true, ...document }, text);
   if (problems.length > 0) throw new CommandError(problems.map(plain).join("\n"), exitCode.failure, document);

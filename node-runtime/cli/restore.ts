@@ -1,4 +1,4 @@
-/** `restore-data` puts a backup in the place of the data of a node that is stopped; `drill` tries whether it could. */
+/** `restore-data` replaces a stopped node's data with a backup. `drill` tests that a restore would succeed. */
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { type DrillReport, runDrill } from "../backup/restore/drill.ts";
 import { BackupError } from "../backup/errors.ts";
@@ -16,7 +16,7 @@ import { programName } from "./options.ts";
 import { CommandError, count, exitCode, type Output, printResult } from "../command/output.ts";
 import { claimPrefix } from "../workloads/tasks/layout.ts";
 
-/** @throws CommandError in place of a BackupError */
+/** Converts a BackupError into a CommandError. */
 export async function tellingCodes<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();
@@ -34,7 +34,7 @@ export async function openFlaggedSource(config: NodeConfig, flags: SourceFlags):
   return openSource(config, { from, region, versionsAt, identity });
 }
 
-/** Runs long work with a signal that SIGTERM and SIGINT abort, so that it can clean up. */
+/** Runs long work with a signal that aborts on SIGTERM or SIGINT, so that the work can clean up. */
 async function abortable<Result>(work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
   const abort = new AbortController();
   const onSignal = (name: NodeJS.Signals): void => {
@@ -50,7 +50,6 @@ async function abortable<Result>(work: (signal: AbortSignal) => Promise<Result>)
   }
 }
 
-/** What the command line says. */
 export interface RestoreDataCommand extends SourceFlags, RestoreRequest {
   config: readonly string[];
   force: boolean;
@@ -84,7 +83,7 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
   printResult(output, documentOf(report, claimedTasks, config), restoredText(report, claimedTasks, config, files));
 }
 
-/** A node that waits for others has no lock on its data yet. @throws BackupError restore-target-in-use */
+/** A node that is waiting for its peers has not locked its data yet. @throws BackupError restore-target-in-use */
 async function requireSilent(config: NodeConfig): Promise<void> {
   const request = { path: "/api/v1/ready", timeoutMilliseconds: askMilliseconds };
   const answer = await askNode(config, request).catch(() => undefined);
@@ -144,12 +143,11 @@ function restoredText(
   ].join("\n");
 }
 
-/** Members that have to come anew: they hold the data of a cluster that is over. */
+/** These members must rejoin empty, because their data belongs to the old cluster. */
 function othersOf({ cluster }: NodeConfig): string[] {
   return cluster.peers.filter(({ role }) => role === "member").map(({ id }) => id);
 }
 
-/** What the command line says. */
 export interface DrillCommand extends SourceFlags {
   config: readonly string[];
   backupId: string;
@@ -167,7 +165,7 @@ export async function drillCommand(options: DrillCommand, output: Output): Promi
   const { config } = await loadConfig({ file: files, environment: process.env });
   const running = await runningBackups(config);
   const coveredUntil = from === undefined ? running.coveredUntil : null;
-  // The cluster keeps the result as proof that its own data can be restored.
+  // The cluster stores the result as proof that its own data can be restored.
   const timeline = options.timeline ?? (backupId === "latest" && from === undefined ? running.timeline : undefined);
   const openRepository = (): Promise<BackupRepository> =>
     running.conflict !== undefined && options.report
@@ -207,7 +205,7 @@ interface RunningBackups {
   conflict?: string;
 }
 
-/** What the running cluster says of its backups; nothing if it does not run. */
+/** Fetches the backup status from the cluster. The result is empty if the cluster is not running. */
 async function runningBackups(config: NodeConfig): Promise<RunningBackups> {
   try {
     const { latest, timeline } = await listBackups(config, { limit: 1 });
@@ -218,7 +216,7 @@ async function runningBackups(config: NodeConfig): Promise<RunningBackups> {
   }
 }
 
-/** @returns `yes`, or why it was not told */
+/** @returns `yes`, or the reason why the result was not reported */
 async function tell(config: NodeConfig, result: DrillResult): Promise<string> {
   try {
     const answer = await askNode(config, {

@@ -14,7 +14,7 @@ interface ConfigPart {
   last_reload: { ok: boolean } | null;
 }
 
-test("a process on several files takes a changed one over, and a refused one is told once", async (t) => {
+test("reloads a changed file out of several, and logs a rejected change once", async (t) => {
   const directory = await temporaryDirectory(t);
   const [port = 0, metrics = 0] = await freePorts(2);
   const [cold, hot] = [join(directory, "cold.yaml"), join(directory, "hot.yaml")];
@@ -23,13 +23,13 @@ test("a process on several files takes a changed one over, and a refused one is 
     `system: coordinator\nnode: { id: node-1 }\napi: { port: ${port} }\nmonitoring: { metrics_port: ${metrics} }\np2p: { enabled: false }\n` +
       `storage: { data_dir: ${join(directory, "data")} }\n`,
   );
-  // In one step: a busy machine may pause between emptying a file and filling it for longer than a node waits.
+  // Write atomically: a busy host may pause between truncating and writing for longer than the node waits.
   const change = (text: string) => replaceFile(hot, text, 0o600);
   await change("{}\n");
   const node = await startNodeProcess(t, cold, {}, { args: ["--config", hot, "--watch"] });
   const url = `http://127.0.0.1:${port}`;
   const config = async () => (await call(url, "/api/v1/ready")).body["config"] as ConfigPart;
-  // On a busy machine a node sheds requests for a moment when it has just started.
+  // On a busy host, a node briefly sheds requests after it starts.
   let shown = await call(url, "/api/v1/config");
   await until(async () => {
     if (shown.status === 503) shown = await call(url, "/api/v1/config");

@@ -1,4 +1,4 @@
-/** `start`: runs the node until it is told to stop. */
+/** `start`: runs the node until it receives a stop signal. */
 import { flushCompileCache } from "node:module";
 import { resolve } from "node:path";
 import type { Logger } from "pino";
@@ -12,17 +12,16 @@ import { StartError } from "../common/phases.ts";
 import { CommandError, exitCode, type Output, problemLines } from "../command/output.ts";
 import { waitForStop } from "./stop.ts";
 
-/** Time for a load balancer to see that readiness says no before the doors close. */
+/** Gives a load balancer time to see the failing readiness probe before the listeners close. */
 const drainNoticeMilliseconds = 1_000;
 
-/** What the command line says. */
 export interface StartCommandOptions {
   config: readonly string[];
-  /** Whether changed files are taken over as by SIGHUP. */
+  /** Whether to reload changed files as on SIGHUP. */
   watch: boolean;
 }
 
-/** Resolves when the node has stopped. @throws ConfigError, CommandError */
+/** Resolves after the node has stopped. @throws ConfigError, CommandError */
 export async function startCommand({ config, watch }: StartCommandOptions, output: Output): Promise<void> {
   guardEventLoop();
   const files = config.map((path) => resolve(path));
@@ -30,11 +29,11 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   const source: ConfigSource = { file: files, environment };
   const first = await loadConfig(source);
   const content = watch ? await contentOf([...files, ...filesNamedIn(first.config)]) : "";
-  // Read again, so that no change between reading and watching goes unseen.
+  // Load again, so that a change between the first load and the start of the watch is not missed.
   const loaded = watch ? await loadConfig(source) : first;
   let watching: ConfigWatch | undefined;
   if (loaded.warnings.length > 0) output.err(problemLines(output, loaded.warnings));
-  // A start that waits for other members ends when the node is to stop; any other is finished first.
+  // A stop signal aborts a startup that is waiting for other members. Any other startup completes first.
   const stop = new AbortController();
   const stopRequested = waitForStop(() => {
     stop.abort();
@@ -49,7 +48,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
       stop: stop.signal,
       onAssembled: (live, log) => {
         process.on("SIGHUP", () => {
-          // The outcome is in the log and in /api/v1/ready.
+          // The log and /api/v1/ready report the outcome.
           void live.reload();
         });
         if (watch) watching = watchFiles(live, files, content, log);
@@ -64,7 +63,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
     }
     throw error;
   }
-  // Until it is written, the compiled code of all that was loaded lies in memory a second time.
+  // Until the cache is flushed, the compiled code of all loaded modules is in memory twice.
   flushCompileCache();
   const failed = await Promise.race([stopRequested, failure, node.hopeless]);
   if (failed !== undefined) node.log.fatal({ err: failed }, "the node failed and stops");
@@ -80,7 +79,7 @@ function watchFiles(live: LiveConfig, files: readonly string[], content: string,
   return new ConfigWatch({
     files: () => [...files, ...filesNamedIn(live.current)],
     content,
-    // The outcome is in the log and in /api/v1/ready.
+    // The log and /api/v1/ready report the outcome.
     reload: (steady) => live.reloadIf(steady),
     onError: (error) => {
       log.error({ err: error }, "the config files can't be watched now");
@@ -88,7 +87,7 @@ function watchFiles(live: LiveConfig, files: readonly string[], content: string,
   });
 }
 
-/** Resolves when something went wrong that nobody caught: the state of the process is not known any more. */
+/** Resolves on an uncaught error, after which the state of the process is unknown. */
 function waitForFailure(): Promise<unknown> {
   return new Promise((resolve) => {
     process.on("uncaughtException", resolve);

@@ -1,7 +1,7 @@
-/** How a command that runs for long is told to stop. */
+/** Stop signal handling for long-running commands. */
 import { exitCode } from "../command/output.ts";
 
-/** Resolves at the first SIGTERM or SIGINT. A second one ends the process at once. */
+/** Resolves on the first SIGTERM or SIGINT. A second signal exits the process immediately. */
 export function waitForStop(onStop?: () => void): Promise<undefined> {
   return new Promise((resolve) => {
     let asked = false;

@@ -25,7 +25,7 @@ const gateway = {
   environment: { MALLOC_ARENA_MAX: "2" },
 };
 
-test("a gateway's heap may grow more than that of other nodes, in whichever form its config is", () => {
+test("allows more heap growth for a gateway, in any config format", () => {
   assert.deepEqual(settingsFor([]), memory);
   assert.deepEqual(settingsFor(["system: coordinator\n", "node: { id: ollamamax }\n"]), memory);
   assert.deepEqual(settingsFor(["# system: ollamamax\nsystem: maif\n"]), memory);
@@ -34,7 +34,7 @@ test("a gateway's heap may grow more than that of other nodes, in whichever form
   assert.deepEqual(settingsFor(["node: { id: a }\n", '{"system":"ollamamax"}']), gateway);
 });
 
-test("answers stay fast objects, whenever the first full collections come", () => {
+test("responses keep fast properties regardless of when the first full GCs run", () => {
   const script = `
     const answer = () => new http.ServerResponse({ method: "GET", headers: {} });
     for (let n = 0; n < 6; n += 1) answer();

@@ -1,7 +1,7 @@
 /**
- * Settings of Node.js that can only be made before it starts. A node that serves thousands of requests a second makes
- * much short-lived garbage; left alone, V8 and malloc take several times the memory that the node needs (measured: 380 MB
- * against 150 MB, at the same rates).
+ * Node.js settings that can only be set at process start. At thousands of requests per second, a node creates a lot of
+ * short-lived garbage. With default settings, V8 and malloc use several times the memory that the node needs (measured: 380
+ * MB instead of 150 MB at the same request rates).
  */
 import { executionAsyncResource } from "node:async_hooks";
 import { readFileSync } from "node:fs";
@@ -11,8 +11,8 @@ import { join } from "node:path";
 import { workloadModules } from "../node/workloads.ts";
 
 /**
- * Where compiled code is kept between starts, which then take half the time and load no compiler of TypeScript;
- * undefined where the environment says that already, or there is no home.
+ * Returns the compile cache directory. The cache halves the startup time and avoids loading the TypeScript compiler. Returns
+ * undefined if NODE_COMPILE_CACHE is already set or there is no home directory.
  */
 function compileCacheFolder(): string | undefined {
   const { NODE_COMPILE_CACHE: chosen, XDG_CACHE_HOME: cacheHome, HOME: home } = process.env;
@@ -21,72 +21,76 @@ function compileCacheFolder(): string | undefined {
   return join(base, "quorumkit", "node-compile-cache");
 }
 
-/** For what this process loads from now on. A folder that can't be written to costs time and nothing else. */
+/** Applies to modules loaded after this call. An unwritable directory only costs time. */
 export function keepCompiledCode(): void {
   const folder = compileCacheFolder();
   if (folder !== undefined) enableCompileCache(folder);
 }
 
 /**
- * The young generation stays small: what a request leaves behind is collected early and cheaply. With less than this each
- * request under way is copied too often (measured with 2 MB, side by side: 8 % fewer writes, 11 % fewer reads, for 4 MB
- * less).
+ * A small young generation collects request garbage early and cheaply. If it is any smaller, in-flight requests are copied
+ * too often (measured side by side with 2 MB: 8% fewer writes and 11% fewer reads, to save 4 MB).
  */
 const youngFlags = ["--max-semi-space-size=4"];
 
-/** The old generation is collected when it has grown by so much. */
+/** The old generation is collected after it has grown by this percentage. */
 const growthFlags = ["--heap-growing-percent=30"];
 
 /**
- * Only the last of V8's three compilers: malloc never gives back what Maglev works in (measured: 10 to 20 MB less), and
- * Sparkplug's code for all that runs at the start leaves its pages behind (3 MB).
+ * Disables two of V8's three compilers. malloc never releases Maglev's working memory (measured: 10 to 20 MB), and Sparkplug
+ * leaves behind the pages of its startup code (3 MB).
  */
 const compilerFlags = ["--no-maglev", "--no-sparkplug"];
 
-/** A V8 that doesn't know a flag doesn't start, so rare ones are for the one that they were tried with. */
+/** V8 fails to start on an unknown flag, so uncommon flags apply only to the version they were tested with. */
 const rare = (...flags: string[]): string[] => (process.versions.v8.startsWith("13.6.") ? flags : []);
 
 /**
- * Marking begins after a third of the growth, which V8 would not let be less than 8 MB (measured: 5 MB less), and V8's own
- * functions are mapped once instead of twice (2 MB).
+ * Starts marking after a third of the allowed growth, which V8 keeps at 8 MB or more (measured: saves 5 MB), and maps V8's
+ * builtins once instead of twice (2 MB).
  */
 const tightFlags = rare("--incremental-marking-hard-trigger=33", "--no-short-builtin-calls");
 
-/** For the thread that guards the event loop. */
+/** Needed by the event loop guard thread. */
 const guardFlags = ["--expose-gc"];
 
 /**
- * A gateway has room for the pictures of its requests, which count as growth, since a full collection holds up all other
- * requests (measured with 20 MB a second for 20 s: one collection instead of 21, for 17 MB more).
+ * Images in requests count as heap growth, and a full GC blocks all other requests, so a gateway gets more headroom
+ * (measured at 20 MB/s for 20 s: 1 GC instead of 21, for 17 MB more).
  */
 const gatewayFlags = ["--heap-growing-percent=100"];
 
-/** Else V8 collects everything after each large picture that has passed (measured with 20 MB a second: 5 times instead of 23). */
+/** Otherwise V8 runs a full GC after each large image (measured at 20 MB/s: 5 GCs instead of 23). */
 const pictureFlags = rare("--external-memory-accounted-in-global-limit");
 
 /**
- * V8 makes objects of a kind that has lived long in the old generation at once. Here that is what waited for a commit: from
- * then on all that such requests refer to grew old with them, until all was marked (measured: 13,000 writes/s instead of
- * 9,200, 18,000 reads instead of 13,000, and 100 bytes of a request that grow old instead of 4,300).
+ * Pretenuring allocates objects directly in the old generation if their kind has been long-lived. Here that hits requests
+ * that wait for a commit, and everything they reference is then promoted and kept until the next full marking (measured
+ * without it: 13,000 writes/s instead of 9,200, 18,000 reads/s instead of 13,000, and 100 promoted bytes per request instead
+ * of 4,300).
  */
 const agingFlags = ["--no-allocation-site-pretenuring"];
 
 /**
- * V8 settles the size of a class's objects with the seventh. Where a full collection has come just before that, as between
- * the first probes, every ServerResponse is a dictionary from then on (seen in one process of six; a tenth of its main thread).
+ * V8 fixes a class's instance size at the seventh instance. If a full GC runs just before that, for example between the
+ * first probes, every later ServerResponse is in dictionary mode (seen in one process out of six; costs 10% of the main
+ * thread).
  */
 const shapeFlags = rare("--fast-properties-soft-limit=64");
 
-/** Each thread of glibc takes memory of its own otherwise, and seldom gives it back. */
+/** Otherwise glibc allocates an arena per thread and rarely releases it. */
 const gatewayMalloc = { MALLOC_ARENA_MAX: "2" };
 
-/** Said, the threshold stays: glibc would raise it with the first large block, and keep all later ones when they are freed. */
+/**
+ * An explicit threshold stays fixed. Otherwise glibc raises it after the first large block and retains all later ones when
+ * they are freed.
+ */
 const tightMalloc = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: String(128 * 1024) };
 
 /** Finds the system in YAML or JSON. A parser would slow down every start, because the process is replaced afterwards. */
 const systemLine = /^[\s{]*["']?system["']?\s*:\s*["']?([\w-]+)/gm;
 
-/** The settings for a node whose config files begin as these texts do. */
+/** Returns the process settings for a node, given the contents of its config files. */
 export function settingsFor(configs: readonly string[]): { flags: string[]; environment: Record<string, string> } {
   const systems = configs.flatMap((text) => [...text.matchAll(systemLine)].map(([, system]) => system));
   const isGateway = workloadModules.some(({ system, largeBodies }) => largeBodies === true && systems.includes(system));
@@ -100,14 +104,14 @@ export function settingsFor(configs: readonly string[]): { flags: string[]; envi
 const keptTicks: object[] = [];
 
 /**
- * A full collection at a moment without any tick forgets the shape of the objects that `process.nextTick` makes, and from then on
- * V8 builds each of them the slow way (measured: 5 % of the main thread under reads). So one of them stays.
+ * A full GC while no tick is pending discards the hidden class of `process.nextTick` objects, and V8 then creates them on a
+ * slow path (measured: 5% of the main thread under read load). Retaining one object prevents this.
  */
 export function keepTicksFast(): void {
   process.nextTick(() => keptTicks.push(executionAsyncResource()));
 }
 
-/** What the config files hold; whoever loads them says what is wrong with them. */
+/** Ignores read errors, which the config loader reports later. */
 function configTexts(args: readonly string[]): string[] {
   return args.flatMap((word, index) => {
     const given = /^--config=(.+)$/.exec(word)?.[1];
@@ -122,8 +126,8 @@ function configTexts(args: readonly string[]): string[] {
 }
 
 /**
- * Replaces this process by the same one with the settings: same id, same files. Returns where that was done already, or
- * can't be.
+ * Re-executes this process with the tuned settings, keeping its PID and files. Returns only if the process is already tuned
+ * or cannot be re-executed.
  */
 export function becomeTunedProcess(args: readonly string[]): void {
   const chosen = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].join(" ");

@@ -1,4 +1,4 @@
-/** `monitor`: looks at the cluster again and again, and shows it. */
+/** `monitor`: polls the cluster and displays its state. */
 import { once } from "node:events";
 import { createWriteStream, type WriteStream } from "node:fs";
 import { mkdir, readdir, rename, rm, stat } from "node:fs/promises";
@@ -23,7 +23,7 @@ export interface MonitorOptions {
   outputDir?: string;
 }
 
-/** Wide enough for all columns where no terminal says its own width. */
+/** Fits all columns. Used if stdout is not a terminal. */
 const plainWidth = 120;
 
 /** @throws ConfigError, CommandError */
@@ -35,7 +35,7 @@ export async function monitorCommand(options: MonitorOptions, output: Output): P
     stop.abort();
   };
   process.once("SIGINT", end).once("SIGTERM", end);
-  // Nobody looks any more.
+  // The reader has closed stdout.
   process.stdout.once("error", end);
   const onScreen = !output.json && !options.once && process.stdout.isTTY;
   const screen = onScreen ? new Screen(end) : undefined;
@@ -106,7 +106,7 @@ function requireAddress(address: string): void {
   throw new CommandError(`--nodes ${address}: is no host:port or URL, for example 10.0.0.1:8080`, exitCode.usage);
 }
 
-/** What a program reads of a look. */
+/** Converts an observation to its JSON form. */
 export function documentOf(seen: Observation): Record<string, unknown> {
   const { facts, loads, findings, pending, backups } = seen;
   const lags = lagsOf(seen);
@@ -162,12 +162,12 @@ export function documentOf(seen: Observation): Record<string, unknown> {
 }
 
 const fileName = "monitor.jsonl";
-/** After which a file is put aside. */
+/** Size at which the file is rotated. */
 const maximumBytes = 10 * 1024 * 1024;
-/** Files that are kept beside the current one. */
+/** Number of rotated files to keep. */
 const kept = 10;
 
-/** The looks as JSON lines, in files of limited size. */
+/** Writes observations as JSON lines, with size-based rotation. */
 class HistoryFile {
   readonly #directory: string;
   #stream: WriteStream;
@@ -179,7 +179,7 @@ class HistoryFile {
     this.#bytes = bytes;
   }
 
-  /** @throws CommandError where nothing can be written there */
+  /** @throws CommandError if the directory is not writable */
   static async open(directory: string): Promise<HistoryFile> {
     try {
       await mkdir(directory, { recursive: true });

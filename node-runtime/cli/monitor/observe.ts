@@ -1,4 +1,4 @@
-/** What the monitor shows, asked of the nodes: the facts of recovery, and load, checksums and events beside them. */
+/** Collects the monitor's data from the nodes: the recovery facts, plus load, checksums and events. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Finding } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
@@ -7,7 +7,7 @@ import type { NodeAsker } from "../../cluster/ask.ts";
 import { askFor, lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import type { Symptom } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 
-/** Of one node; null where it doesn't say. */
+/** A field is null if the node does not report it. */
 interface NodeLoad {
   readonly requestsPerSecond: number | null;
   readonly errorShare: number | null;
@@ -33,7 +33,7 @@ interface Seen {
   readonly loads: ReadonlyMap<string, NodeLoad>;
   /** Newest first. */
   readonly events: readonly EventLine[];
-  /** Null where no node makes backups, or says so. */
+  /** Null if no node reports backups. */
   readonly backups: BackupLine | null;
 }
 
@@ -42,7 +42,7 @@ export interface Observation extends Seen {
   readonly pending: readonly Symptom[];
 }
 
-/** A checksum reads the whole state; so does the comparison of all members. */
+/** Computing a checksum reads the whole state, as does comparing all members. */
 const checksumMilliseconds = 15_000;
 const eventsShown = 50;
 
@@ -68,7 +68,7 @@ export class Observer {
   readonly #files: readonly string[];
   readonly #checksums = new Map<string, NodeLoad["checksum"]>();
   #checkedAt = Number.NEGATIVE_INFINITY;
-  /** The latest that was known: a cluster without a quorum tells none. */
+  /** The last known events, because a cluster without a quorum returns none. */
   #events: readonly EventLine[] = [];
   #backups: BackupLine | null = null;
 
@@ -78,7 +78,7 @@ export class Observer {
     this.#files = files;
   }
 
-  /** Never fails. */
+  /** Never throws. */
   async look(): Promise<Seen> {
     const due = performance.now() - this.#checkedAt > checksumMilliseconds;
     const config = this.#config === undefined ? {} : { config: this.#config, files: this.#files };

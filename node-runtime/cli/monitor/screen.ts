@@ -1,4 +1,4 @@
-/** The whole of a terminal: another screen while it lasts, and the old one as it was afterwards. */
+/** Full-screen output on the terminal's alternate screen. The previous contents are restored on exit. */
 import { emitKeypressEvents } from "node:readline";
 import { stripVTControlCharacters, styleText } from "node:util";
 
@@ -13,7 +13,7 @@ export class Screen {
   #render: ((size: { columns: number; rows: number }) => readonly string[]) | undefined;
   #closed = false;
 
-  /** @param onEnd told of `q`, Escape and Ctrl-C */
+  /** @param onEnd called on `q`, Escape and Ctrl-C */
   constructor(onEnd: () => void) {
     this.#onEnd = onEnd;
     process.stdout.write(enter);
@@ -24,11 +24,11 @@ export class Screen {
       process.stdin.on("keypress", this.#onKey);
       process.stdin.resume();
     }
-    // Also where something throws: a terminal must not be left without a cursor.
+    // Restores the cursor even if the process exits with an exception.
     process.once("exit", this.#leave);
   }
 
-  /** Lines that are drawn now, and again when the size changes. */
+  /** Renders now and on every resize. */
   show(render: (size: { columns: number; rows: number }) => readonly string[]): void {
     this.#render = render;
     this.#draw();
@@ -75,17 +75,16 @@ export function age(seconds: number): string {
 
 export type Paint = (colour: Colour, text: string) => string;
 
-/** Colours only where they are wanted. */
 export function painterFor(colours: boolean): Paint {
   return colours ? (colour, text) => styleText(colour, text, { stream: process.stdout }) : (_colour, text) => text;
 }
 
-/** Columns that a text takes. */
+/** Returns the display width of a string. */
 export function width(text: string): number {
   return stripVTControlCharacters(text).length;
 }
 
-/** A sentence in lines of the width, each with an indent. */
+/** Wraps a sentence to the width and indents each line. */
 export function wrap(sentence: string, columns: number, indent: number): string[] {
   const lines: string[] = [];
   let line = "";
@@ -98,7 +97,7 @@ export function wrap(sentence: string, columns: number, indent: number): string[
   return [...lines, line].map((text) => " ".repeat(indent) + text);
 }
 
-/** Cuts a line to the width; what has colours keeps them. */
+/** Truncates a line to the width and preserves its colours. */
 export function fit(line: string, columns: number): string {
   if (width(line) <= columns) return line;
   let shown = 0;

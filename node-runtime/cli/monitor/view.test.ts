@@ -38,7 +38,7 @@ const seen: Observation = {
 };
 const options = { interval: 1_000, once: false };
 
-test("80 columns have what matters, and no line is wider than the terminal", () => {
+test("fits the essentials into 80 columns and never exceeds the terminal width", () => {
   for (const columns of [40, 80, 120, 200]) {
     const lines = render(seen, { columns, rows: 24, colours: false, options });
     assert.ok(
@@ -62,20 +62,20 @@ test("80 columns have what matters, and no line is wider than the terminal", () 
   }
 });
 
-test("what nodes say of themselves can't move the cursor; without colours there is no escape at all", () => {
+test("strips control characters from node data, and prints no escape sequences without colours", () => {
   const lines = render(seen, { columns: 200, rows: 60, colours: false, options });
   // eslint-disable-next-line no-control-regex -- that is what must not be there
   assert.ok(!/[\u0000-\u001f]/.test(lines.join("")));
   assert.ok(lines.some((line) => line.includes("node node-3 red line")));
 });
 
-test("colours take no room", () => {
+test("colours do not affect the layout", () => {
   const plain = render(seen, { columns: 100, rows: 40, colours: false, options });
   const coloured = render(seen, { columns: 100, rows: 40, colours: true, options });
   assert.deepEqual(coloured.map(stripVTControlCharacters), plain);
 });
 
-test("a document of a look has every node, with null for what it doesn't say", () => {
+test("the JSON document lists every node, with null for unreported values", () => {
   const document = documentOf(seen) as { nodes: Record<string, unknown>[]; alerts: unknown[] };
   assert.equal(document.nodes.length, 3);
   assert.equal(document.nodes[2]?.["ready"], null);
@@ -83,6 +83,6 @@ test("a document of a look has every node, with null for what it doesn't say", (
   assert.equal(document.alerts.length, 1);
 });
 
-test("ages are short", () => {
+test("formats ages compactly", () => {
   assert.deepEqual([0, 119, 120, 7_199, 7_200, 172_800].map(age), ["0s", "119s", "2m", "120m", "2h", "2d"]);
 });

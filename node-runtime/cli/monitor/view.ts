@@ -1,4 +1,4 @@
-/** What the monitor draws, as lines of a given width. Pure. */
+/** Renders the monitor view as lines of a given width. Pure. */
 import { formatSize } from "../../common/format-size.ts";
 import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 import {
@@ -26,12 +26,11 @@ interface Cell {
 interface Column {
   title: string;
   right?: boolean;
-  /** Narrow terminals do without those of the highest number first. */
+  /** Narrow terminals drop the columns with the highest rank first. */
   rank: number;
   cell: (node: NodeFacts, seen: Observation) => Cell;
 }
 
-/** The whole view. */
 export function render(seen: Observation, frame: Frame): string[] {
   const paint = painterFor(frame.colours);
   const head = headLines(seen, frame, paint);
@@ -166,7 +165,7 @@ export function stateCell({ contact, ready, phase, waitingForMembers }: NodeFact
   return { text: phase === "ready" ? "not ready" : (phase ?? "not ready"), colour: "yellow" };
 }
 
-/** Entries that each member lacks, as one node asked them at one moment. */
+/** Returns each member's lag in Raft entries, from a single poll by one node. */
 export function lagsOf({ facts }: Pick<Observation, "facts">): Map<string, number> {
   const row = membersSeen(facts);
   const head = Math.max(0, ...row.map(({ raftIndex }) => raftIndex ?? 0));
@@ -175,7 +174,7 @@ export function lagsOf({ facts }: Pick<Observation, "facts">): Map<string, numbe
   );
 }
 
-/** Checksums are of the moment: only those of one revision can be compared. */
+/** Checksums are comparable only if they are for the same revision. */
 function checksumsAgree({ loads }: Observation): boolean {
   const known = [...loads.values()].flatMap(({ checksum }) => (checksum === null ? [] : [checksum]));
   return new Set(known.map(({ revision }) => revision)).size <= 1;

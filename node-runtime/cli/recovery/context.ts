@@ -1,4 +1,4 @@
-/** What the commands of recovery share: the node of this host, its cluster, and the question whether to go on. */
+/** Helpers for the recovery commands: access to the local node and its cluster, and confirmation prompts. */
 import { realpathSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import type { NodeConfig } from "@quorumkit/schema";
@@ -10,13 +10,12 @@ import { NodeAsker } from "../../cluster/ask.ts";
 import { lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { CommandError, exitCode, type Output } from "../../command/output.ts";
 
-/** What every command of recovery is told. */
 export interface CommonOptions {
   config: readonly string[];
   yes?: boolean;
 }
 
-/** Runs work with the node of these config files. @throws ConfigError */
+/** Runs work with the node that the config files describe. @throws ConfigError */
 export async function withLocalNode<Value>(
   { config: files }: CommonOptions,
   output: Output,
@@ -34,15 +33,12 @@ export async function withLocalNode<Value>(
   }
 }
 
-/** The program that runs now; a node is started by the same. */
+/** Returns the path of the running program, which is also used to start the node. */
 function entry(): string {
   return realpathSync(process.argv[1] ?? "");
 }
 
-/**
- * Asks a person whether to go on; elsewhere `--yes` has to say it.
- * @throws CommandError where nobody says yes: nothing has been done
- */
+/** Prompts for confirmation. Without a terminal, `--yes` is required. @throws CommandError if not confirmed */
 export async function confirm(
   what: string,
   { yes = false }: Pick<CommonOptions, "yes">,
@@ -66,7 +62,7 @@ export async function confirm(
   throw new CommandError("nothing has been done", exitCode.failure);
 }
 
-/** @throws CommandError naming the nodes that there are */
+/** @throws CommandError that lists the known nodes */
 export function requireNode(config: NodeConfig, nodeId: string): void {
   const known = [config.node.id, ...config.cluster.peers.map(({ id }) => id)];
   if (known.includes(nodeId)) return;
@@ -76,7 +72,7 @@ export function requireNode(config: NodeConfig, nodeId: string): void {
   );
 }
 
-/** @throws CommandError for a node that has no members beside it */
+/** @throws CommandError if the node is not a member of a multi-member cluster */
 export function requireCluster(config: NodeConfig): void {
   if (config.consensus.mode === "managed" && config.node.role === "member" && config.cluster.peers.length > 0) return;
   const detail =
@@ -86,10 +82,10 @@ export function requireCluster(config: NodeConfig): void {
   throw new CommandError(detail, exitCode.failure);
 }
 
-/** No look begins after this time, in ms. */
+/** No poll starts after this time. */
 const patience = 15_000;
 
-/** Looks until it is settled, or time is over; the last look is returned either way. */
+/** Polls until `settled` returns true or the timeout expires, and returns the last result in either case. */
 export async function lookUntil(node: LocalNode, settled: (facts: ClusterFacts) => boolean): Promise<ClusterFacts> {
   const end = performance.now() + patience;
   const goesOn = handleWhenResult((facts) => !settled(facts as ClusterFacts) && performance.now() < end);

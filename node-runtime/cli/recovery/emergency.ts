@@ -1,4 +1,4 @@
-/** The emergency procedures `recover restart`, `split-brain` and `force-single`, for the part that is this host's. */
+/** The local host's part of the emergency procedures `recover restart`, `split-brain` and `force-single`. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { majorityOf } from "../../cluster/membership/quorum.ts";
 import { forceSingle } from "../../fault-tolerance/reconciler/actions/force-single.ts";
@@ -20,9 +20,9 @@ import { byNumber, CommandError, exitCode, type Output, printResult } from "../.
 import { type CommonOptions, confirm, lookUntil, requireCluster, withLocalNode } from "./context.ts";
 
 export interface RestartOptions extends CommonOptions {
-  /** Only the first half. */
+  /** Only stop the node. */
   stop?: boolean;
-  /** Only the second half. */
+  /** Only start the node. */
   start?: boolean;
 }
 
@@ -114,10 +114,10 @@ async function mend(node: LocalNode, sides: Sides, options: CommonOptions, outpu
   printResult(output, { ...document, changed: true, moved_to: movedTo ?? null, state }, text);
 }
 
-/** For a cluster of which one member is left. */
+/** Options for recovering a cluster from its last surviving member. */
 export interface ForceSingleOptions extends CommonOptions {
   force: boolean;
-  /** The cluster's name, typed by who forces. */
+  /** The cluster name, which the operator must type to confirm --force. */
   cluster?: string;
   start: boolean;
 }
@@ -127,7 +127,7 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
   await withLocalNode(options, output, async (node) => {
     const { config } = node;
     requireCluster(config);
-    // A member whose leader is lost names it until an election timeout has passed.
+    // A member keeps reporting a lost leader until an election timeout has passed.
     const facts = await lookUntil(node, (seen) => hasQuorum(seen) || ledNode(seen) === undefined);
     const own = facts.nodes.find(({ nodeId }) => nodeId === config.node.id);
     if (own?.quorum?.ok === true && own.quorum.voters === 1) {
@@ -167,7 +167,7 @@ function hasQuorum(facts: ClusterFacts): boolean {
   return answering(facts).some(({ quorum }) => quorum?.ok === true);
 }
 
-/** @throws CommandError while there is a quorum, or others answer */
+/** @throws CommandError if the cluster has a quorum or other members are still running */
 function requireLost(facts: ClusterFacts, { force, cluster }: ForceSingleOptions, name: string): void {
   if (force && cluster === name) return;
   if (force) {

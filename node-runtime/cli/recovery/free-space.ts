@@ -1,9 +1,9 @@
-/** `free-space`: room in etcd's databases, by the cluster's own addresses and certificates. */
+/** `free-space`: reclaims space in etcd's databases, using the cluster's own addresses and certificates. */
 import { freeEngineSpace } from "../../fault-tolerance/reconciler/actions/cluster-calls.ts";
 import { type Output, printResult } from "../../command/output.ts";
 import { type CommonOptions, withLocalNode } from "./context.ts";
 
-/** @throws ConfigError; ActionError with what is to be done first */
+/** @throws ConfigError; ActionError that describes what to do first */
 export async function freeSpaceCommand(options: CommonOptions, output: Output): Promise<void> {
   await withLocalNode(options, output, async ({ config, tell }) => {
     const steps: string[] = [];

@@ -1,4 +1,4 @@
-/** `recover`: finds out what is wrong, says what it would do, and does it where it is told to. */
+/** `recover`: diagnoses the cluster, prints the planned actions, and runs them with --act. */
 import { setTimeout as delay } from "node:timers/promises";
 import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 import { answering, ledNode } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
@@ -14,7 +14,7 @@ export interface LookOptions extends CommonOptions {
   supervised?: boolean;
 }
 
-/** @throws ConfigError; CommandError where something is found and not mended */
+/** @throws ConfigError; CommandError if a problem remains unresolved */
 export async function lookCommand(options: LookOptions, output: Output): Promise<void> {
   await withLocalNode(options, output, async (node) => {
     const supervised = options.supervised === true ? { supervised: true } : {};
@@ -24,7 +24,7 @@ export async function lookCommand(options: LookOptions, output: Output): Promise
   });
 }
 
-/** Looks again and again until it is told to end. */
+/** Repeats the check until a stop signal arrives. */
 async function watch(session: RecoverySession, { interval, act }: LookOptions, output: Output): Promise<void> {
   const stop = new AbortController();
   const end = (): void => {
@@ -35,7 +35,7 @@ async function watch(session: RecoverySession, { interval, act }: LookOptions, o
   while (!stop.signal.aborted) {
     const result = await session.run({ act, signal: stop.signal });
     const text = textOf(result, act, output);
-    // What stays as it was is not said again for people; documents are for programs, one a look.
+    // Text output is printed only if it has changed. JSON output has one document per check.
     if (output.json) output.out(JSON.stringify(documentOf(result)));
     else if (changeable(text) !== before) output.out(`${new Date(result.facts.at).toISOString()} ${text}`);
     before = changeable(text);
@@ -44,7 +44,7 @@ async function watch(session: RecoverySession, { interval, act }: LookOptions, o
   process.off("SIGINT", end).off("SIGTERM", end);
 }
 
-/** The text without figures, which change with every look. */
+/** Masks numbers, which change on every check. */
 function changeable(text: string): string {
   return text.replaceAll(/\d+/g, "0");
 }
@@ -53,13 +53,12 @@ function report(result: Result, act: boolean, output: Output): void {
   const left = result.outcomes.filter(({ done }) => done?.ok !== true);
   const names = left.map(({ step }) => nameFinding(step.finding)).join(", ");
   const found = `${count(left.length, "condition")} found and not mended: ${names}`;
-  // With --json the failure is the document.
+  // With --json, the error carries the document.
   if (output.json && left.length > 0) throw new CommandError(found, exitCode.failure, documentOf(result));
   printResult(output, { ok: true, ...documentOf(result) }, textOf(result, act, output));
   if (left.length > 0) throw new CommandError(found, exitCode.failure);
 }
 
-/** What a program reads. */
 function documentOf({ facts, outcomes, pending }: Result): Record<string, unknown> {
   return {
     at: new Date(facts.at).toISOString(),

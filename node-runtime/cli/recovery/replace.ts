@@ -1,4 +1,4 @@
-/** `recover corrupted` and `recover replace`: a member comes back empty. */
+/** `recover corrupted` and `recover replace`: make a member rejoin without its data. */
 import { majorityOf } from "../../cluster/membership/quorum.ts";
 import { removeNode } from "../../fault-tolerance/reconciler/actions/cluster-calls.ts";
 import { replaceLocalData, type LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
@@ -9,15 +9,15 @@ import { CommandError, exitCode, type Output, printResult } from "../../command/
 import { type CommonOptions, confirm, lookUntil, requireCluster, requireNode, withLocalNode } from "./context.ts";
 
 export interface ReplaceOptions extends CommonOptions {
-  /** Id of the node. */
+  /** The node's ID. */
   node: string;
-  /** Also where it looks well. */
+  /** Replace the node even if it appears healthy. */
   force: boolean;
-  /** Whether the node of this host is started afterwards. */
+  /** Whether to start the local node afterwards. */
   start: boolean;
 }
 
-/** @param why `corrupted`: its data is damaged or differs; `failed`: it is gone, or doesn't come back */
+/** @param why `corrupted`: the data is corrupted or has diverged; `failed`: the node is lost or does not recover */
 export async function replaceCommand(
   why: "corrupted" | "failed",
   options: ReplaceOptions,
@@ -88,7 +88,7 @@ async function replaceThere(
   printResult(output, { ok: true, changed: removed, node_id: options.node, next }, text);
 }
 
-/** What speaks for it; undefined where the node is well. */
+/** Returns the evidence for replacing the node, or undefined if it is healthy. */
 function problemOf(why: "corrupted" | "failed", nodeId: string, facts: ClusterFacts): string | undefined {
   const { findings, pending } = diagnose(facts, noMemory);
   const data = ["database-corruption", "log-corruption", "state-divergence"];
@@ -99,7 +99,7 @@ function problemOf(why: "corrupted" | "failed", nodeId: string, facts: ClusterFa
   const { local } = facts;
   if (local?.nodeId === nodeId && local.removed) return `${nodeId} was taken out of the cluster`;
   const self = facts.nodes.find((node) => node.nodeId === nodeId);
-  // One that was taken out already, and has to come back.
+  // The node may have been removed already and still needs to rejoin.
   const member = votersOf(facts).includes(nodeId);
   if (answering(facts).some(({ members }) => members.length > 0) && !member) return `${nodeId} is no member`;
   return why === "failed" && self?.ready !== true ? stateOf(nodeId, facts) : undefined;
@@ -113,14 +113,14 @@ function stateOf(nodeId: string, facts: ClusterFacts): string {
   return `${nodeId} is not ready: ${node.reasons.join("; ")}`;
 }
 
-/** Those that stay: they have to be enough, and whole, since the copy that is given up may be the only other one. */
+/** Enough remaining voters must be healthy, because the discarded copy may be the only other one. */
 function othersOf(nodeId: string, facts: ClusterFacts) {
   const { healthy, unhealthy } = getRemainingVoters(facts, nodeId);
   const others = [...healthy, ...unhealthy];
   const voters = others.length + 1;
   const needed = majorityOf(voters);
   const suffice = (count: number) => count >= needed || (count === others.length && count > 0);
-  // One that runs may be ready in a moment: just started, or too busy to answer everything in time.
+  // A running node may be ready soon: it has just started or is too busy to respond in time.
   const there = facts.nodes.filter(
     ({ nodeId: id, contact }) => others.includes(id) && (contact.kind !== "silent" || contact.way === "hangs"),
   );

@@ -1,4 +1,4 @@
-/** Runs the hook of a node in the process of a test. */
+/** Runs a node's pre-stop hook in the test process. */
 import { main } from "../main.ts";
 
 export function preStop(files: readonly string[], timeout = "60s") {
