@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { NodeAsker } from "./ask.ts";
 
-test("a request keeps the path of a node's address", async (t) => {
+test("preserves the path prefix of a node's address", async (t) => {
   const paths: unknown[] = [];
   const server = createServer((request, response) => {
     paths.push(request.url);

@@ -1,4 +1,4 @@
-/** Asks the API of nodes, whoever they are, and says of each question what came of it. */
+/** A client for the nodes' HTTP API that classifies the outcome of each request. */
 import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { tlsPortOf, type NodeConfig } from "@quorumkit/schema";
@@ -10,9 +10,8 @@ import { urlOf } from "../etcd/plan.ts";
 import { appendPath, connectionReason, parseJson, readLimited } from "../common/calls.ts";
 import { planListeners } from "../http/listeners.ts";
 
-/** A node to ask. */
 export interface Target {
-  /** Undefined where only an address was given. */
+  /** Undefined if only an address was given. */
   readonly nodeId: string | undefined;
   readonly url: string;
   readonly gateway: boolean;
@@ -32,13 +31,13 @@ export interface Question {
   readonly method?: "GET" | "POST";
   readonly path: string;
   readonly body?: unknown;
-  /** Nodes may ask it of each other: it is signed with the join token where there is no admin token. */
+  /** The route accepts peer authentication: without an admin token, the request is signed with the join token. */
   readonly peers?: boolean;
   /** Default 3000. */
   readonly timeoutMilliseconds?: number;
 }
 
-/** Answers to such questions are small. */
+/** The expected responses are small. */
 const maximumAnswerBytes = 8 * 1024 * 1024;
 const usualTimeout = 3_000;
 const connectMilliseconds = 1_500;
@@ -61,7 +60,7 @@ export class NodeAsker {
     this.#adminToken = adminToken;
   }
 
-  /** The node of a config, alone. @throws ConfigError, Error where a credential or certificate can't be read */
+  /** Creates a client for the local node only. @throws ConfigError; Error if a credential or certificate is unreadable */
   static async ofNode(config: NodeConfig): Promise<NodeAsker> {
     const { node, cluster, security } = config;
     const { adminToken } = await readCredentials(security);
@@ -72,7 +71,7 @@ export class NodeAsker {
     return new NodeAsker([target], { peers: agent, self: agent }, signer, adminToken);
   }
 
-  /** The node of a config and its peers. @throws as {@link ofNode} */
+  /** Creates a client for the local node and its peers. @throws the same errors as {@link forNode} */
   static async ofConfig(config: NodeConfig): Promise<NodeAsker> {
     const own = await NodeAsker.ofNode(config);
     const { ca, cert, key, minVersion } = await readPeerTls(config);
@@ -91,7 +90,7 @@ export class NodeAsker {
     return new NodeAsker([...own.targets, ...peers], agents, own.#signer, own.#adminToken);
   }
 
-  /** Nodes that are only named, without a config: `host:port` or a URL. */
+  /** Creates a client without a config. Each address is `host:port` or a URL. */
   static ofAddresses(addresses: readonly string[], adminToken?: string): NodeAsker {
     const targets = addresses.map((address) => {
       const { origin, pathname } = new URL(address.includes("://") ? address : `http://${address}`);
@@ -102,14 +101,14 @@ export class NodeAsker {
     return new NodeAsker(targets, { peers: agent, self: agent }, undefined, adminToken);
   }
 
-  /** This host's own node. @throws Error where nodes were only named */
+  /** The local node. @throws Error if the client was created from addresses only */
   get self(): Target {
     const self = this.targets.find((target) => target.self);
     if (self === undefined) throw new Error("no config says which node this host has");
     return self;
   }
 
-  /** Never fails. */
+  /** Never throws. */
   async ask(target: Pick<Target, "url" | "self">, question: Question): Promise<Outcome> {
     const { method = "GET", path, timeoutMilliseconds = usualTimeout } = question;
     const text = question.body === undefined ? "" : JSON.stringify(question.body);
@@ -126,7 +125,7 @@ export class NodeAsker {
         },
         ...(text === "" ? {} : { body: text }),
         signal: timeout,
-        // A backup is answered when it is made.
+        // A backup request gets its response only after the backup has finished.
         headersTimeout: 0,
         bodyTimeout: 0,
       });
@@ -141,7 +140,7 @@ export class NodeAsker {
     }
   }
 
-  /** Tells a host that is away from a process that takes connections and says nothing. */
+  /** Distinguishes an unreachable host from a process that accepts connections but hangs. */
   async #afterTimeout(url: string, milliseconds: number): Promise<Outcome> {
     const { hostname, port, protocol } = new URL(url);
     const reached = await connects(
@@ -158,7 +157,7 @@ export class NodeAsker {
   }
 
   async #tokenFor({ method = "GET", path, peers = false }: Question, text: string): Promise<string | undefined> {
-    // It is told to everybody, and who answers may be somebody else than a node.
+    // This route is public, and the responder may not be a node.
     if (path === "/api/v1/ready") return undefined;
     if (this.#adminToken !== undefined) return this.#adminToken;
     if (!peers || this.#signer === undefined) return undefined;
@@ -170,12 +169,12 @@ export class NodeAsker {
   }
 }
 
-/** What a node says of a question that it refuses. */
+/** Returns the error message from a node's response. */
 export function detailOf({ status, body }: { status: number; body: Readonly<Record<string, unknown>> }): string {
   return typeof body["detail"] === "string" ? body["detail"] : `it answers ${status}`;
 }
 
-/** Other hosts may be away: whether they are is to be known soon. */
+/** Uses a short connect timeout to detect unreachable hosts quickly. */
 function agentOf(connect: object): Agent {
   return new Agent({ connect: { timeout: connectMilliseconds, ...connect }, keepAliveTimeout: 10_000 });
 }
@@ -185,7 +184,7 @@ function silenceOf(error: unknown): Outcome {
   const { code, message } = cause as NodeJS.ErrnoException;
   const detail = connectionReason(cause) ?? (message || (code ?? "it can't be reached"));
   if (code === "ECONNREFUSED") return { kind: "silent", way: "nothing-listens", detail };
-  // A process that is killed while it answers cuts the connection: its host is there.
+  // A process that is killed mid-response resets the connection, which shows that its host is up.
   if (code === "ECONNRESET" || code === "UND_ERR_SOCKET") return { kind: "silent", way: "nothing-listens", detail };
   return { kind: "silent", way: "no-way", detail };
 }
@@ -209,7 +208,7 @@ function connects(host: string, port: number): Promise<boolean> {
   });
 }
 
-/** Where this host reaches its own node. */
+/** Returns the URL at which this host reaches its own node. */
 function ownUrl(config: NodeConfig): string {
   const plan = planListeners(config, {}).find(({ kind }) => kind !== "redirect");
   const { host } = config.api;
@@ -217,7 +216,7 @@ function ownUrl(config: NodeConfig): string {
   return urlOf(plan?.kind === "https" ? "https" : "http", callable, plan?.port ?? config.api.port);
 }
 
-/** The node's own certificate is trusted as well as its authority: a self-signed one has no other. */
+/** Trusts the node's certificate as well as its CA, because a self-signed certificate has no separate CA. */
 async function readOwnTls({ api }: NodeConfig): Promise<object> {
   if (tlsPortOf(api) === undefined) return {};
   const { certFile, keyFile, caFile, verifyPeer } = api.tls;

@@ -27,14 +27,14 @@ function setUp(t: TestContext) {
     calls: () => calls,
     fail: (nodeId: string) => assert.rejects(call(nodeId, new Unreachable()), Unreachable),
     states: () => Object.fromEntries(breakers.states),
-    /** Longer than any pause. */
+    /** Longer than any backoff. */
     wait: () => {
       t.mock.timers.tick(120_000);
     },
   };
 }
 
-test("a node that fails three times in a row is left alone, then asked once, then called again", async (t) => {
+test("opens after three consecutive failures, allows one trial call, then closes again", async (t) => {
   const { call, calls, fail, states, wait } = setUp(t);
   await fail("node-2");
   await fail("node-2");
@@ -58,7 +58,7 @@ test("a node that fails three times in a row is left alone, then asked once, the
   assert.equal(states()["api/node-2"], false);
 });
 
-test("a refusal is an answer: a node that says no can be reached", async (t) => {
+test("does not count a rejection as a failure, because the node is reachable", async (t) => {
   const { call, states } = setUp(t);
   for (let count = 0; count < 10; count += 1) {
     await assert.rejects(call("node-2", new Error("no")), /^Error: no$/);
@@ -66,7 +66,7 @@ test("a refusal is an answer: a node that says no can be reached", async (t) => 
   assert.deepEqual(states(), { "api/node-2": false });
 });
 
-test("nodes that are gone are forgotten", async (t) => {
+test("drops the breakers of removed nodes", async (t) => {
   const { breakers, call, fail, states } = setUp(t);
   for (let failures = 0; failures < 3; failures += 1) await fail("node-2");
   await call("node-3");
@@ -75,7 +75,7 @@ test("nodes that are gone are forgotten", async (t) => {
   assert.equal(await call("node-2"), "answer", "a node of this name that comes later is a new one");
 });
 
-test("fault_tolerance.circuit_breaker_enabled turns them off and on while the node runs", async (t) => {
+test("fault_tolerance.circuit_breaker_enabled toggles the breakers at runtime", async (t) => {
   const { settings, call, fail, states } = setUp(t);
   for (let failures = 0; failures < 3; failures += 1) await fail("node-2");
   settings.enabled = false;

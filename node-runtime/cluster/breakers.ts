@@ -1,7 +1,6 @@
 /**
- * Circuit breakers, one for each node that this one calls: a node that failed several calls in a row is left alone for a
- * while, then asked once. Only for questions that may be asked again and that nothing hangs on: forming a cluster,
- * membership and writes never go through one.
+ * One circuit breaker per peer. It opens after several consecutive failures and allows one trial call after a delay. Use it
+ * only for repeatable, non-critical queries: cluster formation, membership changes and writes never go through one.
  */
 import {
   BrokenCircuitError,
@@ -14,7 +13,6 @@ import {
 } from "cockatiel";
 import type { NodeConfig } from "@quorumkit/schema";
 
-/** Whether a config wants circuit breakers. */
 export function breakersEnabled({ faultTolerance }: Pick<NodeConfig, "faultTolerance">): boolean {
   return faultTolerance.enabled && faultTolerance.circuitBreakerEnabled;
 }
@@ -22,13 +20,13 @@ export function breakersEnabled({ faultTolerance }: Pick<NodeConfig, "faultToler
 const failuresToOpen = 3;
 
 interface BreakersOptions {
-  /** Whether an error means that the node can't be reached. */
+  /** Returns true if the error means that the node is unreachable. */
   isFailure: (error: unknown) => boolean;
-  /** What a call fails with that isn't made. */
+  /** Creates the error for a call that an open circuit rejects. */
   refusal: (nodeId: string, cause: Error) => Error;
-  /** `fault_tolerance.circuit_breaker_enabled`; asked at each call. */
+  /** `fault_tolerance.circuit_breaker_enabled`, read on every call. */
   enabled: () => boolean;
-  /** The first and the longest time that a node is left alone. Default 5 s to 1 min, with jitter. */
+  /** Initial and maximum time that a circuit stays open. Default 5 s to 1 min, with jitter. */
   pause?: { initialDelay: number; maxDelay: number };
 }
 
@@ -40,13 +38,16 @@ export class Breakers {
     this.#options = options;
   }
 
-  /** Whether calls are kept away, by target: `api/node-2`. A node that is asked whether it is back counts as such still. */
+  /** Whether each circuit is open, by target (`api/node-2`). Half-open counts as open. */
   get states(): ReadonlyMap<string, boolean> {
     if (!this.#options.enabled()) return new Map();
     return new Map([...this.#breakers].map(([nodeId, { state }]) => [`api/${nodeId}`, state !== CircuitState.Closed]));
   }
 
-  /** Does the work unless the node is left alone. @throws `refusal`; whatever the work throws */
+  /**
+   * Runs `work` unless the node's circuit is open.
+   * @throws the error from `createOpenCircuitError`, or any error from `work`
+   */
   async run<Result>(nodeId: string, work: () => Promise<Result>): Promise<Result> {
     if (!this.#options.enabled()) {
       this.#breakers.clear();
@@ -59,7 +60,7 @@ export class Breakers {
     }
   }
 
-  /** Forgets all other nodes. */
+  /** Removes the breakers of all other nodes. */
   retain(nodeIds: ReadonlySet<string>): void {
     for (const nodeId of this.#breakers.keys()) if (!nodeIds.has(nodeId)) this.#breakers.delete(nodeId);
   }

@@ -1,4 +1,4 @@
-/** Marks whose state an etcd or a data directory holds, and refuses what is another's. */
+/** Records the owner of an etcd or a data directory, and rejects data that has a different owner. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Entry, Store } from "../store/store.ts";
 
@@ -8,11 +8,11 @@ export class ForeignDataError extends Error {
   readonly code = "foreign-data";
 }
 
-/** Where the state says whose it is. */
+/** The key that records which cluster owns the state. */
 export const identityKey = "cluster/identity";
 
 /**
- * The first node writes cluster and system down, every other compares.
+ * The first node writes the cluster name and system; every other node verifies them.
  * @throws ForeignDataError
  */
 export async function claimCluster(store: Store, { cluster, system, consensus }: NodeConfig): Promise<void> {
@@ -31,8 +31,9 @@ export async function claimCluster(store: Store, { cluster, system, consensus }:
 }
 
 /**
- * Only where there is none: while etcd refuses writes (a full quota) it refuses every transaction that has one in it, and
- * no node could start. @returns what another node has written meanwhile
+ * Call only if the key is missing. While its quota is exceeded, etcd rejects every transaction that contains a write, so no
+ * node could start.
+ * @returns the entry, if another node wrote it in the meantime
  */
 async function writeIdentity(store: Store, value: string): Promise<Entry | null> {
   const { results } = await store.txn({
@@ -44,13 +45,13 @@ async function writeIdentity(store: Store, value: string): Promise<Entry | null>
   return found?.operation === "get" ? found.entry : null;
 }
 
-/** Where a lone node keeps what it knows of itself. */
+/** Keys under which a single node stores its own metadata. */
 const ownerKey = "node/owner";
 const termKey = "node/term";
 
 /**
- * Refuses data of another node, and raises the term: a lone node wins one election, its own, at each start. Later
- * releases with etcd report raft's term in its place.
+ * Rejects another node's data and increments the term, since a single node elects itself on every start. Later releases with
+ * etcd report the Raft term instead.
  * @returns the term
  * @throws ForeignDataError
  */

@@ -1,4 +1,4 @@
-/** How far other clocks are off: the computation, the exchange with a real node, and what is kept of it. */
+/** Clock skew: the computation, the request to a real node, and the caching of readings. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import fc from "fast-check";
@@ -10,7 +10,7 @@ import { until } from "./testing/etcd-members.ts";
 import { type AskClock, clockAsker, ClockWatch } from "./clock.ts";
 import { readClock } from "./peer-auth/clock-reading.ts";
 
-test("the reading is off by half of the round trip at most, however the time of the exchange was spent", () => {
+test("the error of a reading is at most half the round-trip time, however asymmetric the delays are", () => {
   const time = fc.integer({ min: 0, max: 10_000 });
   fc.assert(
     fc.property(fc.integer({ min: -100_000, max: 100_000 }), time, time, (ahead, there, back) => {
@@ -30,7 +30,7 @@ test("the reading is off by half of the round trip at most, however the time of 
   );
 });
 
-/** A node whose clock is so far ahead, and what asks it as node-1. Both clocks stand still, however long that takes. */
+/** Starts a node whose clock is ahead by the given time, and returns a query as node-1. Both clocks are frozen. */
 async function nodeAhead(t: TestContext, milliseconds: number): Promise<{ ask: AskClock; address: string }> {
   const [own, place, third] = await places("node-1", "node-2", "node-3");
   assert.ok(own !== undefined && place !== undefined && third !== undefined);
@@ -55,16 +55,16 @@ const signal = new AbortController().signal;
 const anywhere = "127.0.0.1:1";
 
 for (const milliseconds of [0, 1_500, -1_500, 60_000, -60_000]) {
-  test(`a clock that is ${milliseconds} ms ahead is found to be so`, async (t) => {
+  test(`measures a clock that is ${milliseconds} ms ahead`, async (t) => {
     const { ask } = await nodeAhead(t, milliseconds);
-    // The config says where node-2 is, whatever else is said.
+    // The configured address of node-2 overrides the advertised one.
     const reading = await ask({ nodeId: "node-2", address: anywhere }, signal);
     const { aheadMilliseconds, roundTripMilliseconds } = reading;
     assert.ok(Math.abs(aheadMilliseconds + roundTripMilliseconds / 2 - milliseconds) < 1, JSON.stringify(reading));
   });
 }
 
-test("a node that no config names is asked where it says that it is; another one there is not believed", async (t) => {
+test("queries an unconfigured node at its advertised address and rejects a response from a different node", async (t) => {
   const { ask, address } = await nodeAhead(t, 0);
   await assert.rejects(ask({ nodeId: "node-9", address }, signal), /node-2 answers at .*, where node-9 should be/);
   await assert.rejects(ask({ nodeId: "node-9", address: anywhere }, signal), PeerUnreachableError);
@@ -72,7 +72,7 @@ test("a node that no config names is asked where it says that it is; another one
 
 const reading = (aheadMilliseconds: number) => ({ aheadMilliseconds, roundTripMilliseconds: 0 });
 
-test("keeps what nodes answered while they are up, and asks those again that did not", async (t) => {
+test("keeps readings while nodes are up and retries nodes that did not respond", async (t) => {
   let up = ["node-2", "node-3"];
   const asked: string[] = [];
   let silent = true;
@@ -101,7 +101,7 @@ test("keeps what nodes answered while they are up, and asks those again that did
   assert.ok(asked.filter((nodeId) => nodeId === "node-3").length >= 3);
 });
 
-test("what is old is not told", async (t) => {
+test("does not report stale readings", async (t) => {
   let answers = true;
   const watch = new ClockWatch({
     peers: () => [{ nodeId: "node-2", address: anywhere }],
@@ -117,7 +117,7 @@ test("what is old is not told", async (t) => {
   await until(() => watch.skews.size === 1);
 });
 
-/** A watch over clocks that are so many seconds ahead of a true one, its own among them. */
+/** Creates a monitor for clocks, including its own, that are ahead of true time by the given seconds. */
 async function clocksOf(t: TestContext, own: number, others: readonly number[]) {
   const state = { own, asks: 0 };
   const watch = new ClockWatch({
@@ -134,7 +134,7 @@ async function clocksOf(t: TestContext, own: number, others: readonly number[]) 
   return { watch, state };
 }
 
-test("the clock in the middle counts, and of two the slower one", async (t) => {
+test("uses the median clock, and the slower of two", async (t) => {
   for (const [own, others, lead] of [
     [0, [0, 45], 0],
     [45, [0, 0], 45],
@@ -149,7 +149,7 @@ test("the clock in the middle counts, and of two the slower one", async (t) => {
   }
 });
 
-test("a clock that is set counts as that at once, and the others are asked again", async (t) => {
+test("detects a clock step immediately and polls the peers again", async (t) => {
   const { watch, state } = await clocksOf(t, 0, [0, 0]);
   const { asks } = state;
   state.own = 45;

@@ -1,7 +1,4 @@
-/**
- * Keeps how far the clocks of the other nodes are from this one's, and the time that most of them have: a node that is out
- * of step works by that one.
- */
+/** Tracks the clock skew between this node and its peers. A node whose clock is out of sync uses the median time instead. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { BrokenCircuitError } from "cockatiel";
 import { z } from "zod";
@@ -18,28 +15,27 @@ import { apiUrlOfNode } from "./peer-auth/peer-tls.ts";
 /** A node that is up. */
 interface ClockPeer {
   nodeId: string;
-  /** Of its API, as it says itself. */
+  /** The API address that the node advertises. */
   address: string;
 }
 
-/** Asks a node. */
 export type AskClock = (peer: ClockPeer, signal: AbortSignal) => Promise<ClockReading>;
 
 interface ClockWatchOptions {
   /** The other nodes that are up now. */
   peers: () => readonly ClockPeer[];
   ask: AskClock;
-  /** Default 30 s; nodes that did not answer are asked again after 5 s. */
+  /** Default 30 s. Nodes that did not respond are retried after 5 s. */
   intervalMilliseconds?: number;
   retryMilliseconds?: number;
-  /** Milliseconds since the epoch. Default: this machine's. */
+  /** Milliseconds since the epoch. Default: the host's clock. */
   now?: (() => number) | undefined;
 }
 
-/** A clock that moves by more against the monotonic one was set. */
+/** A larger jump relative to the monotonic clock means that the clock was stepped. */
 const stepMilliseconds = 1_000;
 
-/** What was found out so many intervals ago is no longer told. */
+/** Readings older than this many intervals are no longer reported. */
 const staleIntervals = 3;
 
 export class ClockWatch {
@@ -48,22 +44,22 @@ export class ClockWatch {
   readonly #found = new Map<string, { seconds: number; at: number }>();
   readonly #loop: Loop;
   readonly #now: () => number;
-  /** Milliseconds that this clock was ahead of the cluster's when the others were last asked. */
+  /** Milliseconds by which this clock was ahead of cluster time at the last poll. */
   #lead = 0;
-  /** This clock against the monotonic one, then. */
+  /** Wall clock minus monotonic clock at the last poll. */
   #origin: number;
 
-  /** Starts with a round. */
+  /** Starts polling immediately. */
   constructor(options: ClockWatchOptions) {
     this.#options = options;
     this.#interval = options.intervalMilliseconds ?? 30_000;
     this.#now = options.now ?? Date.now;
     this.#origin = this.#against();
-    // A round fails for no peer; each is asked on its own.
+    // Peers are queried independently, so one failing peer does not fail the round.
     this.#loop = new Loop({ round: (signal) => this.#round(signal), onError: () => undefined });
   }
 
-  /** Seconds that their clocks are ahead, by node id: of nodes that are up and have answered lately. */
+  /** Seconds by which each peer's clock is ahead, by node id. Includes only nodes that are up and responded recently. */
   get skews(): ReadonlyMap<string, number> {
     const oldest = performance.now() - staleIntervals * this.#interval;
     const skews = new Map<string, number>();
@@ -75,8 +71,8 @@ export class ClockWatch {
   }
 
   /**
-   * Milliseconds that this clock is ahead of the one in the middle of all, also where it has been set since the others were
-   * asked; 0 while it is as near to it as nodes accept. Of two clocks the slower one counts, at both nodes.
+   * Returns the milliseconds by which this clock is ahead of the median clock, including any step since the last poll.
+   * Returns 0 while the offset is within the allowed leeway. With two clocks, both nodes use the slower one.
    */
   lead(): number {
     const step = this.#against() - this.#origin;
@@ -86,7 +82,7 @@ export class ClockWatch {
     return Math.abs(lead) > clockLeewayMilliseconds ? lead : 0;
   }
 
-  /** Asks now: a node came up. */
+  /** Polls immediately, for example because a node came up. */
   wake(): void {
     this.#loop.wake();
   }
@@ -95,7 +91,7 @@ export class ClockWatch {
     await this.#loop.close();
   }
 
-  /** Asks all once, beside the usual rounds. Never fails. */
+  /** Polls all peers once, in addition to the regular rounds. Never throws. */
   async measure(signal: AbortSignal): Promise<void> {
     await this.#round(signal);
   }
@@ -111,7 +107,7 @@ export class ClockWatch {
     );
     this.#lead = -(clocks[Math.floor((clocks.length - 1) / 2)] ?? 0);
     this.#origin = origin;
-    // A clock that is off is being put right, or is to be heard of soon.
+    // Poll sooner while a clock is out of sync (it may be corrected) or a peer has not responded.
     const isCalm = answered.every(Boolean) && clocks.every((ahead) => Math.abs(ahead) <= clockLeewayMilliseconds);
     return isCalm ? this.#interval : (this.#options.retryMilliseconds ?? 5_000);
   }
@@ -120,7 +116,7 @@ export class ClockWatch {
     return this.#now() - performance.now();
   }
 
-  /** @returns whether it answered; one that can't be reached shows in its breaker */
+  /** @returns whether the peer responded. An unreachable peer shows up in its circuit breaker. */
   async #ask(peer: ClockPeer, signal: AbortSignal): Promise<boolean> {
     try {
       const { aheadMilliseconds } = await this.#options.ask(peer, signal);
@@ -132,7 +128,10 @@ export class ClockWatch {
   }
 }
 
-/** The health check `clock`. @param lead as {@link ClockWatch.lead} has it */
+/**
+ * The `clock` health check.
+ * @param lead as returned by {@link ClockSkewMonitor.offset}
+ */
 export function clockCheck(lead: number): HealthCheck {
   const details = { ahead_ms: Math.round(lead) };
   if (lead === 0) return { name: "clock", status: "healthy", details };
@@ -142,18 +141,18 @@ export function clockCheck(lead: number): HealthCheck {
   return { name: "clock", status: "degraded", reason, details };
 }
 
-/** An exchange that took longer may have opened a connection first, which half of its time says nothing about. */
+/** A slower request may have included connection setup, which invalidates the half-round-trip estimate. */
 const goodMilliseconds = 20;
 
 interface ClockSources {
   client: Pick<PeerClient, "call">;
   config: () => NodeConfig;
   breakers: Breakers;
-  /** Default: nothing is asked again. */
+  /** Default: no retries. */
   retrier?: Retrier | undefined;
 }
 
-/** Asks what every node answers at any time, and nothing depends on: what it is in its cluster. */
+/** Reads a peer's clock through its formation status endpoint, which is always available and non-critical. */
 export function clockAsker({ client, config, breakers, retrier }: ClockSources): AskClock {
   return async (peer, signal) => {
     const url = apiUrlOfNode(config(), peer);
@@ -167,7 +166,7 @@ export function clockAsker({ client, config, breakers, retrier }: ClockSources):
   };
 }
 
-/** A node that is left alone is not asked again either. */
+/** Calls rejected by an open circuit are not retried. */
 function passes(error: unknown): boolean {
   return error instanceof PeerUnreachableError && !(error.cause instanceof BrokenCircuitError);
 }
@@ -182,7 +181,7 @@ async function askOnce(
     if (answer.nodeId !== nodeId) throw new Error(`${answer.nodeId} answers at ${url}, where ${nodeId} should be`);
     return answer.clock;
   } catch (error) {
-    // A node whose clock differs by more than requests may says by how much, and answers nothing else.
+    // If the skew exceeds the limit for requests, the peer rejects the request and reports the difference.
     if (!(error instanceof PeerRefusedError) || error.code !== "clock-skew") throw error;
     if (error.clockDifference === undefined) throw error;
     return { aheadMilliseconds: -error.clockDifference, roundTripMilliseconds: 0 };

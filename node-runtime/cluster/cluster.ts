@@ -1,4 +1,4 @@
-/** The cluster as routes, health and metrics see it; a lone node and a node of several both stand behind it. */
+/** The cluster interface used by routes, health checks and metrics. It covers single-node and multi-node clusters. */
 import type { HealthCheck } from "../common/health-check.ts";
 import type { ClusterEvent, NumberedEvent } from "./events/event.ts";
 import type { EventQuery } from "./events/event-log.ts";
@@ -7,20 +7,20 @@ import type { MembershipChanges } from "./membership/membership.ts";
 import type { RollCall } from "./membership/roll-call.ts";
 import type { NodeEntry } from "./presence/node-table.ts";
 
-/** Where this node stands. From memory. */
+/** This node's Raft role and position. Served from memory. */
 export interface Standing {
   readonly clusterId: string;
-  /** `candidate`: it knows of no leader. A gateway takes no part. */
+  /** `candidate` means that the node knows of no leader. A gateway does not take part in consensus. */
   readonly role: "leader" | "follower" | "candidate" | "learner" | "gateway";
-  /** Node that leads; null where this node knows of none. */
+  /** The leader's node id, or null if unknown. */
   readonly leader: string | null;
   readonly term: number;
-  /** Latest entry of the log and the latest one in the state; null where the engine has none or does not answer. */
+  /** Latest log index and latest applied index. Null if the engine has no log or does not respond. */
   readonly raftIndex: number | null;
   readonly appliedIndex: number | null;
 }
 
-/** What metrics show. From memory. */
+/** Values for metrics. Served from memory. */
 export interface ClusterFigures {
   /** Nodes that are up. */
   readonly size: number;
@@ -31,14 +31,14 @@ export interface ClusterFigures {
   readonly elections: number;
   readonly leadershipChanges: number;
   readonly members: { readonly voter: number; readonly learner: number; readonly gateway: number };
-  /** Entries that learners lack, by node id. */
+  /** Log entries by which each learner lags, by node id. */
   readonly learnerLag: ReadonlyMap<string, number>;
-  /** Seconds that the clocks of other nodes are ahead of this one's, by node id; of those that could be asked. */
+  /** Seconds by which each reachable peer's clock is ahead of this node's, by node id. */
   readonly clockSkew: ReadonlyMap<string, number>;
-  /** Other nodes that were gone without having left, since the process started. */
+  /** Number of peers that disappeared without a graceful shutdown since this process started. */
   readonly nodeFailures: number;
   readonly quorumOk: boolean;
-  /** False after a check that found members with different states. */
+  /** False after an integrity check found diverged members. */
   readonly integrityOk: boolean;
 }
 
@@ -47,26 +47,32 @@ export interface Cluster {
   standing(): Standing;
   /** All nodes, this one first. */
   nodes(): readonly NodeEntry[];
-  /** Asks every member. @throws ApiProblem `no-quorum` where the members aren't known yet */
+  /**
+   * Queries the status of every member.
+   * @throws ApiProblem `no-quorum` if the members are not known yet
+   */
   rollCall(): Promise<RollCall>;
   /** Newest first. */
   events(query: EventQuery): Promise<readonly NumberedEvent[]>;
-  /** Writes an event down as soon as that is possible; one with the same id is written once. Never fails. */
+  /** Writes an event as soon as possible, deduplicated by id. Never throws. */
   note(event: ClusterEvent): void;
-  /** Writes events down now, each id once. @throws StoreError, when they may not be written */
+  /**
+   * Writes events immediately, deduplicated by id.
+   * @throws StoreError, in which case they may not have been written
+   */
   record(events: readonly ClusterEvent[]): Promise<void>;
   readonly integrity: { readonly last: IntegrityReport | null; check(): Promise<IntegrityReport> };
   readonly membership: MembershipChanges;
   figures(): ClusterFigures;
-  /** Says at once what has changed of this node. */
+  /** Publishes this node's presence record immediately. */
   refreshPresence(): void;
-  /** The check `quorum` of the node's health. */
+  /** The `quorum` health check. */
   quorumCheck(): HealthCheck;
-  /** Milliseconds that this node's clock is ahead of the time that the cluster goes by; 0 while it is in step. */
+  /** Milliseconds by which this node's clock is ahead of cluster time; 0 while it is in sync. */
   clockLead(): number;
 }
 
-/** The cluster of a node that starts: there once its store is open. */
+/** Holds the cluster of a starting node. It is set once the store is open. */
 export class ClusterHandle {
   #current: Cluster | undefined;
 

@@ -27,7 +27,7 @@ const times = { holdMilliseconds: 60_000, restMilliseconds: 60_000 };
 const free = () => store.txn({ then: [{ operation: "delete", key: disruptionKey }] });
 const budgetOf = (nodeId: string) => new DisruptionBudget({ nodeId, now: Date.now });
 
-test("one node has it, then nobody has it for a while, then the next one may", async () => {
+test("grants the budget to one node, then to the next after the cooldown", async () => {
   await free();
   const first = await budgetOf("node-1").acquire(store, { target: "etcd", ...times, restMilliseconds: 300 });
   assert.ok(first.granted);
@@ -46,7 +46,7 @@ test("one node has it, then nobody has it for a while, then the next one may", a
   assert.ok(next.hold.revision > first.hold.revision, "the revision fences the one before");
 });
 
-test("a holder that is gone loses it when its lease ends, and can't give back what is another's then", async () => {
+test("a crashed holder loses the budget when its lease expires and cannot release the next holder's", async () => {
   await free();
   const lost = await budgetOf("node-1").acquire(store, { target: "etcd", ...times, holdMilliseconds: 200 });
   assert.ok(lost.granted);
@@ -60,19 +60,19 @@ test("a holder that is gone loses it when its lease ends, and can't give back wh
   assert.equal((await budgetOf("node-3").holder(store))?.node, "node-2");
 });
 
-test("what can't be read is not free", async () => {
+test("treats an unparsable record as held", async () => {
   await store.txn({ then: [{ operation: "put", key: disruptionKey, value: "?" }] });
   assert.equal((await budgetOf("node-1").acquire(store, { target: "etcd", ...times })).granted, false);
   await free();
 });
 
-test("racing nodes: never two at once, each fenced by a higher revision, whatever fails in between", async () => {
+test("racing nodes never hold the budget at once, and each gets a higher fencing revision, despite failures", async () => {
   const step = fc.record({
     node: fc.integer({ min: 0, max: 4 }),
-    /** How long it works, in turns of the event loop. */
+    /** Duration of the work, in event loop turns. */
     turns: fc.integer({ min: 0, max: 8 }),
     end: fc.constantFrom("release", "crash", "late-release"),
-    /** Whether its answer to the claim is lost. */
+    /** Whether the response to the acquisition is lost. */
     lost: fc.boolean(),
   });
   await fc.assert(
@@ -100,7 +100,7 @@ test("racing nodes: never two at once, each fenced by a higher revision, whateve
           if (end === "late-release") await turn();
           await result.hold.release();
           assert.equal(await result.hold.holds(), false);
-          // The rest is over.
+          // End the cooldown.
           await free();
         }),
       );
@@ -109,7 +109,7 @@ test("racing nodes: never two at once, each fenced by a higher revision, whateve
   );
 });
 
-/** A store whose answers to claims get lost after they were carried out. */
+/** Wraps a store so that acquisitions are applied but their responses are lost. */
 function losing(real: Store): BudgetStore {
   return {
     get: (key) => real.get(key),
@@ -130,7 +130,7 @@ function callOf(health: readonly boolean[]): Pick<RollCall, "reports" | "quorum"
   return { reports, quorum: quorumOf(health.map((healthy, number) => ({ id: String(number), healthy }))) };
 }
 
-test("a member of three may be restarted while the two others are well, also where it isn't well itself", () => {
+test("permits restarting one of three members if the other two are healthy, even if it is unhealthy", () => {
   assert.deepEqual(quorumPermits(callOf([true, true, true]), "node-0"), { permitted: true });
   assert.deepEqual(quorumPermits(callOf([false, true, true]), "node-0"), { permitted: true });
   const refused = quorumPermits(callOf([true, false, true]), "node-0");
@@ -142,7 +142,7 @@ test("a member of three may be restarted while the two others are well, also whe
   assert.equal(quorumPermits(callOf([true, false, false]), null).permitted, false);
 });
 
-test("whatever is permitted leaves a quorum", () => {
+test("every permitted disruption leaves a quorum", () => {
   fc.assert(
     fc.property(fc.array(fc.boolean(), { minLength: 1, maxLength: 9 }), fc.nat(), (health, place) => {
       const target = place % health.length;

@@ -1,7 +1,7 @@
 /**
- * One disruption at a time in the whole cluster. One key of the store says who has it: whoever creates the key may act,
- * until its lease ends (recovery_timeout); then the key stays for healing_interval, so that the cluster can settle. What
- * the holder does it does under the key's revision: it can ask at any time whether it still has it.
+ * Allows one disruption at a time in the whole cluster. The node that creates the lock key may act until its lease expires
+ * (recovery_timeout). The key then remains for healing_interval so that the cluster can settle. The key's revision is a
+ * fencing token: the holder can check at any time whether it still holds the budget.
  */
 import { z } from "zod";
 import { LeaseNotFoundError } from "../store/errors.ts";
@@ -18,16 +18,16 @@ const recordSchema = z.object({
   since: z.iso.datetime(),
 });
 
-/** Who disrupts, or did last. */
+/** The current or most recent holder. */
 export type DisruptionRecord = z.output<typeof recordSchema>;
 
 export type BudgetStore = Pick<Store, "get" | "txn" | "grantLease" | "revokeLease">;
 
 interface AcquireRequest {
   readonly target: string;
-  /** The disruption ends by itself after this. */
+  /** The hold expires after this time. */
   readonly holdMilliseconds: number;
-  /** Nobody disrupts for so long afterwards; 0: the next one may come at once. */
+  /** Cooldown after the disruption. With 0, the next one may start immediately. */
   readonly restMilliseconds: number;
 }
 
@@ -47,7 +47,10 @@ export class DisruptionBudget {
     this.#options = options;
   }
 
-  /** Takes the budget if nobody has it. @throws StoreError: it isn't known to have been taken, and ends by its lease */
+  /**
+   * Acquires the budget if it is free.
+   * @throws StoreError if the outcome is unknown; any hold then expires with its lease
+   */
   async acquire(store: BudgetStore, request: AcquireRequest): Promise<AcquireResult> {
     const { nodeId, now } = this.#options;
     const busy = await this.holder(store);
@@ -74,7 +77,7 @@ export class DisruptionBudget {
     }
   }
 
-  /** Who has it, or had it a moment ago; null: it is free. */
+  /** Returns the current holder, or the previous one during the cooldown. Returns null if the budget is free. */
   async holder(store: Pick<BudgetStore, "get">): Promise<DisruptionRecord | null> {
     return readRecord(await store.get(disruptionKey));
   }
@@ -88,7 +91,7 @@ interface HoldOptions {
   rest: number;
 }
 
-/** The budget, taken. */
+/** An acquired disruption budget. */
 export class DisruptionHold {
   readonly #options: HoldOptions;
 
@@ -96,21 +99,27 @@ export class DisruptionHold {
     this.#options = options;
   }
 
-  /** The key's revision: it only grows from one holder to the next. */
+  /** The key's revision. It increases from one holder to the next. */
   get revision(): number {
     return this.#options.revision;
   }
 
-  /** Whether it is still this holder's: to be asked before each step that disrupts. @throws StoreError */
+  /**
+   * Checks that the budget is still held. Call it before every disruptive step.
+   * @throws StoreError
+   */
   async holds(): Promise<boolean> {
     const entry = await this.#options.store.get(disruptionKey);
     return entry?.modRevision === this.#options.revision;
   }
 
-  /** Gives it back: the next one comes after the rest. @throws StoreError; then it comes free when its lease ends */
+  /**
+   * Releases the budget and starts the cooldown.
+   * @throws StoreError; the budget is then freed when its lease expires
+   */
   async release(): Promise<void> {
     const { store, lease, record, revision, rest } = this.#options;
-    // The key goes with its lease.
+    // Revoking the lease deletes the key.
     if (rest === 0) return end(store, lease);
     const { id: restLease } = await store.grantLease(rest);
     const { succeeded } = await store.txn({
@@ -142,7 +151,7 @@ function readRecord(entry: Entry | null): DisruptionRecord | null {
   try {
     return recordSchema.parse(JSON.parse(entry.value));
   } catch {
-    // Whatever it is, it isn't free.
+    // Treat an unparsable record as held.
     return { state: "held", node: "unknown", target: "unknown", since: new Date(0).toISOString() };
   }
 }
@@ -150,8 +159,9 @@ function readRecord(entry: Entry | null): DisruptionRecord | null {
 type QuorumPermit = { readonly permitted: true } | { readonly permitted: false; readonly reason: string };
 
 /**
- * The other voters have to be a majority by themselves. A member that is not healthy already costs nothing more.
- * @param nodeId whose member is disrupted; null: nobody's is, as where the leadership moves
+ * Permits a disruption only if the other healthy voters form a quorum. Disrupting an already unhealthy member costs nothing
+ * extra.
+ * @param nodeId the node whose member is disrupted, or null if none is (as in a leadership transfer)
  */
 export function quorumPermits(call: Pick<RollCall, "reports" | "quorum">, nodeId: string | null): QuorumPermit {
   const { needed, ok, healthy, voters } = call.quorum;

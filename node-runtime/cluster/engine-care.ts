@@ -1,4 +1,4 @@
-/** What can be done for a node's own etcd while it runs: looked at, restarted, compacted and freed of a full quota. */
+/** Maintenance of the running local etcd: probing, restarting, compacting, and recovering from an exceeded quota. */
 import type { ManagedEtcd } from "../etcd/supervisor.ts";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import { hasAlarm } from "../store/etcd/alarms.ts";
@@ -15,7 +15,7 @@ import type { RollCall } from "./membership/roll-call.ts";
 
 type Client = Pick<EtcdClient, "range" | "txn" | "leaseGrant" | "leaseRevoke">;
 
-/** The budget's key by way of other members: a node whose own etcd is silent can't use its store. */
+/** Accesses the disruption budget through other members. A node cannot use its store while its own etcd is unresponsive. */
 function etcdBudgetStore(client: Client): BudgetStore {
   return {
     get: async (key) => {
@@ -51,7 +51,7 @@ function etcdBudgetStore(client: Client): BudgetStore {
   };
 }
 
-/** The budget compares nothing else. */
+/** The disruption budget needs only mod revision comparisons. */
 function revisionCompare(compare: Compare) {
   if (compare.target !== "modRevision" || compare.operator !== "=") {
     throw new Error(`the budget's store compares mod revisions for being equal, not ${compare.target}`);
@@ -66,20 +66,19 @@ function revisionCompare(compare: Compare) {
 
 interface EngineCareOptions {
   etcd: Pick<ManagedEtcd, "state" | "restart">;
-  /** Of the own etcd. */
+  /** Client of the local etcd. */
   client: EtcdClient;
   monitor: MemberMonitor;
   history: Pick<HistoryLimit, "dropBefore">;
-  /** The latest roll call. */
   call: () => RollCall | undefined;
   nodeId: string;
   openClient: (endpoints: readonly string[]) => EtcdClient;
 }
 
-/** Bytes of a member's database. */
+/** Size of a member's database, in bytes. */
 interface DatabaseSize {
   readonly size: number;
-  /** Without the pages that hold nothing. */
+  /** Excludes free pages. */
   readonly inUse: number;
 }
 
@@ -98,7 +97,7 @@ export class EngineCare {
     });
   }
 
-  /** `ended`: its supervisor starts it again. `silent`: the process is there and has not answered for so long. */
+  /** `ended`: the supervisor will restart the process. `silent`: it is running but has been unresponsive for the given time. */
   look(): { state: "answers" } | { state: "ended" } | { state: "silent"; milliseconds: number } {
     const { etcd } = this.#options;
     if (etcd.state.phase !== "running" || !etcd.state.serving) return { state: "ended" };
@@ -106,7 +105,7 @@ export class EngineCare {
     return { state: "silent", milliseconds: performance.now() - this.#silentSince };
   }
 
-  /** Whether the alarm that stops all writes is up, as this member knows it. */
+  /** Whether this member reports the NOSPACE alarm, which blocks all writes. */
   get noSpace(): boolean {
     return hasAlarm(this.#options.monitor.current?.errors ?? [], "NOSPACE");
   }
@@ -116,37 +115,49 @@ export class EngineCare {
     return this.#options.etcd.restart(reason, signal);
   }
 
-  /** How often it has been restarted while it was well. */
+  /** Number of restarts of a healthy etcd. */
   get renewals(): number {
     return this.#renewals;
   }
 
-  /** Restarts it while it is well: that is no failure. @throws EtcdError, the signal's reason */
+  /**
+   * Restarts a healthy etcd. This does not count as a failure.
+   * @throws EtcdError, the signal's reason
+   */
   renew(reason: string, signal: AbortSignal): Promise<void> {
     this.#renewals += 1;
     return this.#options.etcd.restart(reason, signal, true);
   }
 
-  /** Of the own member. @throws EtcdCallError */
+  /**
+   * Returns the local member's database size.
+   * @throws EtcdCallError
+   */
   async databaseSize(): Promise<DatabaseSize> {
     return sizeOf(this.#options.client);
   }
 
-  /** Drops the history before a revision. @throws EtcdCallError, StoreUnavailableError */
+  /**
+   * Compacts the history before a revision.
+   * @throws EtcdCallError, StoreUnavailableError
+   */
   compact(revision: number): Promise<void> {
     return this.#options.history.dropBefore(revision);
   }
 
-  /** Gives the own member's empty pages back to the file system; it answers nothing meanwhile. @throws EtcdCallError */
+  /**
+   * Returns the local member's free pages to the file system. The member does not respond meanwhile.
+   * @throws EtcdCallError
+   */
   async defragment(signal: AbortSignal): Promise<void> {
     await this.#options.client.defragment({ timeoutMilliseconds: defragmentMilliseconds, signal });
     await this.#options.monitor.look();
   }
 
   /**
-   * Makes room in the databases of all members, and takes the alarm away.
-   * @param mayGoOn asked before each member
-   * @throws Error saying why there is no room; EtcdCallError
+   * Frees space in every member's database and disarms the alarm.
+   * @param mayGoOn called before each member
+   * @throws Error explaining why no space could be freed; EtcdCallError
    */
   async reclaimSpace(signal: AbortSignal, mayGoOn: () => void): Promise<string> {
     const { call, monitor, openClient } = this.#options;
@@ -164,7 +175,7 @@ export class EngineCare {
     return told.join("; ");
   }
 
-  /** The budget's key by way of the other members, for a member that is silent itself. */
+  /** Opens a disruption budget store on the other members, for use while the local member is unresponsive. */
   elsewhere(): { store: BudgetStore; close: () => void } | undefined {
     const { call, nodeId, openClient } = this.#options;
     const endpoints = (call()?.reports ?? [])

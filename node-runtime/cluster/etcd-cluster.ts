@@ -1,4 +1,4 @@
-/** A node of a cluster on etcd: its parts, joined. */
+/** The `Cluster` implementation for a node that uses etcd. */
 import type { Cluster, ClusterFigures, Standing } from "./cluster.ts";
 import type { ClusterEvent, NumberedEvent } from "./events/event.ts";
 import type { EventQuery } from "./events/event-log.ts";
@@ -9,10 +9,10 @@ import { nodeTable, type NodeEntry } from "./presence/node-table.ts";
 import { quorumCheck } from "./membership/quorum.ts";
 import { makeClusterParts, type ClusterParts, type EtcdClusterOptions } from "./parts.ts";
 
-/** Time that handing over the leadership may take while a node stops. */
+/** Timeout for the leadership transfer during shutdown. */
 const handOverLimitMilliseconds = 5_000;
 
-/** Time that the clocks of the others are asked for while a node starts. */
+/** Timeout for reading the peers' clocks during startup. */
 const firstClocksMilliseconds = 1_000;
 
 export class EtcdCluster implements Cluster {
@@ -20,7 +20,7 @@ export class EtcdCluster implements Cluster {
   readonly #options: EtcdClusterOptions;
   readonly #parts: ClusterParts;
 
-  /** Starts to keep the node's presence and to look after the cluster. The store has to be open. */
+  /** Starts the presence heartbeat and the background tasks. The store must be open. */
   constructor(options: EtcdClusterOptions) {
     this.#options = options;
     this.#parts = makeClusterParts(options);
@@ -31,7 +31,7 @@ export class EtcdCluster implements Cluster {
     const cluster = new EtcdCluster(options);
     const { presence, admitted } = cluster.#parts;
     await Promise.all([presence.ready, admitted.ready, cluster.#parts.rollCaller.take().catch(() => undefined)]);
-    // Work that depends on time begins after this.
+    // Time-dependent work starts after this.
     await cluster.#parts.clocks?.measure(AbortSignal.timeout(firstClocksMilliseconds));
     return cluster;
   }
@@ -40,7 +40,7 @@ export class EtcdCluster implements Cluster {
     return this.#parts.membership;
   }
 
-  /** Members whose data is gone. */
+  /** Handles members that have lost their data. */
   get lost() {
     return this.#parts.lost;
   }
@@ -68,7 +68,7 @@ export class EtcdCluster implements Cluster {
     const { nodeId, kind, monitor } = this.#options;
     const reports = rollCaller.latest?.reports ?? [];
     const entries = nodeTable({
-      // Members of an external etcd are no nodes of ours.
+      // Members of an external etcd are not quorumkit nodes.
       members: kind === "external" ? [] : (directory.current?.members ?? []),
       leaderId: monitor.current?.leaderId ?? null,
       presence: new Map([...presence.values].map(([id, { value }]) => [id, value])),
@@ -78,7 +78,7 @@ export class EtcdCluster implements Cluster {
     return entries.sort((left, right) => Number(right.nodeId === nodeId) - Number(left.nodeId === nodeId));
   }
 
-  /** The latest roll call, from memory; undefined before the first. */
+  /** The cached result of the latest poll, or undefined before the first. */
   get latestCall(): RollCall | undefined {
     return this.#parts.rollCaller.latest;
   }
@@ -126,17 +126,17 @@ export class EtcdCluster implements Cluster {
     return this.#parts.clocks?.lead() ?? 0;
   }
 
-  /** Certificates have changed. */
+  /** Recreates the clients after a certificate change. */
   renewClients(): void {
     this.#parts.clients.renew();
   }
 
-  /** Says at once what has changed of this node: it became ready, or is about to stop. */
+  /** Publishes the presence record immediately, when the node becomes ready or is about to stop. */
   refreshPresence(): void {
     this.#parts.keeper.refresh();
   }
 
-  /** A leader that stops gives the leadership away first. Never fails: etcd elects another one in any case. */
+  /** Transfers leadership before a leader shuts down. Never throws, because etcd elects a new leader in any case. */
   async handOver(): Promise<void> {
     const { leadership, clients } = this.#parts;
     const { logger, kind } = this.#options;
@@ -157,7 +157,7 @@ export class EtcdCluster implements Cluster {
     }
   }
 
-  /** Takes the presence away and ends all work. The store has to be open still. */
+  /** Withdraws the presence record and stops all background tasks. The store must still be open. */
   async close(): Promise<void> {
     await this.#parts.close();
   }

@@ -4,7 +4,7 @@ import { loneFigures, registerClusterGauges } from "./figures.ts";
 import type { ClusterFigures } from "./cluster.ts";
 import { Metrics } from "../metrics/metrics.ts";
 
-test("follow the cluster: learners come and go, counters only rise", async () => {
+test("metrics track the cluster: learner series are added and removed, and counters only increase", async () => {
   let figures: ClusterFigures | undefined;
   const metrics = new Metrics("test_");
   registerClusterGauges(metrics, { nodeId: "node-1", figures: () => figures });

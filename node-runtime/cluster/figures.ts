@@ -1,4 +1,4 @@
-/** Gauges of the cluster, as this node sees it. */
+/** Cluster metrics from this node's point of view. */
 import { nodeMetrics } from "@quorumkit/schema";
 import type { Metrics, Unlabelled } from "../metrics/metrics.ts";
 import type { ClusterFigures, Standing } from "./cluster.ts";
@@ -6,14 +6,13 @@ import { nameOf } from "./membership/members.ts";
 import type { RollCall } from "./membership/roll-call.ts";
 import type { NodeEntry } from "./presence/node-table.ts";
 
-/** What the gauges look at. */
 interface ClusterGaugeSources {
   nodeId: string;
   /** Undefined until the node has joined its cluster. */
   figures: () => ClusterFigures | undefined;
 }
 
-/** Declares the gauges. Until the node has joined they are 0, apart from those that would raise an alarm by it. */
+/** Registers the gauges. They are 0 until the node has joined, except where 0 would fire an alert. */
 export function registerClusterGauges(metrics: Metrics, { nodeId, figures }: ClusterGaugeSources): void {
   const gaugeOf = (definition: Unlabelled<"gauge">, value: (figures: ClusterFigures) => number, before = 0): void => {
     metrics.gauge(definition, (gauge) => {
@@ -33,7 +32,7 @@ export function registerClusterGauges(metrics: Metrics, { nodeId, figures }: Clu
     for (const [role, count] of Object.entries(figures()?.members ?? {})) gauge.set({ role }, count);
   });
   metrics.gauge(nodeMetrics.learnerLag, (gauge) => {
-    // Learners become voters: their series end then.
+    // Drop the series of learners that have been promoted.
     gauge.reset();
     for (const [learner, lag] of figures()?.learnerLag ?? []) gauge.set({ node_id: learner }, lag);
   });
@@ -46,7 +45,7 @@ export function registerClusterGauges(metrics: Metrics, { nodeId, figures }: Clu
   counterOf(metrics, nodeMetrics.nodeFailures, () => figures()?.nodeFailures);
 }
 
-/** A counter that follows a number which only rises. */
+/** Registers a counter that tracks a monotonically increasing value. */
 function counterOf(metrics: Metrics, definition: Unlabelled<"counter">, read: () => number | undefined): void {
   let counted = 0;
   metrics.counter(definition, (counter) => {
@@ -68,7 +67,7 @@ interface FigureSources {
   integrityOk: boolean;
 }
 
-/** Figures for metrics. Pure. */
+/** Computes the stats for metrics. Pure. */
 export function figuresOf(sources: FigureSources): ClusterFigures {
   const { standing, nodes, selfId, call } = sources;
   const up = nodes.filter(({ status }) => status === "ready" || status === "not-ready" || status === "learner");
@@ -99,7 +98,7 @@ export function figuresOf(sources: FigureSources): ClusterFigures {
   };
 }
 
-/** A lone node leads itself; it wins one election, its own, at its start. */
+/** A single node is its own leader and counts one election, at startup. */
 export function loneFigures({ leads, term }: Pick<ClusterFigures, "leads" | "term">): ClusterFigures {
   return {
     size: leads ? 1 : 0,
@@ -117,7 +116,7 @@ export function loneFigures({ leads, term }: Pick<ClusterFigures, "leads" | "ter
   };
 }
 
-/** Entries of the log that a member lacks against the one that has the most; null where it did not answer. */
+/** Returns the number of log entries by which a member lags the most advanced one, or null if it did not respond. */
 export function lagOf(call: Pick<RollCall, "reports"> | undefined, raftIndex: number | null): number | null {
   if (raftIndex === null || call === undefined) return null;
   return Math.max(0, ...call.reports.map((report) => (report.raftIndex ?? 0) - raftIndex));

@@ -1,4 +1,4 @@
-/** Makes room in etcd's databases, so that it takes writes again: old revisions go, files are written anew. */
+/** Compacts and defragments etcd's databases so that the cluster accepts writes again. */
 import { setTimeout as delay } from "node:timers/promises";
 import { formatSize } from "../common/format-size.ts";
 import type { EtcdClient } from "../store/etcd/client.ts";
@@ -11,25 +11,25 @@ interface SpaceMember {
 
 interface SpaceOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Told what has been done, a sentence each. */
+  /** Receives one sentence per completed step. */
   readonly tell?: (text: string) => void;
-  /** Asked before each member; throws where it is to end. */
+  /** Called before each member. Throws to abort. */
   readonly mayGoOn?: () => void;
 }
 
-/** Below this share of the quota the alarm is taken back; above it, it would come again at once. */
+/** The alarm is disarmed only below this fraction of the quota. Above it, the alarm would fire again immediately. */
 const roomShare = 0.9;
-/** A database is read and written whole. */
+/** Defragmentation reads and rewrites the entire database. */
 export const defragmentMilliseconds = 5 * 60_000;
-/** etcd drops revisions in steps: it is done when nothing more came free for so long. */
+/** etcd compacts in batches. Compaction counts as finished once no space has been freed for this long. */
 const quietMilliseconds = 1_000;
 const lookMilliseconds = 250;
 const droppingMilliseconds = 60_000;
 
 /**
- * Compacts, then defragments one member after the other, the leader last, and takes the alarm back. A member that doesn't
- * answer is left out: it is told, and needs the same when it is back.
- * @throws Error with what is to be done where there is no room; EtcdCallError
+ * Compacts, defragments one member at a time (leader last), and disarms the alarm. An unreachable member is skipped and
+ * reported; repeat the operation when it is back.
+ * @throws Error with instructions if too little space was freed; EtcdCallError
  */
 export async function freeSpace(
   members: readonly SpaceMember[],
@@ -50,7 +50,7 @@ export async function freeSpace(
 
   const revision = Math.max(...there.map(({ status }) => Number(status.header.revision)));
   await last.client.compact(revision, { signal }).catch((error: unknown) => {
-    // Somebody else has done it.
+    // Already compacted by another client.
     if (!isCompacted(error)) throw error;
   });
   tell(`revisions before ${revision} are gone`);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { MemberView } from "../store/etcd/monitor.ts";
 import { HistoryLimit } from "./history-limit.ts";
 
-/** An etcd in which each revision takes so many bytes, and live data stays. */
+/** A fake etcd in which every revision takes `each` bytes and live data is never freed. */
 function engine(t: { after: (work: () => Promise<void>) => void }, { live = 0, each = 0, quotaBytes = 1_000_000 }) {
   const state = { revision: 0, compacted: 0, leads: true, keys: 100, now: 0 };
   const compactions: number[] = [];
@@ -37,7 +37,7 @@ function engine(t: { after: (work: () => Promise<void>) => void }, { live = 0, e
   return { state, compactions, look: () => limit.look(), inUse: () => view().sizeInUseBytes };
 }
 
-test("nothing goes while less than half of the quota is in use, or another member leads", async (t) => {
+test("does not compact if less than half of the quota is in use or another member is the leader", async (t) => {
   const { state, compactions, look } = engine(t, { live: 0, each: 1_000 });
   state.revision = 499;
   await look();
@@ -47,7 +47,7 @@ test("nothing goes while less than half of the quota is in use, or another membe
   assert.deepEqual(compactions, []);
 });
 
-test("large revisions go until there is room; the latest stay", async (t) => {
+test("compacts large revisions until enough space is free, and keeps the latest", async (t) => {
   const { state, compactions, look, inUse } = engine(t, { live: 0, each: 10_000 });
   state.revision = 60;
   await look();
@@ -55,7 +55,7 @@ test("large revisions go until there is room; the latest stay", async (t) => {
   assert.equal(inUse(), 150_000);
 });
 
-test("much history goes in small steps, since writes wait for each", async (t) => {
+test("compacts a large history in small steps, because each step blocks writes", async (t) => {
   const { state, compactions, look, inUse } = engine(t, { each: 250_000, quotaBytes: 2e9 });
   state.revision = 4_200;
   await look();
@@ -63,7 +63,7 @@ test("much history goes in small steps, since writes wait for each", async (t) =
   assert.ok(inUse() < 1e9);
 });
 
-test("history goes a while after most keys were deleted, and what came since stays", async (t) => {
+test("compacts some time after most keys were deleted, and keeps later revisions", async (t) => {
   const { state, look } = engine(t, { each: 100_000, quotaBytes: 2e9 });
   const later = async (seconds: number, changes: Partial<typeof state>): Promise<number> => {
     Object.assign(state, changes, { now: state.now + seconds * 1_000 });
@@ -77,7 +77,7 @@ test("history goes a while after most keys were deleted, and what came since sta
   assert.equal(await later(1, {}), 790);
 });
 
-test("live data above the limit isn't gone over again before there is more history", async (t) => {
+test("does not compact again until history has grown if live data exceeds the threshold", async (t) => {
   const { state, compactions, look } = engine(t, { live: 600_000, each: 1_000 });
   state.revision = 100;
   await look();

@@ -1,6 +1,6 @@
 /**
- * Drops history before it fills the quota. etcd itself keeps a number of revisions, however large they are, and once the
- * quota is used up it refuses every write for good.
+ * Compacts history before it fills the quota. etcd retains a fixed number of revisions regardless of their size, and once
+ * the quota is exceeded it rejects all writes until it is repaired.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
@@ -12,55 +12,55 @@ import type { MemberMonitor, MemberView } from "../store/etcd/monitor.ts";
 interface HistoryLimitOptions {
   client: Pick<EtcdClient, "compact">;
   monitor: Pick<MemberMonitor, "current" | "look">;
-  /** Revisions that are kept while there is room. */
+  /** Revisions to retain while there is enough space. */
   keptRevisions: number;
   /** Number of live keys. */
   countKeys: () => Promise<number>;
   log: Pick<Logger, "info" | "warn">;
-  /** Milliseconds of a clock that is never set back. */
+  /** Monotonic clock, in milliseconds. */
   elapsed?: () => number;
-  /** By default as the quota asks for. */
+  /** Default: derived from the quota. */
   intervalMilliseconds?: number;
 }
 
-/** Share of the quota that may be in use before history goes. */
+/** Fraction of the quota in use that triggers compaction. */
 const usualShare = 0.5;
-/** Where live data alone is above that, history goes again when so much more of the quota is in use. */
+/** If live data alone exceeds the threshold, compact again after usage has grown by this fraction of the quota. */
 const furtherShare = 0.05;
-/** Kept in any case: nodes go on from there after a broken connection. */
+/** Always retained, so that nodes can resume after a lost connection. */
 const fewestRevisions = 10;
-/** Writes wait while etcd drops history, so a step aims at so many bytes, and takes at most such a share of the revisions. */
+/** Compaction blocks writes, so each step targets this many bytes and covers at most this fraction of the revisions. */
 const stepBytes = 32 * 1024 * 1024;
 const largestStep = 0.75;
-/** Bytes of quota for each millisecond between two looks, up to a second: writes fill a small quota sooner than that. */
+/** Bytes of quota per millisecond of check interval, capped at one second. Writes can fill a small quota faster than that. */
 const bytesPerMillisecond = 1024 * 1024;
-/** From so many bytes in use on, the values of deleted keys are worth a compaction. */
+/** Minimum bytes in use at which compacting the values of deleted keys is worthwhile. */
 const notableBytes = 64 * 1024 * 1024;
 const countMilliseconds = 10_000;
-/** Time for watches to hear of deleted keys. */
+/** Time for watchers to receive the delete events. */
 const graceMilliseconds = 30_000;
 const logMilliseconds = 60_000;
-/** etcd frees the pages of a compaction with its next commit. */
+/** etcd frees compacted pages at its next commit. */
 const commitMilliseconds = 200;
 const compactMilliseconds = 60_000;
 
 export class HistoryLimit {
   readonly #options: HistoryLimitOptions;
   readonly #loop: Loop;
-  /** Bytes in use from which on history goes; 0 before the first look. */
+  /** Bytes in use that trigger compaction; 0 before the first check. */
   #limit = 0;
   #compacted = 0;
   #closed = false;
-  /** The revision at the look before. */
+  /** The revision at the previous check. */
   #seen = 0;
   #loggedAt = -Infinity;
   #countedAt = -Infinity;
-  /** The most keys since history went for deleted ones. */
+  /** Highest key count since the last compaction of deleted keys. */
   #mostKeys = 0;
-  /** When half of them were gone. */
+  /** When the key count fell below half of its peak. */
   #halved: { readonly revision: number; readonly at: number } | undefined;
 
-  /** Begins to look. Runs on every member; the leader's acts. */
+  /** Starts the checks. They run on every member, but only the leader compacts. */
   constructor(options: HistoryLimitOptions) {
     this.#options = options;
     this.#loop = new Loop({
@@ -74,19 +74,19 @@ export class HistoryLimit {
     });
   }
 
-  /** Drops history where too much is in use, or much was deleted. */
+  /** Compacts if usage is above the threshold or many keys were deleted. */
   async look(): Promise<void> {
     const { monitor } = this.#options;
     let view = monitor.current;
     if (view === undefined || view.leaderId !== view.memberId || view.quotaBytes === 0) return;
-    // While writes come, what the monitor saw last may be too old.
+    // While writes are arriving, the monitor's cached view may be stale.
     if (view.revision !== this.#seen) view = (await monitor.look()) ?? view;
     this.#seen = view.revision;
     await this.#keepRoom(view);
     await this.#forgetDeleted(view);
   }
 
-  /** Drops the history before a revision, in steps that writes get in between. */
+  /** Compacts the history before a revision, in steps so that writes can proceed in between. */
   async dropBefore(revision: number): Promise<void> {
     const view = await this.#options.monitor.look();
     if (view === undefined) throw noAnswer();
@@ -108,7 +108,7 @@ export class HistoryLimit {
     this.#tell(before, after, "history was dropped, since it filled the quota");
   }
 
-  /** etcd doesn't tell history from live data, and without further writes it would keep deleted values for good. */
+  /** etcd does not distinguish history from live data. Without further writes it would keep deleted values forever. */
   async #forgetDeleted(view: MemberView): Promise<void> {
     const now = this.#now();
     if (this.#halved !== undefined && now - this.#halved.at >= graceMilliseconds) {
@@ -126,7 +126,7 @@ export class HistoryLimit {
     }
   }
 
-  /** Compacts step by step, up to a revision at most, until less than so many bytes are in use. */
+  /** Compacts in steps, up to revision `last` at most, until fewer than `bytes` bytes are in use. */
   async #drop(first: MemberView, last: number, bytes: number): Promise<MemberView> {
     let view = first;
     let kept = Math.min(view.revision - this.#compacted, this.#options.keptRevisions);
@@ -137,13 +137,13 @@ export class HistoryLimit {
       if (!(await this.#compact(Math.min(last, revision - kept)))) continue;
       await delay(commitMilliseconds);
       view = (await this.#options.monitor.look()) ?? view;
-      // Small revisions beside much live data: each compaction reads all of that, so few are made.
+      // Each compaction scans all live data, so take larger steps if the revisions turn out to be small.
       aim = sizeInUseBytes - view.sizeInUseBytes < stepBytes / 4 ? aim * 2 : stepBytes;
     }
     return view;
   }
 
-  /** @returns false where another compaction was there before */
+  /** @returns false if the revision was already compacted */
   async #compact(revision: number): Promise<boolean> {
     let done = true;
     try {

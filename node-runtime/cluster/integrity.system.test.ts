@@ -7,7 +7,7 @@ import { startTestCluster } from "./testing/in-process-cluster.ts";
 
 const value = "the-value-that-a-bad-disk-will-change";
 
-test("names the member whose file has changed under it", async (t) => {
+test("identifies the member whose database file was corrupted", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const leader = await cluster.leader();
   const [victim = "", third = ""] = [...cluster.nodes.keys()].filter((name) => name !== leader);
@@ -45,7 +45,7 @@ test("names the member whose file has changed under it", async (t) => {
   const [failure] = failures;
   assert.deepEqual(failure?.event.type === "integrity-failure" && failure.event.nodes, [victim]);
 
-  // etcd's leader takes itself for right and may accuse anybody, or nobody.
+  // etcd's leader assumes that its own data is correct, so its alarm may name any member or none.
   const { members } = await asked.membership.members();
   const idOf = (name: string) => members.find(({ nodeId }) => nodeId === name)?.id ?? "";
   for (const id of ["0", idOf(third)]) await client.raise(id, "CORRUPT");
@@ -60,7 +60,7 @@ test("names the member whose file has changed under it", async (t) => {
   assert.deepEqual((await client.alarms()).alarms, []);
 });
 
-test("a compaction between the looks does not make members differ", async (t) => {
+test("does not report divergence if a compaction runs between the hash requests", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const leader = await cluster.leader();
   const client = cluster.members.client(leader);

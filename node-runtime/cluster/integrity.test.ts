@@ -12,14 +12,14 @@ const member = (name: string, hash: number | null, compactRevision = 1): MemberH
   error: null,
 });
 
-test("names the member that differs from the majority", () => {
+test("identifies the member that differs from the majority", () => {
   const verdict = judgeHashes([member("a", 7), member("b", 9), member("c", 7)]);
   assert.equal(verdict.status, "divergent");
   assert.deepEqual(verdict.differing, ["b"]);
   assert.deepEqual(verdict.states, ["equal", "different", "equal"]);
 });
 
-test("an unreachable member is named as such, and not as equal", () => {
+test("reports an unreachable member as unreachable, not as equal", () => {
   const verdict = judgeHashes([member("a", 7), member("b", null), member("c", 7)]);
   assert.deepEqual(verdict.states, ["equal", "unreachable", "equal"]);
   assert.equal(verdict.status, "consistent");
@@ -27,19 +27,19 @@ test("an unreachable member is named as such, and not as equal", () => {
   assert.equal(judgeHashes([member("a", 7), member("b", null), member("c", null)]).status, "unknown");
 });
 
-test("without a majority that agrees, nobody is taken for right", () => {
+test("treats no member as correct if no majority agrees", () => {
   const verdict = judgeHashes([member("a", 7), member("b", 9), member("c", null)]);
   assert.equal(verdict.status, "divergent");
   assert.deepEqual(verdict.differing, ["a", "b"]);
 });
 
-test("only more than half of all voters say who is wrong, not of those that answer", () => {
+test("requires a majority of all voters, not of those that respond, to single out a member", () => {
   const gone = [member("d", null), member("e", null)];
   const verdict = judgeHashes([member("a", 7), member("b", 7), member("c", 9), ...gone]);
   assert.deepEqual([verdict.status, verdict.differing], ["divergent", ["a", "b", "c"]]);
 });
 
-test("a member that etcd accuses differs, unless it is with the majority and another one is not", () => {
+test("reports a member with a CORRUPT alarm as different, unless it agrees with the majority and another member does not", () => {
   const accused = { ...member("a", 7), accused: true };
   assert.deepEqual(judgeHashes([accused, member("b", 7), member("c", 7)]).differing, ["a"]);
   assert.deepEqual(judgeHashes([accused, member("b", 7), member("c", 9)]).differing, ["c"]);
@@ -51,7 +51,7 @@ test("hashes over different history are not compared", () => {
   assert.deepEqual(verdict.states, ["equal", "incomparable", "equal"]);
 });
 
-test("a lone member has nothing to differ from", () => {
+test("a single member is always consistent", () => {
   assert.equal(judgeHashes([member("a", 7)]).status, "consistent");
 });
 

@@ -15,7 +15,7 @@ interface IntegrityMember extends MemberHash {
 export interface IntegrityReport {
   readonly status: IntegrityVerdict["status"];
   readonly checkedAt: Date;
-  /** The revision that was compared; null where no member could be asked. */
+  /** The compared revision, or null if no member was reachable. */
   readonly revision: number | null;
   readonly members: readonly IntegrityMember[];
   readonly differing: readonly string[];
@@ -33,7 +33,7 @@ interface IntegrityCheckerOptions {
   now: () => number;
 }
 
-/** Members compact at slightly different times; then the hashes cover different history and are asked for again. */
+/** Members compact at slightly different times. Their hashes then cover different history, so the check is retried. */
 const attempts = 4;
 /** The same members are not reported again within this time. */
 const quietMilliseconds = 3_600_000;
@@ -52,7 +52,7 @@ export class IntegrityChecker {
     return this.#last;
   }
 
-  /** Compares now. Callers that come meanwhile share the report. */
+  /** Runs a check now. Concurrent callers share the report. */
   check(): Promise<IntegrityReport> {
     this.#running ??= this.#check().finally(() => {
       this.#running = undefined;
@@ -66,15 +66,15 @@ export class IntegrityChecker {
     this.#last = report;
     if (report.status === "divergent") {
       this.#report(report);
-      // The next comparison does what this one can't.
+      // If this fails, the next check retries it.
       await this.#correctAlarm(report).catch(() => undefined);
     }
     return report;
   }
 
   /**
-   * etcd's leader takes itself for right, and its alarm may name a member that is; or nobody, where too few answered. Where
-   * more than half agree the alarm goes to those that differ, so that they can be removed, and no other.
+   * etcd's leader assumes that its own data is correct, so its alarm may name an intact member, or no member if too few
+   * responded. If a majority agrees, this moves the alarm to the diverged members so that only they can be removed.
    */
   async #correctAlarm({ members }: IntegrityReport): Promise<void> {
     const { client } = this.#options;
@@ -90,7 +90,7 @@ export class IntegrityChecker {
     for (const { memberID } of misplaced) await client.disarm(memberID, "CORRUPT");
   }
 
-  /** Says so in the log, and once in the events. */
+  /** Logs the divergence and records one event for it. */
   #report({ differing, revision, checkedAt, reason }: IntegrityReport): void {
     const { logger, chronicle, nodeId } = this.#options;
     logger.error({ nodes: differing, revision }, `the members hold different states: ${reason ?? ""}`);
@@ -135,7 +135,7 @@ export class IntegrityChecker {
     const accused = hasAlarm(complaints, "CORRUPT");
     const base = { name: nameOf(member), memberId: member.id, hash: null, compactRevision: null, error, accused };
     if (!member.started) return { ...base, missing: "not-started" };
-    // etcd's learners answer no HashKV.
+    // etcd learners do not serve HashKV.
     if (member.learner) return { ...base, missing: "learner" };
     if (!reachable || revision === null) return { ...base, missing: "unreachable" };
     // A hash reads the whole state.
@@ -152,14 +152,14 @@ export class IntegrityChecker {
   }
 }
 
-/** Whether a compaction came in between. */
+/** Returns true if a compaction interfered with the comparison. */
 function needsAnother({ members }: IntegrityReport): boolean {
   return members.some(({ state, error }) => state === "incomparable" || error?.includes("compacted") === true);
 }
 
-/** What one member answered; `hash` is null where it could not be asked. */
+/** One member's response. `hash` is null if the member could not be queried. */
 export interface MemberHash {
-  /** Node id, or what else the member is called. */
+  /** The node id, or the member's fallback name. */
   readonly name: string;
   readonly memberId: string;
   readonly hash: number | null;
@@ -167,13 +167,13 @@ export interface MemberHash {
   /** Why there is no hash. */
   readonly missing: "unreachable" | "learner" | "not-started" | null;
   readonly error: string | null;
-  /** etcd itself has found its data to differ; that holds until the member is removed, or others are seen to differ. */
+  /** etcd raised a CORRUPT alarm for it. This counts until the member is removed or other members are found to differ. */
   readonly accused?: boolean;
 }
 
 /**
- * `equal` to the majority, `different` from it, `incomparable`: it has compacted to another revision, so its hash covers
- * other history; the others could not be asked.
+ * `equal` and `different` are relative to the majority. `incomparable`: the member compacted to a different revision, so its
+ * hash covers different history. The other values mean that it could not be queried.
  */
 type MemberIntegrity = "equal" | "different" | "incomparable" | "unreachable" | "learner" | "not-started";
 
@@ -181,14 +181,14 @@ interface IntegrityVerdict {
   /** `unknown`: fewer than two members could be compared. */
   readonly status: "consistent" | "divergent" | "unknown";
   readonly states: readonly MemberIntegrity[];
-  /** Names of the members that differ. Without a majority that agrees, all that were compared. */
+  /** Names of the diverged members. If no majority agrees, all compared members. */
   readonly differing: readonly string[];
   readonly reason: string | null;
 }
 
 /**
- * Whether members hold the same state, from their hashes at one revision.
- * @param alone whether there is one member only: then there is nothing to compare, and nothing that can differ
+ * Determines from their hashes at one revision whether the members hold the same state.
+ * @param alone true for a single-member cluster, which has nothing to compare and cannot diverge
  */
 export function judgeHashes(hashes: readonly MemberHash[], alone = hashes.length === 1): IntegrityVerdict {
   const asked = hashes.filter(({ hash }) => hash !== null);
@@ -222,7 +222,7 @@ function votersAmong(members: readonly MemberHash[]): number {
   return members.filter(({ missing }) => missing !== "learner" && missing !== "not-started").length;
 }
 
-/** All, where they agree, else those of the hash that more than half of the voters share; undefined where there is none. */
+/** Returns all members if they agree, otherwise those whose hash a majority of voters shares, otherwise undefined. */
 function majorityIn(members: readonly MemberHash[], voters: number): readonly MemberHash[] | undefined {
   const best = largest(groupBy(members, ({ hash }) => String(hash)));
   if (best === undefined) return undefined;

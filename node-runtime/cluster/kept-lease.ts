@@ -1,11 +1,11 @@
-/** A lease that is renewed at each beat, and granted anew where it has ended. */
+/** A lease that is renewed on every heartbeat and granted again if it has expired. */
 import { LeaseNotFoundError } from "../store/errors.ts";
 import type { LeaseId, Store } from "../store/store.ts";
 
 interface KeptLeaseOptions {
   store: Pick<Store, "grantLease" | "keepAliveLease" | "revokeLease">;
   ttlMilliseconds: number;
-  /** Told that the lease had ended: the node was cut off or stuck for longer than it lasts. */
+  /** Called if the lease expired because the node was partitioned or stalled for longer than the TTL. */
   onLost: () => void;
 }
 
@@ -17,7 +17,10 @@ export class KeptLease {
     this.#options = options;
   }
 
-  /** @returns the lease, and whether it is a new one: then nothing hangs on it yet. @throws StoreError */
+  /**
+   * @returns the lease, and whether it is new (no keys are attached to it yet)
+   * @throws StoreError
+   */
   async keep(): Promise<{ id: LeaseId; isNew: boolean }> {
     const { store, ttlMilliseconds, onLost } = this.#options;
     if (this.#id !== undefined) {
@@ -35,8 +38,8 @@ export class KeptLease {
   }
 
   /**
-   * Ends the lease, after last words under it. Where there is none any more, that is all right.
-   * @throws StoreError; then the lease ends by itself, a little later
+   * Runs `beforeRevoke`, then revokes the lease. An already expired lease is not an error.
+   * @throws StoreError; the lease then expires a little later
    */
   async release(lastWords: (id: LeaseId) => Promise<void>): Promise<void> {
     const id = this.#id;

@@ -1,18 +1,18 @@
-/** Where the cluster keeps what it knows of itself. Keys of users lie under `kv/`; they can't reach these. */
+/** Keys of the cluster's own metadata. User keys are under `kv/` and cannot collide with these. */
 
-/** `cluster/nodes/<node id>`: what a node says of itself, as long as it is up. */
+/** `cluster/nodes/<node id>`: a node's presence record, which exists while the node is up. */
 export const nodesPrefix = "cluster/nodes/";
-/** `cluster/admitted/<node id>`: nodes that add-node let in. */
+/** `cluster/admitted/<node id>`: nodes admitted by add-node. */
 export const admittedPrefix = "cluster/admitted/";
-/** `cluster/rejoins/<node id>`: nodes that came back without their data a moment ago. */
+/** `cluster/rejoins/<node id>`: nodes that recently rejoined without their data. */
 export const rejoinsPrefix = "cluster/rejoins/";
-/** `cluster/events/<number>`: what happened, the latest of it. */
+/** `cluster/events/<number>`: the most recent events. */
 export const eventsPrefix = "cluster/events/";
-/** `cluster/event-ids/<id>`: which events have been written, so that none is written twice. */
+/** `cluster/event-ids/<id>`: ids of written events, for deduplication. */
 export const eventIdsPrefix = "cluster/event-ids/";
-/** The members and alarms that the events so far speak of. */
+/** The members and alarms as of the events recorded so far. */
 export const rosterKey = "cluster/roster";
-/** Who asked for the leadership to move. */
+/** Records who requested a leadership transfer. */
 export const leadershipIntentKey = "cluster/intent/leadership";
 
 const sequenceDigits = 16;
@@ -25,7 +25,6 @@ export function sequenceOf(key: string): number {
   return Number(key.slice(eventsPrefix.length));
 }
 
-/** Whether a key belongs to the event log. */
 export function isEventKey(key: string): boolean {
   return key.startsWith(eventsPrefix) || key.startsWith(eventIdsPrefix);
 }

@@ -1,4 +1,7 @@
-/** A lone node on the embedded engine, as a cluster of one: it leads itself, and there is nothing to change. */
+/**
+ * A single node on the embedded engine, presented as a one-member cluster. It is always the leader and its membership is
+ * fixed.
+ */
 import { engineOfNode } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import type { LiveConfig } from "../config/live-config.ts";
@@ -19,7 +22,7 @@ import { quorumCheck } from "./membership/quorum.ts";
 interface LoneClusterSources {
   identity: { nodeId: string; cluster: string; version: string; startedAt: Date };
   config: Pick<LiveConfig, "current">;
-  /** Number of the node's starts on its data. */
+  /** Number of times the node has started on this data. */
   term: () => number;
   store: Pick<Store, "status" | "checksum" | "get" | "range" | "txn">;
   log: Pick<Logger, "warn">;
@@ -103,7 +106,7 @@ export class LoneCluster implements Cluster {
   }
 
   refreshPresence(): void {
-    // Nobody else looks.
+    // No other node reads the presence record.
   }
 
   quorumCheck() {
@@ -120,7 +123,7 @@ export class LoneCluster implements Cluster {
   }
 }
 
-/** The state of a lone node can only be looked at, not compared. */
+/** A single node can hash its state but has no replica to compare it with. */
 function loneIntegrity({ identity, store, now }: LoneClusterSources): Cluster["integrity"] {
   const integrity = {
     last: null as IntegrityReport | null,

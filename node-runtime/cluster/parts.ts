@@ -1,4 +1,4 @@
-/** Makes the parts of a node's cluster work and joins them. */
+/** Creates and wires the components of an etcd-backed cluster node. */
 import type { Logger } from "pino";
 import type { MemberMonitor } from "../store/etcd/monitor.ts";
 import type { Store } from "../store/store.ts";
@@ -26,44 +26,44 @@ export interface EtcdClusterOptions {
   nodeId: string;
   clusterName: string;
   /**
-   * `member`: the monitor looks at this node's own etcd. `gateway`: at one of the members'. `external`: at an etcd that is
-   * run elsewhere, whose members are no nodes.
+   * What the monitor observes. `member`: the local etcd. `gateway`: the etcd of one of the members. `external`: an
+   * externally managed etcd whose members are not nodes.
    */
   kind: "member" | "gateway" | "external";
-  /** Of the local member, or of those that a gateway uses. It stays the caller's to close. */
+  /** Client of the local member, or of the members that a gateway uses. The caller must close it. */
   client: EtcdAdmin;
-  /** Opens a client of one member. */
+  /** Opens a client for one member. */
   openClient: (clientUrls: readonly string[]) => EtcdAdmin;
   monitor: MemberMonitor;
   store: Store;
   logger: Logger;
-  /** What this node says of itself now. */
+  /** Returns this node's current presence record. */
   describe: () => PresenceRecord;
-  /** Node that the config names at a peer address, `host:port`; asked for members that have not started. */
+  /** Returns the configured node at a peer address (`host:port`). Used for members that have not started. */
   peerAt: (address: string) => string | undefined;
-  /** Reads the clock of another node; undefined where this node has no join token to ask with. */
+  /** Reads a peer's clock. Undefined if this node has no join token to authenticate with. */
   askClock?: AskClock | undefined;
-  /** Waited for between the intent to move the leadership and the move. */
+  /** Awaited after the intent to transfer leadership is recorded and before the transfer. */
   beforeMove?: ((call: RollCall) => Promise<void>) | undefined;
   now?: () => number;
-  /** Times, for tests. */
+  /** Timing overrides for tests. */
   timing?: Partial<ClusterTiming>;
 }
 
 export interface ClusterTiming {
   /** Default 10 s. */
   presenceTtlMilliseconds: number;
-  /** How often every node asks all members. Default 5 s. */
+  /** How often every node polls all members. Default 5 s. */
   rollCallMilliseconds: number;
-  /** How long others wait before they write an event in place of the leader. Default 5 s. */
+  /** How long other nodes wait before writing an event on the leader's behalf. Default 5 s. */
   graceMilliseconds: number;
   /** How often the leader compares the states of the members. Default 10 min. */
   integrityMilliseconds: number;
   /** How often the leader compares the members with the roster. Default 2 s. */
   rosterMilliseconds: number;
-  /** How often the leader looks for learners. Default 500 ms while there are some, else 5 s. */
+  /** How often the leader checks for learners. Default 500 ms while there are any, otherwise 5 s. */
   promotion: { idle: number; learning: number };
-  /** When a member is taken for lost. Default: after 10 s of silence, and once in a minute. */
+  /** When a member is considered lost. Default: after 10 s without a response, at most once a minute. */
   lost: Pick<LostMembersOptions, "silenceMilliseconds" | "pauseMilliseconds">;
 }
 
@@ -181,7 +181,7 @@ export function makeClusterParts(options: EtcdClusterOptions) {
   const onChange = (): void => {
     promoter.wake();
     rollCalls.wake();
-    // The leader writes the event at its next look; whoever made the change does not leave that to chance.
+    // The leader would write the event at its next check, but the node that made the change does not rely on that.
     roster.compare().catch(() => {
       roster.wake();
     });
@@ -233,7 +233,7 @@ export function makeClusterParts(options: EtcdClusterOptions) {
   let startingUp = true;
   const integrityRounds = new Loop({
     round: async () => {
-      // The first round is that of the start: there is nothing new to compare.
+      // Skip the first round: there is nothing new to compare at startup.
       if (!startingUp && hasDuty()) await integrity.check();
       startingUp = false;
       return timing.integrityMilliseconds;

@@ -1,9 +1,12 @@
-/** All keys of a prefix in memory, fed by a watch. A lost or compacted watch starts over from a list, without a gap. */
+/**
+ * An in-memory copy of all keys under a prefix, updated by a watch. If the watch is lost or compacted, the mirror lists
+ * again without a gap.
+ */
 import { RevisionCompactedError } from "../store/errors.ts";
 import type { Entry, Store } from "../store/store.ts";
 import { Loop } from "../common/loop.ts";
 
-/** One key that changed. `before` and `after` are undefined where there was none or is none any more. */
+/** A changed key. `before` is undefined for a created key and `after` for a deleted one. */
 export interface MirrorChange<Value> {
   readonly key: string;
   readonly before: Mirrored<Value> | undefined;
@@ -19,11 +22,11 @@ interface Mirrored<Value> {
 interface PrefixMirrorOptions<Value> {
   store: Pick<Store, "range" | "watch">;
   prefix: string;
-  /** Reads a value; undefined for one that makes no sense, which is left out. */
+  /** Parses a value. Returns undefined for an invalid value, which is skipped. */
   parse: (text: string) => Value | undefined;
-  /** Told of every change after the first list. */
+  /** Called for every change after the initial list. */
   onChange?: (change: MirrorChange<Value>) => void;
-  /** Told of failures; the mirror goes on by itself. */
+  /** Called on failures. The mirror retries automatically. */
   onError: (error: unknown) => void;
 }
 
@@ -39,12 +42,12 @@ export class PrefixMirror<Value> {
     this.#loop = new Loop({ round: (signal) => this.#follow(signal), onError: options.onError });
   }
 
-  /** The values by the rest of their key. */
+  /** The values, keyed without the prefix. */
   get values(): ReadonlyMap<string, Mirrored<Value>> {
     return this.#entries;
   }
 
-  /** Resolves when the first list is there. */
+  /** Resolves after the initial list. */
   get ready(): Promise<void> {
     return this.#first.promise;
   }
@@ -57,7 +60,7 @@ export class PrefixMirror<Value> {
   /** Lists, then watches until the watch ends. */
   async #follow(signal: AbortSignal): Promise<number> {
     const { store, prefix } = this.#options;
-    // A stale list is enough: the watch brings what it lacks.
+    // A stale read is enough, because the watch delivers the missing changes.
     const { entries, revision } = await store.range({ prefix, consistency: "stale" });
     this.#replace(entries);
     this.#first.resolve(undefined);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { causeOf, nothingSeen, observe, type LeadershipIntent, type SeenElection } from "./elections.ts";
 
-/** Runs views through the observer; a number is a time to let pass. */
+/** Feeds the views to the observer and returns the elections. */
 function watch(views: ({ leaderId: string | null; term: number } | undefined)[]): SeenElection[] {
   let seen = nothingSeen;
   const elections: SeenElection[] = [];
@@ -15,7 +15,7 @@ function watch(views: ({ leaderId: string | null; term: number } | undefined)[])
   return elections;
 }
 
-test("an election is seen once, with who led before and the time without a leader", () => {
+test("reports an election once, with the previous leader and the leaderless time", () => {
   const elections = watch([
     { leaderId: "1", term: 2 },
     { leaderId: "1", term: 2 },
@@ -40,7 +40,7 @@ test("an election is seen once, with who led before and the time without a leade
   );
 });
 
-test("a leader that is shown before its term is taken with the term, and the time until then counts", () => {
+test("waits for the term of a leader that is reported early, and counts the wait as leaderless time", () => {
   const elections = watch([
     { leaderId: "1", term: 2 },
     { leaderId: null, term: 2 },
@@ -56,7 +56,7 @@ test("a leader that is shown before its term is taken with the term, and the tim
   );
 });
 
-test("a member that was cut off and comes back to the same leader has seen no election", () => {
+test("reports no election if a partitioned member returns to the same leader", () => {
   const views = [
     { leaderId: "1", term: 2 },
     { leaderId: null, term: 2 },
@@ -65,7 +65,7 @@ test("a member that was cut off and comes back to the same leader has seen no el
   assert.equal(watch(views).length, 1);
 });
 
-test("terms of seen elections only rise, whatever is seen", () => {
+test("the terms of observed elections only increase, for any sequence of views", () => {
   const view = fc.option(
     fc.record({ leaderId: fc.option(fc.constantFrom("1", "2", "3")), term: fc.integer({ min: 1, max: 9 }) }),
     { nil: undefined },
@@ -81,7 +81,7 @@ test("terms of seen elections only rise, whatever is seen", () => {
   );
 });
 
-test("the cause is what was asked for, else what can be told", () => {
+test("takes the cause from the intent, and otherwise infers it", () => {
   const election = { term: 5, leaderId: "2", previousId: "1", at: 100_000, tookMilliseconds: null, first: false };
   const intent: LeadershipIntent = { kind: "transfer", requestedBy: "node-3", term: 4, at: 99_000 };
   assert.equal(causeOf(election, intent, true), "transfer");

@@ -1,4 +1,4 @@
-/** Elections: how one node sees them in its member's views, and how each comes into the event log with its cause. */
+/** Detects elections in the local member's status and records each in the event log with its cause. */
 import { z } from "zod";
 import type { MemberMonitor, MemberView } from "../../store/etcd/monitor.ts";
 import type { Store } from "../../store/store.ts";
@@ -7,23 +7,23 @@ import { readRecord } from "../presence/records.ts";
 import type { Chronicle, EventLog, PendingEvent } from "./event-log.ts";
 import type { ElectionCause } from "./event.ts";
 
-/** What has been seen so far: the latest election. */
+/** The outcome of the latest observed election. */
 interface Leadership {
-  /** The latest leader; stays while there is none. */
+  /** The last known leader. It is retained while there is no leader. */
   readonly leaderId: string | null;
   readonly term: number;
-  /** Since when there has been no leader; null while there is one. */
+  /** When the leader was lost, or null while there is one. */
   readonly lostAt: number | null;
 }
 
-/** An election that this node has seen the outcome of. */
+/** An election whose outcome this node observed. */
 export interface SeenElection {
   readonly term: number;
   readonly leaderId: string;
   readonly previousId: string | null;
   readonly at: number;
   readonly tookMilliseconds: number | null;
-  /** No leader had been seen before by this process: the election may be older than it. */
+  /** True if this is the first leader that this process has seen, so the election may predate the process. */
   readonly first: boolean;
 }
 
@@ -35,12 +35,12 @@ export function observe(
   view: Pick<MemberView, "leaderId" | "term"> | undefined,
   now: number,
 ): { seen: Leadership; election?: SeenElection } {
-  // A member that doesn't answer says nothing about the leader.
+  // An unresponsive member provides no information about the leader.
   if (view === undefined) return { seen };
   if (view.leaderId === null) return { seen: { ...seen, lostAt: seen.lostAt ?? now } };
   const after: Leadership = { leaderId: view.leaderId, term: view.term, lostAt: null };
   if (view.term <= seen.term) {
-    // etcd shows a new leader a moment before it shows its term: that comes with the next view.
+    // etcd reports a new leader slightly before its term. The term arrives with the next view.
     return { seen: view.leaderId === seen.leaderId ? { ...seen, lostAt: null } : seen };
   }
   return {
@@ -56,16 +56,16 @@ export function observe(
   };
 }
 
-/** Who asked for the leadership to move: `cluster/intent/leadership`. */
+/** A request to transfer leadership, stored at `cluster/intent/leadership`. */
 export interface LeadershipIntent {
   readonly kind: "transfer" | "leader-stopped";
   readonly requestedBy: string;
-  /** Term in which it was asked. */
+  /** The term in which the transfer was requested. */
   readonly term: number;
   readonly at: number;
 }
 
-/** An intent older than this did not lead to the election. */
+/** An older intent is not considered the cause of an election. */
 const intentLifeMilliseconds = 30_000;
 
 function intentBehind(
@@ -76,11 +76,11 @@ function intentBehind(
   return Math.abs(election.at - intent.at) <= intentLifeMilliseconds ? intent : undefined;
 }
 
-/** @param won whether the node that judges is the one that leads now */
+/** @param won whether the evaluating node is the new leader */
 export function causeOf(election: SeenElection, intent: LeadershipIntent | undefined, won: boolean): ElectionCause {
   const behind = intentBehind(election, intent);
   if (behind !== undefined) return behind.kind;
-  // Whoever comes up and leads at once found no leader there.
+  // A node that becomes leader right after starting found no existing leader.
   if (election.first) return won ? "start" : "unknown";
   return election.previousId === election.leaderId ? "unknown" : "leader-lost";
 }
@@ -91,9 +91,9 @@ interface ElectionRecorderOptions {
   chronicle: Pick<Chronicle, "note">;
   events: Pick<EventLog, "list">;
   nodeId: string;
-  /** Node id of a member; asks for the member list where it is not known yet. */
+  /** Returns a member's node id. Fetches the member list if the member is unknown. */
   nodeOf: (memberId: string) => Promise<string>;
-  /** Whether the local view is that of a member of this node's own; a gateway only looks. */
+  /** Whether the view comes from this node's own member. A gateway only observes. */
   ownMember: boolean;
   now: () => number;
 }
@@ -109,7 +109,7 @@ export function intentText({ kind, requestedBy, term, at }: LeadershipIntent): s
   return JSON.stringify({ kind, requested_by: requestedBy, term, at } satisfies z.input<typeof intentRecord>);
 }
 
-/** Sees to it that each election is in the event log once, with its cause. */
+/** Records each election in the event log exactly once, with its cause. */
 export class ElectionRecorder {
   readonly #options: ElectionRecorderOptions;
   readonly #unsubscribe: () => void;
@@ -130,7 +130,7 @@ export class ElectionRecorder {
     return this.#elections;
   }
 
-  /** Times that another node led than before. */
+  /** Number of times that a different node became leader. */
   get leadershipChanges(): number {
     return this.#changes;
   }
@@ -146,7 +146,7 @@ export class ElectionRecorder {
     this.#elections += 1;
     if (election.previousId !== null && election.previousId !== election.leaderId) this.#changes += 1;
     const won = this.#options.ownMember && view.memberId === view.leaderId;
-    // An election from before this process is left to the node that won it.
+    // An election that may predate this process is recorded by its winner.
     if (election.first && !won) return;
     this.#options.chronicle.note(this.#pending(election, won));
   }
@@ -154,8 +154,8 @@ export class ElectionRecorder {
   #pending(election: SeenElection, won: boolean): PendingEvent {
     const { store, nodeId, nodeOf, monitor } = this.#options;
     const id = `election/${election.term}`;
-    // A leader is shown a moment before its term: the view may have had the leader of a later one. Looked at now, since
-    // the event may have to wait for long. The first look can be the one that is under way.
+    // etcd reports a leader slightly before its term, so the view may have contained a later term's leader. Confirm now,
+    // because the event may be queued for a long time. Refresh twice, because the first may already be in flight.
     const confirmation = won ? monitor.look().then(() => monitor.look()) : Promise.resolve(undefined);
     return {
       id,
@@ -183,14 +183,14 @@ export class ElectionRecorder {
     };
   }
 
-  /** Who led before this process came up. */
+  /** Returns the leader from before this process started. */
   async #latestLeader(): Promise<string | null> {
     const [latest] = await this.#options.events.list({ limit: 1, types: ["election"] });
     return latest?.event.type === "election" ? latest.event.leader : null;
   }
 }
 
-/** Undefined for text that is none. */
+/** Returns undefined if the string is not a valid intent. */
 export function readIntent(text: string): LeadershipIntent | undefined {
   const found = readRecord(intentRecord, text);
   return found === undefined

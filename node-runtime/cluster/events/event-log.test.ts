@@ -16,7 +16,7 @@ function nodeUp(id: string): ClusterEvent {
   return { type: "node-up", id, at: "2026-01-01T00:00:00.000Z", written_by: "node-1", node: "node-1" };
 }
 
-test("writers that come at the same time write each event once, numbered without a gap", async (t) => {
+test("concurrent writers write each event once, with gapless sequence numbers", async (t) => {
   const store = await openStore(t);
   const writers = [new EventLog({ store }), new EventLog({ store }), new EventLog({ store })];
   const ids = Array.from({ length: 12 }, (_unused, index) => `event-${index}`);
@@ -33,7 +33,7 @@ test("writers that come at the same time write each event once, numbered without
   assert.deepEqual(listed.map(({ event }) => event.id).sort(), [...ids].sort());
 });
 
-test("only the latest events are kept, and their ids", async (t) => {
+test("retains only the latest events and their ids", async (t) => {
   const store = await openStore(t);
   const log = new EventLog({ store, limit: 5 });
   await log.append([nodeUp("a"), nodeUp("b"), nodeUp("c")]);
@@ -47,7 +47,7 @@ test("only the latest events are kept, and their ids", async (t) => {
   }
 });
 
-test("what is done alongside is done with the events or not at all", async (t) => {
+test("commits extra operations atomically with the events", async (t) => {
   const store = await openStore(t);
   const log = new EventLog({ store });
   const alongside = {
@@ -62,7 +62,7 @@ test("what is done alongside is done with the events or not at all", async (t) =
   );
 });
 
-test("lists by type and from a number down, page by page", async (t) => {
+test("lists by type and before a sequence number, across pages", async (t) => {
   const store = await openStore(t);
   const log = new EventLog({ store });
   const down: ClusterEvent = { ...nodeUp("down"), type: "node-down", node: "node-1" };

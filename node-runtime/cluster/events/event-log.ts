@@ -1,4 +1,4 @@
-/** The log of events in the store (numbered, each id once, the latest 1000), and what waits to be written there. */
+/** The event log in the store (numbered, deduplicated by id, the latest 1000) and the queue of unwritten events. */
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
 import type { Compare, Operation, Store } from "../../store/store.ts";
@@ -6,9 +6,8 @@ import { eventIdsPrefix, eventKey, eventsPrefix, sequenceOf } from "../keys.ts";
 import { readRecord } from "../presence/records.ts";
 import { clusterEvent, type ClusterEvent, type EventType, type NumberedEvent } from "./event.ts";
 
-/** What is done together with the events, or not at all. */
+/** Conditions and operations that are committed atomically with the events. */
 interface Alongside {
-  /** Conditions of the caller's own. */
   readonly compare?: readonly Compare[];
   readonly then?: readonly Operation[];
 }
@@ -16,19 +15,19 @@ interface Alongside {
 export interface EventQuery {
   readonly limit: number;
   readonly types?: readonly EventType[];
-  /** Only events before this number. */
+  /** Returns only events before this sequence number. */
   readonly before?: number;
 }
 
 interface EventLogOptions {
   store: Pick<Store, "get" | "range" | "txn">;
-  /** Events kept. Default 1000. */
+  /** Number of events to retain. Default 1000. */
   limit?: number;
 }
 
 const pageSize = 200;
 
-/** Each takes up to six operations of a transaction. */
+/** Each event needs up to six operations in a transaction. */
 const eventsOfTransaction = 20;
 
 export class EventLog {
@@ -41,9 +40,9 @@ export class EventLog {
   }
 
   /**
-   * Writes those of the events whose id is not known yet, in one transaction. Writers that come at the same time take
-   * turns. At most {@link eventsOfTransaction} events.
-   * @returns how many were written; undefined where a condition of `alongside` did not hold, and nothing was done
+   * Writes the events whose ids are new, in one transaction. Concurrent writers retry on conflict. Accepts at most {@link
+   * maxEventsPerTransaction} events.
+   * @returns the number written, or undefined if a condition of `extraTxn` failed and nothing was written
    */
   async append(events: readonly ClusterEvent[], alongside: Alongside = {}): Promise<number | undefined> {
     for (;;) {
@@ -65,14 +64,14 @@ export class EventLog {
     }
   }
 
-  /** Writes any number of events, in their order. What was written when it fails is found again by its ids. */
+  /** Writes any number of events in order. A retry after a failure skips those already written. */
   async appendAll(events: readonly ClusterEvent[]): Promise<void> {
     for (let from = 0; from < events.length; from += eventsOfTransaction) {
       await this.append(events.slice(from, from + eventsOfTransaction));
     }
   }
 
-  /** Newest first, as this node has them. */
+  /** Lists events, newest first, from this node's possibly stale data. */
   async list({ limit, types, before }: EventQuery): Promise<NumberedEvent[]> {
     const wanted = types === undefined ? undefined : new Set(types);
     const found: NumberedEvent[] = [];
@@ -111,7 +110,7 @@ export class EventLog {
     return entries[0] === undefined ? 0 : sequenceOf(entries[0].key);
   }
 
-  /** Deletes what these numbers push out, with the marks of their ids. */
+  /** Returns the deletes for the events, and their id markers, that these sequence numbers push out of the log. */
   async #expired(sequences: readonly number[]): Promise<Operation[]> {
     const old = sequences.map((sequence) => sequence - this.#limit).filter((sequence) => sequence > 0);
     const entries = await Promise.all(old.map((sequence) => this.#store.get(eventKey(sequence))));
@@ -143,25 +142,25 @@ function puts(event: ClusterEvent, sequence: number): Operation[] {
 }
 
 export interface PendingEvent {
-  /** Same as the event's; a second one with the same id is dropped. */
+  /** The event's id. A second event with the same id is dropped. */
   readonly id: string;
-  /** Makes the event when it can be written: some of it is only known then. Undefined: there is nothing to write. */
+  /** Builds the event at write time, because some fields are not known earlier. Returns undefined to write nothing. */
   readonly build: () => Promise<{ event: ClusterEvent; alongside?: Omit<Alongside, "compare"> } | undefined>;
 }
 
 interface ChronicleOptions {
   log: Pick<EventLog, "append">;
   logger: Pick<Logger, "warn">;
-  /** Whether this node writes events of the cluster first. */
+  /** Whether this node is the primary writer of cluster events. */
   hasDuty: () => boolean;
-  /** How long the others wait before they write it in its place. Default 5 s. */
+  /** How long other nodes wait before writing on the coordinator's behalf. Default 5 s. */
   graceMilliseconds?: number;
 }
 
-/** More can't wait: then the oldest are dropped. */
+/** The oldest events are dropped beyond this. */
 const capacity = 1_000;
 
-/** Events that wait to be written: at once where this node has the duty, later where it only stands by. */
+/** Queues events and writes them: immediately on the coordinator, after a grace period on other nodes. */
 export class Chronicle {
   readonly #options: ChronicleOptions;
   readonly #loop: Loop;
@@ -177,12 +176,11 @@ export class Chronicle {
     });
   }
 
-  /** Events that are not written yet. */
   get waiting(): number {
     return this.#waiting.size;
   }
 
-  /** Takes an event; it is written as soon as that is possible, by one node. */
+  /** Queues an event. One node writes it as soon as possible. */
   note(pending: PendingEvent): void {
     if (this.#waiting.has(pending.id)) return;
     const { hasDuty, graceMilliseconds = 5_000 } = this.#options;
@@ -192,7 +190,7 @@ export class Chronicle {
     this.#loop.wake();
   }
 
-  /** What is not written by then is left to the others. */
+  /** Events that are still queued are left to the other nodes. */
   async close(): Promise<void> {
     await this.#loop.close();
   }

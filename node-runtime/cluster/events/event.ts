@@ -1,4 +1,4 @@
-/** What is written down of the cluster's life. Kept as JSON, snake_case, under `cluster/events/`. */
+/** Schemas of cluster events. They are stored as snake_case JSON under `cluster/events/`. */
 import { z } from "zod";
 
 const common = {
@@ -152,7 +152,7 @@ export const eventTypes = [
   "fault-tolerance-switched",
 ] as const satisfies readonly EventType[];
 
-/** An event with its place in the log. */
+/** An event with its sequence number in the log. */
 export interface NumberedEvent {
   readonly sequence: number;
   readonly event: ClusterEvent;

@@ -10,7 +10,7 @@ async function electionsOf(cluster: TestCluster, asked: string): Promise<Electio
   return listed.flatMap(({ event }) => (event.type === "election" ? [event] : [])).reverse();
 }
 
-test("each election is written once, with its cause, also when the leader is killed", async (t) => {
+test("records each election once with its cause, even if the leader is killed", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const first = await cluster.leader();
   const second = [...cluster.nodes.keys()].find((name) => name !== first) ?? "";
@@ -23,7 +23,7 @@ test("each election is written once, with its cause, also when the leader is kil
   await until(() => rest.some((name) => cluster.node(name).standing().role === "leader"));
   const third = await cluster.leader(rest);
   await until(async () => (await electionsOf(cluster, third)).length >= 3);
-  // Those that stand by look later; they must find that it has been written.
+  // The other nodes check later and must find the event already written.
   await cluster.node(third).handOver();
   const fourth = rest.find((name) => name !== third) ?? "";
   await until(() => cluster.node(fourth).standing().role === "leader");
@@ -42,7 +42,7 @@ test("each election is written once, with its cause, also when the leader is kil
   assert.equal(elections[1]?.requested_by, first);
 });
 
-test("a node that comes up or goes is one event, and the table says how it is", async (t) => {
+test("records one event when a node comes up or goes down, and shows its status in the node table", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const leader = await cluster.leader();
   const gone = [...cluster.nodes.keys()].find((name) => name !== leader) ?? "";
@@ -71,7 +71,7 @@ test("a node that comes up or goes is one event, and the table says how it is", 
   assert.equal(cluster.node(leader).figures().size, 2);
 });
 
-test("presence outlives the end of its lease", async (t) => {
+test("restores the presence record after its lease expires", async (t) => {
   const cluster = await startTestCluster(t, 1);
   const store = cluster.nodes.get("node-1")?.store;
   assert.ok(store !== undefined);

@@ -1,4 +1,4 @@
-/** Events of changes: of the member list and the alarms since the last ones, and of nodes that come and go. */
+/** Derives events from changes to the member list, the alarms and the presence records. */
 import type { Logger } from "pino";
 import { z } from "zod";
 import { Loop } from "../../common/loop.ts";
@@ -12,7 +12,7 @@ import { type PresenceRecord, readRecord } from "../presence/records.ts";
 import type { EventLog, PendingEvent } from "./event-log.ts";
 import type { ClusterEvent } from "./event.ts";
 
-/** `cluster/roster`: by member id, in decimal. */
+/** `cluster/roster`, keyed by decimal member id. */
 const rosterRecord = z.object({
   members: z.record(z.string(), z.object({ node: z.string().nullable(), learner: z.boolean() })),
   /** `NOSPACE/<member id>`. */
@@ -32,7 +32,10 @@ function rosterOf(members: readonly Member[], alarms: AlarmResponse["alarms"]): 
   };
 }
 
-/** Events for what differs. @param round sets an alarm that comes back apart from the one before */
+/**
+ * Returns events for the differences between two rosters.
+ * @param round distinguishes a recurring alarm from its previous occurrence
+ */
 function rosterEvents(before: Roster, after: Roster, source: { at: Date; by: string; round: number }): ClusterEvent[] {
   const common = { at: source.at.toISOString(), written_by: source.by };
   const events: ClusterEvent[] = [];
@@ -65,11 +68,11 @@ interface RosterKeeperOptions {
   hasDuty: () => boolean;
   logger: Pick<Logger, "warn">;
   now: () => number;
-  /** Time between looks of the node that has the duty. Default 2 s. */
+  /** Interval between checks on the coordinator. Default 2 s. */
   intervalMilliseconds?: number;
 }
 
-/** Compares the members with the roster in the store, and writes events of what differs with the new roster. */
+/** Compares the members with the stored roster, and writes events for the differences along with the new roster. */
 export class RosterKeeper {
   readonly #options: RosterKeeperOptions;
   readonly #loop: Loop;
@@ -87,10 +90,10 @@ export class RosterKeeper {
     });
   }
 
-  /** Compares now, whoever has the duty: two at once write one set of events, since each names the roster it knew. */
+  /** Reconciles now, on any node. Concurrent calls write only one set of events, because each compares the roster's revision. */
   async compare(): Promise<void> {
     const { client, directory, store, events, nodeId, now } = this.#options;
-    // The roster first: what is read after it is never older than what it says.
+    // Read the roster first, so that the member list is never older than it.
     const entry = await store.get(rosterKey);
     const { members } = await directory.read();
     const alarms = await disarmGone(client, members);
@@ -99,7 +102,7 @@ export class RosterKeeper {
     const value = JSON.stringify(after);
     if (value === entry?.value) return;
     const round = entry?.modRevision ?? 0;
-    // The first roster is the founding: nobody was added.
+    // The first roster describes the bootstrap, so no member counts as added.
     const drafts = before === undefined ? [] : rosterEvents(before, after, { at: new Date(now()), by: nodeId, round });
     await events.append(drafts.slice(0, 20), {
       compare: [{ key: rosterKey, target: "modRevision", operator: "=", value: round }],
@@ -107,7 +110,7 @@ export class RosterKeeper {
     });
   }
 
-  /** Looks soon. */
+  /** Triggers a check soon. */
   wake(): void {
     this.#loop.wake();
   }
@@ -118,8 +121,8 @@ export class RosterKeeper {
 }
 
 /**
- * The event `node-up` or `node-down` of a change of the presence records; undefined for one that is neither. Every node
- * makes the same id of the same change.
+ * Returns the `node-up` or `node-down` event for a presence change, or undefined if it is neither. Every node derives the
+ * same id from the same change.
  */
 export function presencePending(
   { key, before, after }: MirrorChange<PresenceRecord>,

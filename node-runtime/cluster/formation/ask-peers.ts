@@ -1,4 +1,4 @@
-/** Asks other nodes what they are, and to be let in. */
+/** Queries the formation status of peers and requests to join a cluster. */
 import type { EtcdStart } from "../../etcd/plan.ts";
 import { PeerRefusedError, PeerUnreachableError, type PeerClient } from "../peer-auth/peer-client.ts";
 import type { PeerAnswer, PeerOutcome } from "./decide.ts";
@@ -9,27 +9,26 @@ import { formationProtocol, type FormationView } from "./view.ts";
 /** A join waits for the quorum that adds the member. */
 const joinTimeoutMilliseconds = 10_000;
 
-/** How long others are waited for. */
 interface Patience {
-  /** Ends it with what this aborts with. */
+  /** Cancels the query with the signal's reason. */
   signal?: AbortSignal;
-  /** One that takes longer counts as unreachable. */
+  /** A peer that takes longer counts as unreachable. */
   timeoutMilliseconds?: number;
 }
 
-/** Asks all of them at once. */
+/** Queries all peers concurrently. */
 export function askPeers(client: PeerClient, { peers }: FormationView, patience: Patience): Promise<PeerAnswer[]> {
   return Promise.all(
     peers.map(async ({ id, apiUrl }) => ({ id, apiUrl, outcome: await ask(client, apiUrl, patience) })),
   );
 }
 
-/** A node with data doesn't wait longer for others that may be gone. */
+/** Short, because a node with data should not wait for peers that may be gone. */
 const replacedMilliseconds = 1_000;
 
 /**
- * The node that a new cluster was begun on with a restored state, where this one has data of the cluster before: with another
- * such member it would be a majority, and bring that one back beside the new one.
+ * Returns the node on which a new cluster was restored, if this node's data belongs to the previous cluster. Together with
+ * another such member, this node would form a quorum and revive the old cluster next to the new one.
  */
 export async function replacedBy(
   client: PeerClient,
@@ -73,19 +72,18 @@ function reportOf(answer: FormationAnswer) {
 
 type JoinOutcome =
   | { kind: "joined"; start: EtcdStart }
-  /** A sentence for each address that was tried; `idTaken`: one of them has a member by this node's id. */
+  /** `reasons` has one sentence per address tried. `idTaken`: a cluster already has a member with this node's id. */
   | { kind: "refused"; reasons: readonly string[]; idTaken: boolean };
 
-/** What a node says when it asks to be let in. */
 interface JoinWords {
   view: FormationView;
   peerUrl: string;
   version: string;
-  /** It has no data, and a majority says that it is a member. */
+  /** The node has no data, and a majority reports that it is a member. */
   dataLost?: boolean;
 }
 
-/** Tries one address after the other until one lets this node in. */
+/** Tries each address in turn until one accepts this node. */
 export async function askToJoin(
   client: PeerClient,
   through: readonly string[],
@@ -120,14 +118,14 @@ export async function askToJoin(
     } catch (error) {
       const outcome = outcomeOf(error);
       if (outcome.kind === "refused" && outcome.code === "node-id-taken") idTaken = true;
-      // Another one leads, and says what there is to say.
+      // Another node is the leader and gives the authoritative response.
       if (outcome.kind === "refused" && outcome.code === "not-leader") continue;
       reasons.push(
         outcome.kind === "refused"
           ? `can't join through ${url}: ${outcome.code}: ${outcome.detail}`
           : `can't join through ${outcome.detail}`,
       );
-      // Every node would say the same.
+      // Every node would respond the same way.
       if (outcome.kind === "refused" && outcome.code === "join-busy") break;
     }
   }

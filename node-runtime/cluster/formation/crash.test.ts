@@ -13,11 +13,11 @@ import {
   type FormingNode,
 } from "./testing/forming-node.ts";
 
-/** The steps of a founding, in their order. The node stops after one of them. */
+/** The steps of a bootstrap, in order. The node stops after one of them. */
 const steps = ["nothing", "noted", "decided", "data", "marker"] as const;
 type Step = (typeof steps)[number];
 
-/** Three nodes; the first two go all the way as far as they can, the third one stops after a step. */
+/** Starts three nodes. The first two proceed as far as they can, and the third stops after `step`. */
 async function stopAfter(t: TestContext, step: Step) {
   const all = await places("node-1", "node-2", "node-3");
   const directories = await Promise.all(all.map(() => testDirectory(t)));
@@ -28,7 +28,7 @@ async function stopAfter(t: TestContext, step: Step) {
     return startNode(t, configOf(own, others, directories[index] ?? ""));
   };
   const [first, second, third] = [await start(0), await start(1), await start(2)];
-  // The second one answers, and doesn't agree yet.
+  // The second node responds but has not agreed yet.
   second.formation.found({ kind: "fresh" });
   const forming = [first, second].map((node) => ({ node, done: undefined as Promise<unknown> | undefined }));
   const go = (node: FormingNode) => {
@@ -65,7 +65,7 @@ const lostMember = {
 };
 
 for (const step of steps) {
-  test(`a node that stops after "${step}" comes to the same founding as the others`, async (t) => {
+  test(`a node that stops after "${step}" completes the same bootstrap as the others`, async (t) => {
     const { start, forming } = await stopAfter(t, step);
     const again = await start(2);
     const started = await again.form();
@@ -77,7 +77,7 @@ for (const step of steps) {
     for (const { done } of forming) assert.deepEqual(await done, started);
   });
 
-  test(`a node that stops after "${step}" and loses its disk founds only while no other node has data`, async (t) => {
+  test(`a node that stops after "${step}" and loses its disk bootstraps only if no other node has data`, async (t) => {
     const { start, directory, first, forming: others } = await stopAfter(t, step);
     await rm(directory, { recursive: true });
     const again = await start(2);
@@ -96,10 +96,10 @@ for (const step of steps) {
   });
 }
 
-test("a note that can't be written ends the start, and the node has agreed to nothing", async (t) => {
+test("startup fails without agreeing to a bootstrap if the record cannot be written", async (t) => {
   const [place] = await places("node-1");
   assert.ok(place !== undefined);
-  // A file where the directory is to be.
+  // Put a file at the directory's path.
   const dataDirectory = join(await testDirectory(t), "data");
   await writeFile(dataDirectory, "");
   const node = await startNode(t, configOf(place, [], dataDirectory));

@@ -14,15 +14,15 @@ import {
 } from "./testing/decision-fixtures.ts";
 import { decideStart, type PeerAnswer } from "./decide.ts";
 
-/** One node of the model: what is on its disk, and what it knows in this life. */
+/** A node in the model: its disk, and the in-memory state of its current run. */
 interface ModelNode {
   up: boolean;
   prepared: boolean;
-  /** Since when its etcd has data; undefined without. */
+  /** Since when its etcd has had data, or undefined if it has none. */
   dataSince: number | undefined;
-  /** Lives of data that its disk lost. */
+  /** Lifetimes of the data that its disk lost. */
   lost: { since: number; until: number }[];
-  /** Whether etcd was started in this life. */
+  /** Whether etcd was started in the current run. */
   running: boolean;
   marker: boolean;
   answers: Map<string, PeerAnswer>;
@@ -136,7 +136,7 @@ class Model {
     if (decision.kind !== "found") return;
     node.running = true;
     this.founded += 1;
-    // Whoever lost data that lived beside data which is still there could vote twice: it must not found.
+    // A node whose lost data coexisted with surviving data could vote twice, so it must not bootstrap.
     for (const other of this.nodes) {
       const { dataSince } = other;
       if (other === node || dataSince === undefined) continue;
@@ -145,7 +145,7 @@ class Model {
   }
 }
 
-test("whatever crashes and whichever disks are lost in between, no node founds beside a cluster that it was part of", (t) => {
+test("no node bootstraps next to a cluster that it belonged to, under any crashes and disk losses", (t) => {
   let founded = 0;
   let wiped = 0;
   const seed = Date.now() & 0x7fffffff;
@@ -162,7 +162,7 @@ test("whatever crashes and whichever disks are lost in between, no node founds b
   assert.ok(founded > 500 && wiped > 50, `${founded} founded and ${wiped} wiped: the test looks at too few`);
 });
 
-test("without failures all three found, in any order of asking", () => {
+test("all three nodes bootstrap in any query order if nothing fails", () => {
   fc.assert(
     fc.property(fc.shuffledSubarray([0, 1, 2], { minLength: 3 }), (order) => {
       const model = new Model();

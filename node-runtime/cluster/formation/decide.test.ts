@@ -19,7 +19,7 @@ import {
 import { decideStart, type PeerAnswer, type PeerReport } from "./decide.ts";
 import { formationProtocol, initialClusterOf } from "./view.ts";
 
-/** Anything that a peer may answer; mostly near to what is wanted. */
+/** Arbitrary peer responses, mostly close to the expected one. */
 const outcomes = (id: string): fc.Arbitrary<PeerAnswer> => {
   const report = fc.record({
     nodeId: fc.constantFrom(id, id, id, "node-9"),
@@ -62,7 +62,7 @@ const inputs = fc.record({
   answers: fc.tuple(outcomes("node-2"), outcomes("node-3")),
 });
 
-test("founds only where every configured member has agreed to it, or where one that runs came from the same founding", () => {
+test("bootstraps only if every configured member has agreed, or a running member came from the same bootstrap", () => {
   let founded = 0;
   let prepared = 0;
   fc.assert(
@@ -105,7 +105,7 @@ test("founds only where every configured member has agreed to it, or where one t
   assert.ok(founded > 20 && prepared > 5, `${founded} and ${prepared}: the test looks at too few`);
 });
 
-test("goes on with data only where it is the node's own, and says every difference where it is not", () => {
+test("resumes only on the node's own data, and otherwise reports every difference", () => {
   fc.assert(
     fc.property(inputs, ({ own, view: mine, answers }) => {
       const decision = decideStart({ own, view: mine, answers });
@@ -121,7 +121,7 @@ test("goes on with data only where it is the node's own, and says every differen
   );
 });
 
-test("goes on at another address, which the list that it began with doesn't have", () => {
+test("resumes at a new address that is not in the initial member list", () => {
   const resume = (peerUrl: string) => {
     const moved = members.map((each) => (each.id === "node-1" ? { ...each, peerUrl } : each));
     return decideStart({
@@ -135,7 +135,7 @@ test("goes on at another address, which the list that it began with doesn't have
   assert.deepEqual(resume("http://elsewhere:2380"), { kind: "resume", start });
 });
 
-test("joins, and never founds, where a member runs or an address to join through is given", () => {
+test("joins and never bootstraps if a member is running or a join address is set", () => {
   const running = answered(reportOf("node-2", { state: "member", clusterId: "7", formationId }));
   const fresh = answered(reportOf("node-3"));
   const own: OwnData = { kind: "fresh" };
@@ -149,7 +149,7 @@ test("joins, and never founds, where a member runs or an address to join through
   assert.deepEqual(alone, { kind: "join", through: ["http://node-4:8080"], knownByMajority: false });
 });
 
-test("only a majority of one running cluster that knows the node lets its old member be removed", () => {
+test("allows removing the old member only if a majority of one running cluster knows the node", () => {
   const run = (nodeId: string, overrides: Partial<PeerReport> = {}) =>
     answered(reportOf(nodeId, { state: "member", clusterId: "7", formationId, ...overrides }));
   const known = (answers: PeerAnswer[], own: OwnData = { kind: "fresh" }) => {
@@ -158,16 +158,16 @@ test("only a majority of one running cluster that knows the node lets its old me
     return decision.knownByMajority;
   };
   assert.equal(known([run("node-2"), run("node-3")]), true);
-  // One that runs and one without data; one that etcd has not told its cluster; two clusters; one that knows it not.
+  // Cases: one running and one without data; one without a cluster id; two clusters; one without this node in its config.
   assert.equal(known([run("node-2"), answered(reportOf("node-3"))]), false);
   assert.equal(known([run("node-2"), run("node-3", { clusterId: null })]), false);
   assert.equal(known([run("node-2"), run("node-3", { clusterId: "8" })]), false);
   assert.equal(known([run("node-2"), run("node-3", { members: members.slice(1) })]), false);
-  // Data that is half there is for a person to look at.
+  // Partially lost data needs an operator.
   assert.equal(known([run("node-2"), run("node-3")], { kind: "lost", member }), false);
 });
 
-test("says for whom it waits, and why", () => {
+test("reports which peer it is waiting for, and why", () => {
   const own: OwnData = { kind: "fresh" };
   const cases: [Partial<PeerReport>, RegExp][] = [
     [{ state: "unknown" }, /waits for node-2: .*only just been started/],
@@ -197,7 +197,7 @@ test("says for whom it waits, and why", () => {
   });
 });
 
-test("a lone node founds at once", () => {
+test("a single node bootstraps immediately", () => {
   const alone = viewFor("node-1", { members: members.slice(0, 1), peers: [] });
   const first = decideStart({ own: { kind: "fresh" }, view: alone, answers: [] });
   assert.ok(first.kind === "prepare");
@@ -210,7 +210,7 @@ test("a lone node founds at once", () => {
   assert.deepEqual(second, { kind: "found", initialCluster: initialClusterOf(members.slice(0, 1)) });
 });
 
-test("with restore, only the first member restores, and only if every member says that it has no data", () => {
+test("with restore, only the first member restores, and only if every member reports that it has no data", () => {
   const decide = (nodeView: typeof view, answers: PeerAnswer[]) =>
     decideStart({ own: { kind: "fresh" }, view: nodeView, answers, restores: true }).kind;
   const says = (id: string, state: PeerReport["state"]) => answered(reportOf(id, { state }));

@@ -1,9 +1,9 @@
 /**
- * How a node starts: pure. It founds only where every configured member says that it has no cluster either, in two steps.
- *
- * First each node notes that it will found (`prepare`), once all others are without data and know the same members. It
- * starts etcd (`found`) once all others have noted the same. So wherever one of them runs, all have noted it: a node
- * that finds a running member and no note of its own has lost its disk, and can only join.
+ * Pure logic that decides how a node starts. A node bootstraps a cluster only if every configured member reports that it has
+ * none, in two phases. First, each node records its intent to bootstrap (`prepare`) once all others have no data and agree
+ * on the member list. Then it starts etcd (`found`) once all others have recorded the same intent. So if any member is
+ * running, all have recorded it: a node that finds a running member but no record of its own has lost its disk and can only
+ * join.
  */
 import type { EtcdStart, InitialMember } from "../../etcd/plan.ts";
 import { majorityOf } from "../membership/quorum.ts";
@@ -16,10 +16,10 @@ import {
   type FormationView,
 } from "./view.ts";
 
-/** What a node is in its cluster: `founding` has noted that it will found, and has not started etcd. */
+/** A node's formation state. `founding`: it has recorded its intent to bootstrap but has not started etcd. */
 export type FormationState = "fresh" | "founding" | "member" | "removed" | "unknown";
 
-/** What another node says of itself. */
+/** The status that a peer reports. */
 export interface PeerReport {
   nodeId: string;
   cluster: string;
@@ -28,7 +28,7 @@ export interface PeerReport {
   protocol: number;
   state: FormationState;
   clusterId: string | null;
-  /** The founding that it has noted, or that its data came from; null where there is none. */
+  /** The bootstrap that the peer agreed to or that its data came from, or null. */
   formationId: string | null;
   members: readonly ConfiguredMember[];
 }
@@ -38,7 +38,7 @@ export type PeerOutcome =
   | { kind: "unreachable"; detail: string }
   | { kind: "refused"; code: string; detail: string };
 
-/** What came of asking one configured peer. */
+/** The result of querying one configured peer. */
 export interface PeerAnswer {
   id: string;
   apiUrl: string;
@@ -46,29 +46,29 @@ export interface PeerAnswer {
 }
 
 type StartDecision =
-  /** etcd goes on with its data. */
+  /** Start etcd on its existing data. */
   | { kind: "resume"; start: EtcdStart }
-  /** Note that this node will found with these members, and ask again. */
+  /** Record the intent to bootstrap with these members, then query the peers again. */
   | { kind: "prepare"; formationId: string; initialCluster: readonly InitialMember[] }
-  /** No member has data, and this one is the first: it restores the backup, and the others then join it. */
+  /** No member has data and this node is listed first. It restores the backup, and the others then join it. */
   | { kind: "restore" }
   | { kind: "found"; initialCluster: readonly InitialMember[] }
   /**
-   * Ask one of these APIs to be let in. `knownByMajority`: it has no data, and a majority of the members says that it is
-   * one of a cluster that runs: then its old member may be removed for it.
+   * Request to join through one of these APIs. `knownByMajority`: this node has no data, and a majority of the members
+   * reports that it belongs to a running cluster, so its old member may be removed.
    */
   | { kind: "join"; through: readonly string[]; knownByMajority: boolean }
-  /** A sentence for each thing that is in the way. */
+  /** One sentence per blocker. */
   | { kind: "wait"; reasons: readonly string[] }
-  /** The data is of another node: a sentence for each difference. */
+  /** The data belongs to another node. One sentence per difference. */
   | { kind: "foreign"; differences: readonly string[] };
 
 interface StartInputs {
   own: OwnData;
   view: FormationView;
-  /** One for each of the view's peers. */
+  /** One per peer in the view. */
   answers: readonly PeerAnswer[];
-  /** Whether `restore` is set: then an empty cluster is never bootstrapped. */
+  /** Whether `restore` is set. If so, an empty cluster is never bootstrapped. */
   restores?: boolean;
 }
 
@@ -94,7 +94,10 @@ export function decideStart({ own, view, answers, restores = false }: StartInput
   }
 }
 
-/** How it came into being, which etcd ignores by now. A node that has another address since isn't in that list any more. */
+/**
+ * Returns the original start parameters, which etcd ignores by now, unless the node's address has changed and is no longer
+ * in that list.
+ */
 function resumedStart(first: EtcdStart | undefined, { nodeId, members }: FormationView): EtcdStart {
   const now = members.find(({ id }) => id === nodeId)?.peerUrl;
   const then = first?.initialCluster.find(({ name }) => name === nodeId)?.peerUrl;
@@ -113,7 +116,7 @@ function decideFresh(view: FormationView, answers: readonly PeerAnswer[], restor
   return restores ? decideRestore(view, answers) : decidePrepare(view, answers);
 }
 
-/** A member that does not respond may still have the cluster's data, so all of them have to say that they have none. */
+/** An unresponsive member may still have the cluster's data, so all members must confirm that they have none. */
 function decideRestore(view: FormationView, answers: readonly PeerAnswer[]): StartDecision {
   const first = view.members[0]?.id ?? view.nodeId;
   if (first !== view.nodeId) return { kind: "wait", reasons: [`waits for ${first} to restore the backup`] };
@@ -137,7 +140,7 @@ function decidePrepared(
       "remove formation.json from storage.data_dir and restart the node to join that cluster";
     return { kind: "wait", reasons: [reason] };
   }
-  // The peers in the config have changed since.
+  // The configured peers have changed since the intent was recorded.
   if (formationIdOf(view) !== formationId) return decidePrepare(view, answers);
   const reasons = answers.flatMap((answer) => reasonAgainst(view, answer, ["founding"], formationId));
   return reasons.length > 0 ? { kind: "wait", reasons } : { kind: "found", initialCluster };
@@ -166,7 +169,7 @@ function joinThrough(
   return { kind: "join", through: [...new Set(urls)], knownByMajority };
 }
 
-/** Whether a majority of the members is of one cluster that runs, and has this node in its config. */
+/** Returns true if a majority of the members belongs to one running cluster and has this node in its config. */
 function isKnownByMajority(
   { nodeId, members }: FormationView,
   running: readonly { report: Pick<PeerReport, "clusterId" | "members"> }[],
@@ -175,11 +178,11 @@ function isKnownByMajority(
     report.clusterId !== null && report.members.some(({ id }) => id === nodeId) ? [report.clusterId] : [],
   );
   const needed = majorityOf(members.length);
-  // A lone member that is asked for by join_address is no majority of anything.
+  // A single member reached through join_address does not count as a majority.
   return clusters.length > 1 && clusters.some((id) => clusters.filter((other) => other === id).length >= needed);
 }
 
-/** The configured peers that belong to a cluster which may be this node's. */
+/** Returns the configured peers that belong to a cluster that may be this node's. */
 function runningOf(view: FormationView, answers: readonly PeerAnswer[]) {
   return answers.flatMap(({ id, apiUrl, outcome }) =>
     outcome.kind === "answered" &&
@@ -190,7 +193,7 @@ function runningOf(view: FormationView, answers: readonly PeerAnswer[]) {
   );
 }
 
-/** Why a peer's answer is not the one that is wanted; none where it is. */
+/** Returns the reasons why a peer's response blocks progress, if any. */
 function reasonAgainst(
   view: FormationView,
   { id, outcome }: PeerAnswer,
@@ -211,7 +214,7 @@ function reasonAgainst(
     : [];
 }
 
-/** What keeps an answer from being taken for that of a node of this cluster. */
+/** Returns why a report cannot come from the expected node of this cluster, or undefined if it can. */
 function strangeness(view: FormationView, id: string, report: PeerReport): string | undefined {
   if (report.nodeId !== id) {
     return `waits for ${id}: ${report.nodeId} answers at its address; correct host and port of ${id} in cluster.peers`;
@@ -239,7 +242,7 @@ function stateReason(id: string, state: FormationState): string {
   return `waits for ${id}: ${words[state]}`;
 }
 
-/** Where two configs don't name the same members, the first difference in words. */
+/** Describes the first difference between the member lists of two configs, if any. */
 function listDifference(view: FormationView, report: PeerReport): string | undefined {
   const theirs = new Map(report.members.map(({ id, peerUrl }) => [id, peerUrl]));
   const mine = new Map(view.members.map(({ id, peerUrl }) => [id, peerUrl]));

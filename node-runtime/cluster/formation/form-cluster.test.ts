@@ -1,4 +1,4 @@
-/** The ways in which nodes find their cluster, together: one file, since all are played by the same nodes. */
+/** All cluster formation scenarios. They share one file because they use the same test nodes. */
 import assert from "node:assert/strict";
 import { readFile, rm } from "node:fs/promises";
 import { test, type TestContext } from "node:test";
@@ -24,7 +24,7 @@ import {
 
 type Overrides = Readonly<Record<string, unknown>>;
 
-/** Nodes that know each other, each with its directory; none is started. */
+/** Creates nodes that are each other's peers, each with a directory. None is started. */
 async function group(t: TestContext, ...ids: string[]) {
   const all = await places(...ids);
   const directories = await Promise.all(all.map(() => testDirectory(t)));
@@ -42,11 +42,11 @@ async function group(t: TestContext, ...ids: string[]) {
   return { all, directories, config, start, expected };
 }
 
-/** An etcd that a test only speaks of. */
+/** In-memory substitute for etcd's membership. */
 class FakeMembership implements MembershipPort {
   readonly list: Member[];
   readonly allowed = new Set<string>();
-  /** Nodes whose member was asked to be removed. */
+  /** Nodes whose member removal was requested. */
   readonly removals: string[] = [];
   refusal: ApiProblem | undefined = new ApiProblem(
     "node-id-taken",
@@ -83,7 +83,7 @@ class FakeMembership implements MembershipPort {
   }
 }
 
-/** Three nodes of which the first two run as members, while the third one's disk is gone. */
+/** Sets up three nodes: the first two are running members, and the third has lost its disk. */
 async function wipedThird(t: TestContext, options: TestNodeOptions = {}) {
   const three = await group(t, "node-1", "node-2", "node-3");
   const nodes = await Promise.all([0, 1, 2].map((index) => three.start(index, {}, options)));
@@ -100,7 +100,7 @@ async function wipedThird(t: TestContext, options: TestNodeOptions = {}) {
   return { ...three, membership };
 }
 
-test("a lone node founds at once, also without a join token", async (t) => {
+test("a single node bootstraps immediately, even without a join token", async (t) => {
   const [place] = await places("node-1");
   assert.ok(place !== undefined);
   const config = configOf(place, [], await testDirectory(t), { cluster: { join_token: undefined } });
@@ -118,7 +118,7 @@ test("a lone node founds at once, also without a join token", async (t) => {
   });
 });
 
-test("three found the same cluster, started together or in any order", async (t) => {
+test("three nodes bootstrap the same cluster, whether started together or in any order", async (t) => {
   for (const order of [
     [0, 1, 2],
     [2, 0, 1],
@@ -135,11 +135,11 @@ test("three found the same cluster, started together or in any order", async (t)
   for (const start of starts) assert.deepEqual(start, three.expected);
 });
 
-test("while one is missing the others wait, say for whom, and go on when it comes", async (t) => {
+test("nodes wait for a missing peer, report which one, and continue when it starts", async (t) => {
   const three = await group(t, "node-1", "node-2", "node-3");
   const [first, second] = await Promise.all([three.start(0), three.start(1)]);
   const starts = [first.form(), second.form()];
-  // The only line.
+  // This must be the only reason.
   for (const node of [first, second]) await node.untilItSays(/^waits for node-3: .*nothing listens there.*$/);
   assert.equal(first.formation.status.state, "fresh");
   starts.push((await three.start(2)).form());
@@ -147,7 +147,7 @@ test("while one is missing the others wait, say for whom, and go on when it come
   assert.deepEqual(first.waits.at(-1), []);
 });
 
-test("a node with another list waits, names the difference, and keeps the others from founding", async (t) => {
+test("a node with a different member list waits, reports the difference, and blocks the others from bootstrapping", async (t) => {
   const three = await group(t, "node-1", "node-2", "node-3");
   const [one, two, stranger] = three.all;
   assert.ok(one !== undefined && two !== undefined && stranger !== undefined);
@@ -158,7 +158,7 @@ test("a node with another list waits, names the difference, and keeps the others
   for (const node of nodes) await node.untilItSays(/waits for node-3: the configs name different members/);
 });
 
-test("a wiped node comes back by itself where the cluster removes its old member", async (t) => {
+test("a wiped node rejoins automatically if the cluster removes its old member", async (t) => {
   const { start, membership } = await wipedThird(t);
   membership.refusal = undefined;
   const wiped = await start(2);
@@ -172,7 +172,7 @@ test("a wiped node comes back by itself where the cluster removes its old member
   );
 });
 
-test("a wiped node joins and never founds; its old member has to go first", async (t) => {
+test("a wiped node never bootstraps, and joins only after its old member is removed", async (t) => {
   const { start, membership, all, directories } = await wipedThird(t);
   const third = await start(2);
   const forming = third.form();
@@ -187,7 +187,7 @@ test("a wiped node joins and never founds; its old member has to go first", asyn
   assert.equal(noted["formation_id"], null);
 });
 
-test("a node that was let in and stopped before etcd ran gets the same answer", async (t) => {
+test("a node that was added but stopped before etcd ran gets the same response again", async (t) => {
   const { start, membership } = await wipedThird(t);
   membership.list.splice(2, 1);
   const first = await start(2);
@@ -198,7 +198,7 @@ test("a node that was let in and stopped before etcd ran gets the same answer", 
   assert.equal(membership.list.length, 3);
 });
 
-test("a node with one address joins through it once add-node has let it in, while another one learns it waits", async (t) => {
+test("a node joins through its join address after add-node admits it, and waits while another learner is joining", async (t) => {
   const { all, membership } = await wipedThird(t);
   membership.list.splice(2, 1);
   const [fourth] = await places("node-4");
@@ -215,7 +215,7 @@ test("a node with one address joins through it once add-node has let it in, whil
   assert.equal((await forming).state, "existing");
 });
 
-test("a wrong token, another system and a clock that is off are each said as such, and nothing is changed", async (t) => {
+test("reports a wrong token, a different system and clock skew distinctly, and changes nothing", async (t) => {
   const { membership, start } = await wipedThird(t);
   const before = [...membership.list];
   const cases: [Overrides, TestNodeOptions, RegExp][] = [
@@ -241,7 +241,7 @@ test("a wrong token, another system and a clock that is off are each said as suc
   }
 });
 
-test("a node that asks itself is told so", async (t) => {
+test("reports an error if a node tries to join through itself", async (t) => {
   const [place] = await places("node-1");
   assert.ok(place !== undefined);
   const join_address = `http://127.0.0.1:${place.apiPort}`;
@@ -250,7 +250,7 @@ test("a node that asks itself is told so", async (t) => {
   await node.untilItSays(/invalid-request: .*node-1 asks itself.*join_address/);
 });
 
-test("a member goes on without asking; names that don't match its data are refused and leave it as it is", async (t) => {
+test("a member resumes without querying peers, and rejects names that do not match its data without changing it", async (t) => {
   const three = await group(t, "node-1", "node-2", "node-3");
   const nodes = await Promise.all([0, 1, 2].map((index) => three.start(index)));
   await Promise.all(nodes.map((node) => node.form()));
@@ -285,7 +285,7 @@ test("a member goes on without asking; names that don't match its data are refus
   }
 });
 
-test("a removed node stays out, says since when, and does not let others found", async (t) => {
+test("a removed node stays out, reports when it was removed, and blocks others from bootstrapping", async (t) => {
   const three = await group(t, "node-1", "node-2", "node-3");
   const nodes = await Promise.all([0, 1, 2].map((index) => three.start(index)));
   await Promise.all(nodes.map((node) => node.form()));
@@ -302,7 +302,7 @@ test("a removed node stays out, says since when, and does not let others found",
   assert.equal(again.formation.status.state, "removed");
 });
 
-test("a node that was removed before it had written down what it is does not come back by its old founding", async (t) => {
+test("a node removed before it recorded its identity does not return through its old bootstrap", async (t) => {
   const three = await group(t, "node-1", "node-2", "node-3");
   const nodes = await Promise.all([0, 1, 2].map((index) => three.start(index)));
   await Promise.all(nodes.map((node) => node.form()));
@@ -315,7 +315,7 @@ test("a node that was removed before it had written down what it is does not com
   await again.untilItSays(/removed from its cluster at 2026-01-01/);
 });
 
-test("what can't form is refused before anything is done", async (t) => {
+test("rejects a config that cannot form a cluster before changing anything", async (t) => {
   const [place] = await places("node-1");
   assert.ok(place !== undefined);
   const directory = await testDirectory(t);
@@ -340,7 +340,7 @@ test("what can't form is refused before anything is done", async (t) => {
   await assert.rejects(form(external), /only members with a managed etcd/);
 });
 
-test("refused joins of an unknown node are limited by address", async (t) => {
+test("rate-limits rejected joins of an unknown node by address", async (t) => {
   const time = Date.now();
   const now = () => time;
   const { all } = await wipedThird(t, { now });
@@ -354,7 +354,7 @@ test("refused joins of an unknown node are limited by address", async (t) => {
   assert.equal(codes.at(-1), "too-many-requests");
 });
 
-test("a member with the data of before a restore doesn't bring the old cluster back", async (t) => {
+test("a member with data from before a restore does not revive the old cluster", async (t) => {
   const three = await group(t, "node-1", "node-2", "node-3");
   const [restored, old] = await Promise.all([0, 1].map((index) => three.start(index)));
   assert.ok(restored !== undefined && old !== undefined);

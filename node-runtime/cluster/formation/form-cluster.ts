@@ -1,4 +1,4 @@
-/** Finds out how etcd is to be started, and waits as long as that takes. */
+/** Determines how to start etcd, waiting for the peers as long as necessary. */
 import { setTimeout as delay } from "node:timers/promises";
 import { ExponentialBackoff, halfJitterGenerator } from "cockatiel";
 import { type NodeConfig, restoreFailure } from "@quorumkit/schema";
@@ -23,38 +23,37 @@ import type { Formation } from "./formation.ts";
 import { admissionVariable, readAdmission, readmit } from "./readmission.ts";
 import { isManagedMember, ownPeerUrl, viewOf, type FormationView } from "./view.ts";
 
-/** A round is asked for again after 200 to 400 ms at first, after 1 to 2 s in the end. */
+/** The delay between rounds grows from 200–400 ms to 1–2 s. */
 const backoff = new ExponentialBackoff({ generator: halfJitterGenerator, initialDelay: 400, maxDelay: 2_000 });
 const shortestMilliseconds = 200;
 const restoreRetryMilliseconds = 30_000;
 
 interface FormClusterOptions {
-  /** The config of now: peers and join_address may change while the node waits. */
+  /** Returns the current config. Peers and join_address may change while the node waits. */
   config: () => NodeConfig;
-  /** Undefined for a node without a join token: it is alone. */
+  /** Undefined for a node without a join token, which has no peers. */
   peers: PeerClient | undefined;
   formation: Formation;
-  /** Release of the node. */
   version: string;
-  /** Ends the waiting. */
+  /** Cancels the wait. */
   signal: AbortSignal;
-  /** Told whenever it changes what is waited for, a sentence for each; none: it goes on. */
+  /** Called whenever the reasons for waiting change, with one sentence each. An empty list means that the wait is over. */
   onWaiting: (reasons: readonly string[]) => void;
-  /** Fills the empty data directory from a backup, as a cluster of one. Rejects without changing anything. */
+  /** Fills the empty data directory from a backup, as a single-member cluster. Changes nothing if it rejects. */
   restore?: (option: NonNullable<NodeConfig["restore"]>) => Promise<void>;
-  /** Called before a cluster is asked to take this node in, which changes that cluster; rejects where etcd couldn't start. */
+  /** Called before a join request, which modifies the target cluster. Rejects if etcd would not be able to start. */
   beforeJoin?: () => Promise<void>;
   /** Milliseconds since the epoch. */
   now?: () => number;
-  /** Says when the node was admitted; a removal before that is over. Default: what QUORUMKIT_ADMISSION_FILE names. */
+  /** File with the time of the node's admission, which overrides an earlier removal. Default: QUORUMKIT_ADMISSION_FILE. */
   admissionFile?: string | undefined;
 }
 
 /**
- * Resolves with what etcd is to be started with, as soon as that is certain. What it decides is on the disk before: a
- * node that stops at any point comes to the same end. Call {@link confirmMember} when etcd runs.
- * @throws ForeignDataError when the directory is another's; EtcdError when it can't be used, or the node has no address;
- * whatever `signal` aborts with
+ * Resolves with etcd's start parameters as soon as they are certain. Every decision is persisted first, so a node that stops
+ * at any point reaches the same outcome. Call {@link confirmMember} once etcd is running.
+ * @throws ForeignDataError if the directory has a different owner; EtcdError if it is unusable or the node has no address;
+ * the abort reason of `signal`
  */
 export async function formCluster(options: FormClusterOptions): Promise<EtcdStart> {
   const { config, formation, admissionFile = process.env[admissionVariable] } = options;
@@ -78,7 +77,7 @@ export async function formCluster(options: FormClusterOptions): Promise<EtcdStar
 class Rounds {
   readonly #options: FormClusterOptions;
   readonly #stopListening: () => void;
-  /** Peers that were not there in the last round. */
+  /** Peers that were unreachable in the last round. */
   #absent = new Set<string>();
   #wake = new AbortController();
   #pause: ReturnType<typeof backoff.next> | undefined;
@@ -86,7 +85,7 @@ class Rounds {
 
   constructor(options: FormClusterOptions) {
     this.#options = options;
-    // A peer that asks is there now. Peers that were there already don't wake each other.
+    // A request from a previously unreachable peer shows that it is up. Peers that were already up do not wake each other.
     this.#stopListening = options.formation.onAsked((nodeId) => {
       if (this.#absent.delete(nodeId)) this.#wake.abort();
     });
@@ -96,7 +95,10 @@ class Rounds {
     this.#stopListening();
   }
 
-  /** One round. @returns the start; undefined where it is not certain yet */
+  /**
+   * Runs one round.
+   * @returns the start parameters, or undefined if they are not certain yet
+   */
   async next(): Promise<EtcdStart | undefined> {
     const { config, formation, signal, peers, version } = this.#options;
     signal.throwIfAborted();
@@ -145,7 +147,7 @@ class Rounds {
     }
   }
 
-  /** A member of several stays up after a failure: its readiness then names the cause, and a reload can correct it. */
+  /** A node with peers stays up after a failed restore, so that its readiness check shows the cause and a reload can fix it. */
   async #restore(option: NodeConfig["restore"]): Promise<undefined> {
     const { config, formation, restore, signal, onWaiting } = this.#options;
     if (option === undefined || restore === undefined) throw new Error("this node cannot restore a backup");
@@ -212,9 +214,9 @@ interface RunningMember {
 }
 
 /**
- * Writes down whose data this is, once etcd runs on it and has said so, and the admission that it ran with: this one is
- * used up, so that it does not undo a removal that the node hears of later.
- * @throws ForeignDataError when etcd runs on the data of another cluster; EtcdError when the directory can't be written
+ * Records the data's owner once etcd is running and has reported its ids. Also records the current admission as used, so
+ * that it cannot override a removal that the node learns of later.
+ * @throws ForeignDataError if etcd runs on another cluster's data; EtcdError if the directory is not writable
  */
 export async function confirmMember(
   { node, cluster, system, storage }: NodeConfig,
@@ -250,7 +252,7 @@ export async function confirmMember(
   formation.running(clusterId);
 }
 
-/** Undefined without one, and for a file that can't be read: a member does not need it. */
+/** Returns undefined if the file is missing or unreadable, because a member does not need it. */
 async function admissionOf(path: string | undefined): Promise<string | undefined> {
   if (path === undefined || path === "") return undefined;
   const admittedAt = await readAdmission(path).catch(() => undefined);
@@ -258,9 +260,9 @@ async function admissionOf(path: string | undefined): Promise<string | undefined
 }
 
 /**
- * Writes down that the node is no member any more: it won't join again by itself, and a founding that it has noted
- * before is over for it.
- * @throws EtcdError when the directory can't be written
+ * Records that the node is no longer a member. It will not rejoin automatically, and any earlier intent to bootstrap is
+ * void.
+ * @throws EtcdError if the directory is not writable
  */
 export async function markRemoved(dataDirectory: string, formation: Formation, now: number): Promise<void> {
   const [member, noted] = await Promise.all([readMember(dataDirectory), readFormation(dataDirectory)]);
@@ -269,7 +271,7 @@ export async function markRemoved(dataDirectory: string, formation: Formation, n
     if (member.removedAt === null) await writeMember(dataDirectory, { ...member, removedAt });
   } else if (noted !== undefined) {
     const { cluster, nodeId, system, at, start } = noted;
-    // It was removed before its etcd had said what it is.
+    // The node was removed before its etcd reported its ids.
     const ids = { clusterId: formation.status.clusterId ?? "0", memberId: "0" };
     const origin = start.state === "new" ? "founded" : "joined";
     await writeMember(dataDirectory, { cluster, nodeId, system, ...ids, origin, at, removedAt });
@@ -295,7 +297,7 @@ function absentOf(answers: readonly PeerAnswer[]): Set<string> {
   return new Set(answers.filter(({ outcome }) => outcome.kind === "unreachable").map(({ id }) => id));
 }
 
-/** Nobody is left out by not being asked. */
+/** Treats peers that were not queried as unreachable, so that none is omitted. */
 function completed({ peers }: FormationView, answers: readonly PeerAnswer[]): PeerAnswer[] {
   return peers.map(
     ({ id, apiUrl }) =>

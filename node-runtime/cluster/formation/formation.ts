@@ -1,11 +1,11 @@
-/** What this node says of itself to the others while a cluster forms, and after. */
+/** The status that this node reports to its peers during and after cluster formation. */
 import { z } from "zod";
 import type { FormationState } from "./decide.ts";
 import type { OwnData } from "./records.ts";
 
 interface FormationStatus {
   state: FormationState;
-  /** Of etcd, decimal; null before etcd has said it. */
+  /** etcd's cluster id in decimal, or null until etcd has reported it. */
   clusterId: string | null;
   formationId: string | null;
 }
@@ -18,32 +18,31 @@ export class Formation {
     return this.#status;
   }
 
-  /** What is on the disk, before etcd is started. */
+  /** Sets the status from the data on disk, before etcd is started. */
   found(own: OwnData): void {
     this.#status = statusOf(own);
   }
 
-  /** etcd is about to be started: from here on this node may have data, whatever becomes of it. */
+  /** Call just before starting etcd. From then on this node may have data, whatever happens next. */
   starting(formationId: string | null): void {
     this.#status = { state: "member", clusterId: this.#status.clusterId, formationId };
   }
 
-  /** etcd runs, or the node uses one that does. */
+  /** The local etcd is running, or the node uses a running one. */
   running(clusterId: string): void {
     this.#status = { ...this.#status, state: "member", clusterId };
   }
 
-  /** The node is no member any more. */
   removed(): void {
     this.#status = { ...this.#status, state: "removed" };
   }
 
-  /** Another node asked: it is up. */
+  /** Signals that a peer sent a request and is therefore up. */
   asked(nodeId: string): void {
     for (const listener of this.#listeners) listener(nodeId);
   }
 
-  /** @returns what ends it */
+  /** @returns a function that unsubscribes */
   onAsked(listener: (nodeId: string) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -72,16 +71,15 @@ function statusOf(own: OwnData): FormationStatus {
   }
 }
 
-// What nodes say to each other while a cluster forms: bodies are JSON, names snake_case, sizes bounded.
+// Wire format of cluster formation: JSON bodies with snake_case names and bounded sizes.
 
 const name = z.string().min(1).max(63);
 const url = z.string().min(1).max(400);
 const etcdId = z.string().regex(/^\d{1,20}$/, "a decimal id");
 
-/** More members than any cluster has, removed ones that still hang in a list included. */
+/** More than any cluster has, including removed members that are still listed. */
 const mostMembers = 32;
 
-/** Paths of the routes. */
 export const formationPaths = { formation: "/api/v1/cluster/formation", join: "/api/v1/cluster/join" } as const;
 
 export const formationAnswer = z

@@ -15,7 +15,7 @@ const removed = "2026-02-01T00:00:00.000Z";
 const before = "2026-01-31T23:59:59.999Z";
 const later = "2026-02-01T00:00:00.001Z";
 
-/** The directory of a member, removed or not, with an admission beside it. */
+/** Creates the directory of a current or removed member, with an admission file next to it. */
 async function place(
   t: TestContext,
   { removedAt, admission }: { removedAt: string | null; admission?: string },
@@ -37,7 +37,7 @@ async function unchanged(data: string): Promise<void> {
   assert.deepEqual((await readdir(data)).sort(), ["formation.json", "member.json"]);
 }
 
-test("a node that was admitted after its removal has no mark of it any more", async (t) => {
+test("clears the removal marker of a node that was admitted after its removal", async (t) => {
   const { data, file } = await place(t, { removedAt: removed, admission: admittedAt(later) });
   assert.equal(await readmit(data, file), true);
   assert.deepEqual((await readdir(data)).sort(), ["formation-removed-17.json", "member-removed-17.json"]);
@@ -45,7 +45,7 @@ test("a node that was admitted after its removal has no mark of it any more", as
   assert.equal(await readmit(data, file), false);
 });
 
-test("a crash between the two steps is followed by the same steps", async (t) => {
+test("repeats the steps after a crash between them", async (t) => {
   const { data, file } = await place(t, { removedAt: removed, admission: admittedAt(later) });
   await readmit(data, file);
   await writeMember(data, {
@@ -60,7 +60,7 @@ test("a crash between the two steps is followed by the same steps", async (t) =>
   assert.deepEqual((await readdir(data)).sort(), ["formation-removed-17.json", "member-removed-17.json"]);
 });
 
-test("an admission that is as old as the removal, or older, changes nothing; nor does none", async (t) => {
+test("changes nothing if the admission is missing or not newer than the removal", async (t) => {
   for (const time of [before, removed]) {
     const { data, file } = await place(t, { removedAt: removed, admission: admittedAt(time) });
     assert.equal(await readmit(data, file), false);
@@ -71,14 +71,14 @@ test("an admission that is as old as the removal, or older, changes nothing; nor
   await unchanged(data);
 });
 
-test("a member and an empty directory are left alone, whatever the file says", async (t) => {
+test("leaves a current member and an empty directory unchanged, whatever the file contains", async (t) => {
   const { data, file } = await place(t, { removedAt: null, admission: "{" });
   assert.equal(await readmit(data, file), false);
   await unchanged(data);
   assert.equal(await readmit(await testDirectory(t), file), false);
 });
 
-test("nothing is let in by a file that can't be understood", async (t) => {
+test("does not readmit if the admission file is invalid", async (t) => {
   const texts = ["", "{", "[]", "{}", '{"admitted_at":1}', '{"admitted_at":"tomorrow"}', '{"admitted_at":"2027"}'];
   for (const text of texts) {
     const { data, file } = await place(t, { removedAt: removed, admission: text });
@@ -91,7 +91,7 @@ test("nothing is let in by a file that can't be understood", async (t) => {
   }
 });
 
-test("nothing is let in where the mark can't be understood", async (t) => {
+test("does not readmit if the removal marker is invalid", async (t) => {
   const { data, file } = await place(t, { removedAt: "some day", admission: admittedAt(later) });
   await assert.rejects(readmit(data, file), /removed_at is no time: "some day"/);
   await unchanged(data);
@@ -100,13 +100,13 @@ test("nothing is let in where the mark can't be understood", async (t) => {
   await unchanged(data);
 });
 
-test("a directory instead of the file lets nothing in", async (t) => {
+test("does not readmit if the admission path is a directory", async (t) => {
   const { data } = await place(t, { removedAt: removed });
   await assert.rejects(readmit(data, await testDirectory(t)), /EISDIR/);
   await unchanged(data);
 });
 
-test("a node forms its cluster as a fresh one once it is admitted, and waits as a removed one before", async (t) => {
+test("a removed node waits until it is admitted, then forms its cluster as a fresh node", async (t) => {
   const { data, file } = await place(t, { removedAt: removed });
   const config = configOf({ id: "node-1", apiPort: 8080, peerPort: 2380 }, [], data);
   const formation = new Formation();

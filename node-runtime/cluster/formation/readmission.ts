@@ -1,6 +1,6 @@
 /**
- * Lets a node that was removed into its cluster again. It doesn't join again by itself: its data directory says that it
- * was removed. Who makes the node anew decides that it may, and says so in a file that the node can't write.
+ * Readmits a removed node. It does not rejoin automatically, because its data directory records the removal. The deployment
+ * that recreates the node grants the admission in a file that the node cannot write.
  */
 import { readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
@@ -10,16 +10,16 @@ import { fileError } from "../../etcd/errors.ts";
 import { ForeignDataError } from "../claim.ts";
 import { formationPath, memberPath, readMember } from "./records.ts";
 
-/** Names the file, where there is one: JSON, `{"admitted_at": "2026-11-21T08:00:00.000Z"}`. */
+/** Optional path of the admission file, which contains JSON: `{"admitted_at": "2026-11-21T08:00:00.000Z"}`. */
 export const admissionVariable = "QUORUMKIT_ADMISSION_FILE";
 
 const admission = z.object({ admitted_at: z.iso.datetime() });
 
 /**
- * Puts the mark of a removal aside where the node was admitted after it. The old data itself was moved by the node when
- * it was removed. Without a file, or with an older one, everything stays as it is.
- * @returns whether there was a mark that went
- * @throws ForeignDataError where the file, or the mark, can't be understood: then nothing is let in
+ * Archives the removal marker if the node was admitted after its removal. The node already moved its old data when it was
+ * removed. Does nothing if the admission file is missing or older.
+ * @returns whether a marker was archived
+ * @throws ForeignDataError if the file or the marker is invalid; the node is then not readmitted
  */
 export async function readmit(dataDirectory: string, admissionFile: string | undefined): Promise<boolean> {
   if (admissionFile === undefined || admissionFile === "") return false;
@@ -35,13 +35,16 @@ export async function readmit(dataDirectory: string, admissionFile: string | und
     );
   }
   if (admittedAt <= removedAt) return false;
-  // The mark goes last: a crash in between is followed by the same steps.
+  // Move the marker last, so that the same steps are repeated after a crash in between.
   await moveAside(dataDirectory, formationPath(dataDirectory), `formation-removed-${member.memberId}.json`);
   await moveAside(dataDirectory, memberPath(dataDirectory), `member-removed-${member.memberId}.json`);
   return true;
 }
 
-/** When the node was admitted, in milliseconds since the epoch; undefined where there is no file. @throws as `readmit` */
+/**
+ * Returns the admission time in milliseconds since the epoch, or undefined if there is no file.
+ * @throws the same errors as `readmit`
+ */
 export async function readAdmission(path: string): Promise<number | undefined> {
   let text: string;
   try {

@@ -24,7 +24,7 @@ import {
   type Place,
 } from "./testing/forming-node.ts";
 
-/** An etcd that runs as a node was told to start it. */
+/** An etcd process started with the parameters that formation returned. */
 interface RunningEtcd {
   client: EtcdClient;
   kill: () => Promise<void>;
@@ -58,7 +58,7 @@ function startEtcd(t: TestContext, { config }: FormingNode, clientPort: number, 
   return { client, kill };
 }
 
-/** Writes down what etcd says that it is, and lets others join through the node. */
+/** Records the identity that etcd reports, and lets other nodes join through this one. */
 async function serve(node: FormingNode, { client }: RunningEtcd, places: readonly Place[]): Promise<void> {
   await until(async () => (await client.status({ timeoutMilliseconds: 500 })).leader !== "0");
   const { cluster_id: clusterId, member_id: memberId } = (await client.status()).header;
@@ -83,7 +83,7 @@ async function votersOf(client: EtcdClient): Promise<string[]> {
     .sort();
 }
 
-test("three found, a fourth and a fifth join as learners and vote, and a wiped one comes back only as a new member", async (t) => {
+test("three nodes bootstrap, two more join as learners and are promoted, and a wiped node returns only as a new member", async (t) => {
   const all = await places("node-1", "node-2", "node-3", "node-4", "node-5");
   const clientPorts = (await places(...all.map(({ id }) => id))).map(({ apiPort }) => apiPort);
   const directories = await Promise.all(all.map(() => testDirectory(t)));
@@ -124,7 +124,7 @@ test("three found, a fourth and a fifth join as learners and vote, and a wiped o
       assert.equal(await joinOnce(late, firstNode.url), "join-busy");
       await late.stop();
     }
-    // Before its etcd runs it may ask again, at another member too.
+    // Until its etcd runs, it may repeat the request, even at another member.
     assert.equal(await joinOnce(node, secondNode.url), "joined");
     const etcd = etcdOf(index, node, start);
     await serve(node, etcd, all);
@@ -141,7 +141,7 @@ test("three found, a fourth and a fifth join as learners and vote, and a wiped o
     all.map(({ id }) => id),
   );
 
-  // A member that was killed goes on with its data.
+  // A killed member resumes on its data.
   await etcds[1]?.kill();
   await secondNode.stop();
   const resumed = await startOf(1);
@@ -149,7 +149,7 @@ test("three found, a fourth and a fifth join as learners and vote, and a wiped o
   const again = etcdOf(1, resumed, starts[1] as EtcdStart);
   await serve(resumed, again, all);
 
-  // One that lost its disk does not, and founds nothing: it comes back as a new member once the old one is gone.
+  // A member that lost its disk neither resumes nor bootstraps. It returns as a new member once the old one is removed.
   await again.kill();
   await resumed.stop();
   await rm(directories[1] ?? "", { recursive: true });

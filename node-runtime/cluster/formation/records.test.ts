@@ -23,7 +23,7 @@ const start = { initialCluster: [{ name: "node-1", peerUrl: "http://127.0.0.1:23
 const formation: FormationRecord = { ...names, formationId: "f", start, at };
 const member: MemberRecord = { ...names, clusterId: "7", memberId: "1", origin: "founded", at, removedAt: null };
 
-test("the state follows from what is on the disk", async (t) => {
+test("derives the state from the files on disk", async (t) => {
   const dataDir = await testDirectory(t);
   const kind = async () => (await readOwnData({ dataDir, walDir: undefined })).kind;
   assert.equal(await kind(), "fresh");
@@ -41,7 +41,7 @@ test("the state follows from what is on the disk", async (t) => {
   assert.equal(await kind(), "removed");
 });
 
-test("without member.json, formation.json says how etcd was started; without both nobody knows", async (t) => {
+test("falls back to formation.json without member.json, and fails if both are missing", async (t) => {
   const dataDir = await testDirectory(t);
   await pretendEtcdRan(dataDir);
   await assert.rejects(readOwnData({ dataDir }), (error) => {
@@ -54,7 +54,7 @@ test("without member.json, formation.json says how etcd was started; without bot
   assert.deepEqual(await readOwnData({ dataDir }), { kind: "started", formation });
 });
 
-test("a log in a directory of its own counts as well", async (t) => {
+test("detects a WAL in a separate directory", async (t) => {
   const [dataDir, walDir] = [await testDirectory(t), await testDirectory(t)];
   await writeFormation(dataDir, formation);
   assert.equal((await readOwnData({ dataDir, walDir })).kind, "prepared");
@@ -63,7 +63,7 @@ test("a log in a directory of its own counts as well", async (t) => {
   assert.equal((await readOwnData({ dataDir, walDir })).kind, "started");
 });
 
-test("a node was a member until it last wrote, or until the admission that it ran with", async (t) => {
+test("the last membership time is the last WAL write or the admission that the node ran with", async (t) => {
   const dataDir = await testDirectory(t);
   assert.equal(await memberUntil({ dataDir }), undefined);
   await pretendEtcdRan(dataDir);
@@ -76,7 +76,7 @@ test("a node was a member until it last wrote, or until the admission that it ra
   assert.equal(await memberUntil({ dataDir }), 1_900_000_000_000);
 });
 
-test("records are for their owner only, whole, and leave nothing beside them", async (t) => {
+test("writes records atomically, readable only by their owner, and leaves no temporary files", async (t) => {
   const dataDir = join(await testDirectory(t), "new");
   await writeMember(dataDir, member);
   assert.equal((await stat(memberPath(dataDir))).mode & 0o777, 0o600);
@@ -87,7 +87,7 @@ test("records are for their owner only, whole, and leave nothing beside them", a
   });
 });
 
-test("a damaged record and a directory that can't be written are refused, with what to do", async (t) => {
+test("rejects a corrupted record and an unwritable directory with instructions", async (t) => {
   const dataDir = await testDirectory(t);
   for (const text of ["", "{", "[]", '{"cluster":"test"}']) {
     await writeFile(memberPath(dataDir), text);
@@ -107,7 +107,7 @@ test("a damaged record and a directory that can't be written are refused, with w
   await chmod(dataDir, 0o700);
 });
 
-test("state that lies in the other engine is not passed over", async (t) => {
+test("does not ignore state that belongs to the other engine", async (t) => {
   const place = { id: "node-1", apiPort: 8080, peerPort: 2380 };
   const embedded = (dataDir: string) => {
     const { value } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, storage: { data_dir: dataDir } });

@@ -1,6 +1,6 @@
 /**
- * The two files in a data directory that say what the node is in its cluster. `formation.json` is written before etcd is
- * started: how it is to be started. `member.json` is written after: whose data this is.
+ * The two files in a data directory that record the node's cluster state. `formation.json` is written before etcd starts and
+ * holds its start parameters. `member.json` is written afterwards and identifies the data's owner.
  */
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -11,37 +11,37 @@ import { fileError } from "../../etcd/errors.ts";
 import { type EtcdStart, logDirectory } from "../../etcd/plan.ts";
 import { ForeignDataError } from "../claim.ts";
 
-/** Whose a record is. */
+/** Identifies the owner of a record. */
 export interface RecordNames {
   cluster: string;
   nodeId: string;
   system: string;
 }
 
-/** Formation ids of clusters that began with a restored state begin so. */
+/** Prefix of the formation id of a cluster that started from restored state. */
 export const restoredPrefix = "restored-";
 
-/** How etcd is to be started the first time. */
+/** Parameters for etcd's first start. */
 export interface FormationRecord extends RecordNames {
-  /** {@link formationIdOf} the founding; null for a node that joins. */
+  /** The bootstrap's id (see {@link computeFormationId}), or null for a joining node. */
   formationId: string | null;
   start: EtcdStart;
   /** ISO 8601. */
   at: string;
 }
 
-/** What the node is in its cluster. */
+/** The node's identity in its cluster. */
 export interface MemberRecord extends RecordNames {
-  /** Of etcd, decimal. */
+  /** etcd's cluster id, in decimal. */
   clusterId: string;
   memberId: string;
-  /** How it came into the cluster. */
+  /** Whether the node bootstrapped the cluster or joined it. */
   origin: "founded" | "joined";
   /** ISO 8601. */
   at: string;
-  /** Its admission when its etcd last ran (see readmission.ts), ISO 8601; absent where nobody admits nodes. */
+  /** The node's admission time when its etcd last ran (see readmission.ts), ISO 8601. Absent if admission is not used. */
   admittedAt?: string | undefined;
-  /** Since when it is no member any more, ISO 8601; null for a member. */
+  /** When the node was removed, ISO 8601. Null for a current member. */
   removedAt: string | null;
 }
 
@@ -73,7 +73,7 @@ export function memberPath(dataDirectory: string): string {
   return join(dataDirectory, "member.json");
 }
 
-/** @throws EtcdError when it can't be written */
+/** @throws EtcdError if the write fails */
 export function writeFormation(dataDirectory: string, record: FormationRecord): Promise<void> {
   const value: z.input<typeof formationFile> = {
     ...toFile(record),
@@ -85,7 +85,7 @@ export function writeFormation(dataDirectory: string, record: FormationRecord): 
   return writeDurably(formationPath(dataDirectory), value);
 }
 
-/** @throws EtcdError when it can't be written */
+/** @throws EtcdError if the write fails */
 export function writeMember(dataDirectory: string, record: MemberRecord): Promise<void> {
   const value: z.input<typeof memberFile> = {
     ...toFile(record),
@@ -99,7 +99,10 @@ export function writeMember(dataDirectory: string, record: MemberRecord): Promis
   return writeDurably(memberPath(dataDirectory), value);
 }
 
-/** Undefined where there is none. @throws ForeignDataError when it is damaged */
+/**
+ * Returns undefined if the file does not exist.
+ * @throws ForeignDataError if it is corrupted
+ */
 export async function readFormation(dataDirectory: string): Promise<FormationRecord | undefined> {
   const value = await readRecord(formationPath(dataDirectory), formationFile);
   if (value === undefined) return undefined;
@@ -108,7 +111,10 @@ export async function readFormation(dataDirectory: string): Promise<FormationRec
   return { ...fromFile(value), formationId, start: { initialCluster, state }, at };
 }
 
-/** Undefined where there is none. @throws ForeignDataError when it is damaged */
+/**
+ * Returns undefined if the file does not exist.
+ * @throws ForeignDataError if it is corrupted
+ */
 export async function readMember(dataDirectory: string): Promise<MemberRecord | undefined> {
   const value = await readRecord(memberPath(dataDirectory), memberFile);
   if (value === undefined) return undefined;
@@ -152,28 +158,27 @@ function fromFile({
   return { cluster, nodeId, system };
 }
 
-// What a data directory says of the node: whether it has been a member, and whether this engine may use it.
+// Inspection of the data directory: whether the node has been a member, and whether this engine may use the directory.
 
-/** What a node finds on its own disk. */
+/** The state of the node's own disk. */
 export type OwnData =
-  /** Nothing: it has never been started, or its disk was replaced. */
+  /** Empty: the node has never started, or its disk was replaced. */
   | { kind: "fresh" }
-  /** It said to found; etcd has not run. */
+  /** The node agreed to bootstrap, and etcd has not run. */
   | { kind: "prepared"; formation: FormationRecord }
-  /** It was let into a running cluster; etcd has not run. */
+  /** The node was added to a running cluster, and etcd has not run. */
   | { kind: "joining"; formation: FormationRecord }
-  /** etcd has run; the node stopped before it could write down whose data that is. */
+  /** etcd has run, but the node stopped before it recorded the data's owner. */
   | { kind: "started"; formation: FormationRecord }
   | { kind: "member"; member: MemberRecord; formation: FormationRecord | undefined }
-  /** It was a member, and the log of its etcd is gone. */
+  /** The node was a member, and its WAL is gone. */
   | { kind: "lost"; member: MemberRecord }
-  /** It was taken out of its cluster. */
+  /** The node was removed from its cluster. */
   | { kind: "removed"; member: MemberRecord };
 
-/** The storage of a node. */
 type Place = Pick<NodeConfig["storage"], "dataDir" | "walDir">;
 
-/** @throws ForeignDataError when the directory can't be understood; EtcdError when it can't be read */
+/** @throws ForeignDataError if the directory's contents are invalid; EtcdError if it is unreadable */
 export async function readOwnData(storage: Place): Promise<OwnData> {
   const { dataDir } = storage;
   const [formation, member, log] = await Promise.all([readFormation(dataDir), readMember(dataDir), hasLog(storage)]);
@@ -193,7 +198,7 @@ export async function readOwnData(storage: Place): Promise<OwnData> {
 }
 
 /**
- * Refuses a directory where the state lies in the other engine: it would seem to be empty.
+ * Rejects a directory that holds the other engine's state, which would appear empty.
  * @throws ForeignDataError
  */
 export async function refuseOtherEngine(config: NodeConfig): Promise<void> {
@@ -216,9 +221,9 @@ export async function refuseOtherEngine(config: NodeConfig): Promise<void> {
 }
 
 /**
- * Until when the node was a member for certain, in ms since the epoch: when it last ran its etcd wrote to the log, which it
- * does with each entry that it acknowledges, or had its admission already. Undefined where it has no log.
- * @throws ForeignDataError when the directory can't be understood; EtcdError when it can't be read
+ * Returns the last time at which the node was certainly a member, in ms since the epoch, or undefined if it has no WAL. This
+ * is the later of its last WAL write (etcd writes every entry that it acknowledges) and the admission that it last ran with.
+ * @throws ForeignDataError if the directory's contents are invalid; EtcdError if it is unreadable
  */
 export async function memberUntil(storage: Place): Promise<number | undefined> {
   const path = logDirectory(storage);
@@ -237,7 +242,7 @@ async function hasLog(storage: Place): Promise<boolean> {
   return (await logFiles(storage)).length > 0;
 }
 
-/** etcd renames the directory of its log into place when its first entries are in it, so that it is there or not. */
+/** etcd creates the WAL directory atomically, by renaming it once it contains the first entries. */
 async function logFiles(storage: Place): Promise<string[]> {
   const path = logDirectory(storage);
   try {

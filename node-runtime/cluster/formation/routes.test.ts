@@ -24,14 +24,14 @@ function codeOf(members: Member[], asked = joiner): [string, string] {
   }
 }
 
-test("a new node is added; one that was added and did not start gets the same answer", () => {
+test("adds a new node, and repeats the response for one that was added but has not started", () => {
   assert.deepEqual(codeOf(three), ["add", ""]);
   const added = { id: "4", peerUrls: [peerUrl], clientUrls: [], started: false, learner: true };
   assert.deepEqual(codeOf([...three, memberOf(null, added)]), ["repeat", ""]);
   assert.deepEqual(codeOf([...three, memberOf("node-4", added)]), ["repeat", ""]);
 });
 
-test("a member that has run, or may have voted, does not come back under its id without its data", () => {
+test("a member that has run or may have voted cannot return under its id without its data", () => {
   const learner = memberOf("node-4", { peerUrls: [peerUrl], learner: true });
   const moved = memberOf("node-4", { peerUrls: ["http://127.0.0.1:1"] });
   const neverRun = memberOf("node-4", { peerUrls: [peerUrl], clientUrls: [] });
@@ -43,7 +43,7 @@ test("a member that has run, or may have voted, does not come back under its id 
   }
 });
 
-test("an address has one member, and one node joins at a time", () => {
+test("allows one member per address and one join at a time", () => {
   const [conflict, detail] = codeOf(three, { nodeId: "node-4", peerUrl: "http://127.0.0.1:2380" });
   assert.equal(conflict, "conflict");
   assert.match(detail, /is the address of node-1; give node-4 another/);
@@ -52,7 +52,7 @@ test("an address has one member, and one node joins at a time", () => {
   assert.match(busy[1], /^node-5 \(.*\) is still joining/);
 });
 
-test("a node that has lost its data takes the place of its member, unless another one joins or has its address", () => {
+test("a node that lost its data replaces its member, unless another node is joining or has its address", () => {
   const lost = { ...joiner, dataLost: true };
   const own = memberOf("node-4", { peerUrls: [peerUrl] });
   for (const member of [own, { ...own, learner: true }, memberOf(null, { peerUrls: [peerUrl], clientUrls: [] })]) {
@@ -60,13 +60,13 @@ test("a node that has lost its data takes the place of its member, unless anothe
   }
   assert.equal(codeOf([...three, own, memberOf("node-5", { learner: true })], lost)[0], "join-busy");
   assert.equal(codeOf([...three, own], { ...lost, peerUrl: "http://127.0.0.1:2380" })[0], "conflict");
-  // Nothing of it is there: it is a new node, as any other.
+  // Without an old member, it is treated like any new node.
   assert.deepEqual(codeOf(three, lost), ["add", ""]);
   const added = memberOf("node-4", { peerUrls: [peerUrl], clientUrls: [], started: false, learner: true });
   assert.deepEqual(codeOf([...three, added], lost), ["repeat", ""]);
 });
 
-test("joins that come together are made one after the other", async () => {
+test("serializes concurrent joins", async () => {
   const members = [...three];
   let under = 0;
   const port: MembershipPort = {

@@ -1,4 +1,7 @@
-/** The routes that nodes find their cluster by. They check the signature themselves, so to the guard they are public. */
+/**
+ * Routes for cluster discovery and joining. They verify the peer signature themselves, so the auth guard treats them as
+ * public.
+ */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -16,39 +19,46 @@ import {
 } from "./formation.ts";
 import { formationProtocol, viewOf } from "./view.ts";
 
-/** What a join does to the cluster. */
+/** The membership operations that a join needs. */
 export interface MembershipPort {
-  /** The members that a majority agrees on. @throws ApiProblem no-quorum */
+  /**
+   * Returns the member list that a quorum agrees on.
+   * @throws ApiProblem no-quorum
+   */
   members(): Promise<MemberList>;
-  /** Adds a member that follows without a vote. @throws ApiProblem join-busy, no-quorum, conflict */
+  /**
+   * Adds a non-voting member.
+   * @throws ApiProblem join-busy, no-quorum, conflict
+   */
   addLearner(peerUrls: readonly string[]): Promise<{ member: Member; members: MemberList }>;
-  /** Removes the member of a node that has lost its data. @throws ApiProblem where that may not be */
+  /**
+   * Removes the member of a node that has lost its data.
+   * @throws ApiProblem if that is not allowed
+   */
   removeLost(nodeId: string, member: Member): Promise<MemberList>;
-  /** Whether add-node let it in. */
+  /** Whether add-node admitted the node. */
   isAllowed(nodeId: string): Promise<boolean>;
 }
 
 interface Joiner {
   nodeId: string;
   peerUrl: string;
-  /** It has no data, and says that the member by its id is to go. */
+  /** The node has no data and requests removal of the member with its id. */
   dataLost?: boolean;
 }
 
-/** What is to be done for a joiner. */
 type JoinVerdict =
   | { kind: "add" }
-  /** It has been added and did not start yet: it gets the same answer again. */
+  /** The node was already added but has not started. It gets the same response again. */
   | { kind: "repeat"; member: Member }
-  /** The member that it was has to be removed first. */
+  /** The node's previous member must be removed first. */
   | { kind: "replace"; member: Member };
 
 /**
- * Looks at the members there are. Pure.
- *
- * A member has run where it has a client URL: a founder has a name from the beginning, and gets one by its own words
- * once it has started. A voter that lost its disk must not come back under its raft id, since it could vote twice; so
- * only a learner that has not run is given the same answer, and any other member is removed before its node is added.
+ * Decides how to handle a join, given the current members. Pure. A member has run if it has a client URL: a bootstrap member
+ * has a name from the beginning but publishes that URL only once it has started. A voter that lost its disk must not return
+ * under its Raft id, because it could vote twice. So only a learner that has not run gets the same response again; any other
+ * member is removed before its node is added.
  * @throws ApiProblem node-id-taken, conflict, join-busy
  */
 export function judgeJoin(
@@ -77,11 +87,11 @@ export function judgeJoin(
   );
 }
 
-/** One join at a time on this node; etcd itself refuses a second learner that another node adds meanwhile. */
+/** Serializes joins on this node. etcd itself rejects a second learner that another node adds concurrently. */
 export class Joins {
   #last: Promise<unknown> = Promise.resolve();
 
-  /** @throws ApiProblem as {@link judgeJoin} and the port do */
+  /** @throws ApiProblem from {@link evaluateJoin} or the port */
   join(port: MembershipPort, joiner: Joiner): Promise<JoinAnswer & { added: boolean }> {
     const mine = this.#last.then(() => letIn(port, joiner));
     this.#last = mine.catch(() => undefined);
@@ -102,7 +112,7 @@ function answerOf({ clusterId, members }: MemberList, own: Member, { nodeId }: J
   return {
     cluster_id: clusterId,
     member_id: own.id,
-    // etcd goes by the addresses; a name is only needed where a member has none yet.
+    // etcd identifies members by address. A name is needed only if a member has none yet.
     initial_cluster: members.flatMap((member) =>
       member.peerUrls.map((peerUrl) => ({
         name: member.id === own.id ? nodeId : (member.nodeId ?? shownId(member.id)),
@@ -131,9 +141,8 @@ export interface FormationDeps {
   formation: Formation;
   gate: PeerGate;
   config: () => NodeConfig;
-  /** Undefined while the node has no etcd that it could let others into. */
+  /** Undefined while the node has no etcd that others could join. */
   membership: () => MembershipPort | undefined;
-  /** Release of the node. */
   version: string;
   now: () => number;
 }
@@ -142,7 +151,6 @@ const config = { always: true, access: "public" } as const;
 const tags = ["cluster"];
 const bodyLimit = 4096;
 
-/** Adds the routes. */
 export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { formation, gate } = deps;

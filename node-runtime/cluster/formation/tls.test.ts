@@ -5,7 +5,7 @@ import { readPeerTls } from "../peer-auth/peer-tls.ts";
 import { authority } from "../peer-auth/testing/certificates.ts";
 import { configOf, places, startNode, testDirectory } from "./testing/forming-node.ts";
 
-test("three found over HTTPS with certificates on both sides; one without a certificate keeps them waiting", async (t) => {
+test("three nodes bootstrap over mutual TLS, and wait while one has no certificate", async (t) => {
   const all = await places("node-1", "node-2", "node-3");
   const files = await authority(await testDirectory(t), "own");
   const names = { enabled: true, cert_file: files.certFile, key_file: files.keyFile, ca_file: files.caFile };

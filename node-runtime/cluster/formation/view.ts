@@ -1,31 +1,30 @@
-/** Which members a config names, and at which addresses: the part of it that a founding depends on. */
+/** The part of a config that bootstrap depends on: the members and their addresses. */
 import { checksumOf, defaultEnginePorts, engineOfNode, isLoopback, type NodeConfig } from "@quorumkit/schema";
 import { urlOf, type InitialMember } from "../../etcd/plan.ts";
 import { apiUrlOf } from "../peer-auth/peer-tls.ts";
 
-/** The version of what nodes say to each other while a cluster forms. */
+/** Version of the cluster formation protocol. */
 export const formationProtocol = 1;
 
-/** A member as a config names it. */
 export interface ConfiguredMember {
   id: string;
-  /** Of its etcd, for example `https://node-1:2380`. */
+  /** Peer URL of its etcd, for example `https://node-1:2380`. */
   peerUrl: string;
 }
 
-/** What a node goes by while it finds its cluster. */
+/** The settings that a node uses to find its cluster. */
 export interface FormationView {
   nodeId: string;
   cluster: string;
   system: string;
-  /** This node and the members among its peers, by id. */
+  /** This node and the peers that are members, sorted by id. */
   members: readonly ConfiguredMember[];
-  /** The members among its peers: where their APIs are. */
+  /** API URLs of the peers that are members. */
   peers: readonly { id: string; apiUrl: string }[];
   joinAddress: string | undefined;
 }
 
-/** Whether the node runs a member of an etcd that it manages: only those found or join. */
+/** Returns true if the node runs a managed etcd member. Only such nodes bootstrap or join. */
 export function isManagedMember(config: NodeConfig): boolean {
   return engineOfNode(config) === "etcd" && config.consensus.mode === "managed" && config.node.role === "member";
 }
@@ -48,14 +47,14 @@ export function viewOf(config: NodeConfig): FormationView {
   };
 }
 
-/** The address of this node's etcd, the same that etcd tells others (etcd/plan.ts). */
+/** Returns the peer URL that this node's etcd advertises (see etcd/plan.ts). */
 export function ownPeerUrl(config: NodeConfig): string {
   const { node, api, consensus, p2p } = config;
   const listenHost = p2p.tls.enabled || isLoopback(api.host) ? api.host : "127.0.0.1";
   return urlOf(schemeOf(config), node.address ?? listenHost, consensus.peerPort ?? defaultEnginePorts.peer);
 }
 
-/** Names a founding: the same exactly where cluster, system and all members are. */
+/** Identifies a bootstrap. Two ids are equal if and only if the cluster, the system and all members are. */
 export function formationIdOf({
   cluster,
   system,

@@ -8,7 +8,7 @@ const log = { info: () => undefined, warn: () => undefined };
 const old: Keys = { accepts: ["old"], shows: "old" };
 const wanted: Keys = { accepts: ["new"], shows: "new" };
 
-/** Keys that are only names. */
+/** Credentials that consist only of names. */
 class Names implements HandedOver {
   readonly name = "certificates";
   readonly disrupts = true;
@@ -40,7 +40,7 @@ class NamedKeys extends NodeKeys {
   }
 }
 
-/** Nodes that see each other; those in `absent` are members that are down. */
+/** Creates nodes that see each other. Those in `absent` are members that are down. */
 function cluster(t: TestContext, ids: readonly string[], absent: ReadonlySet<string>) {
   const nodes = new Map(ids.map((id) => [id, new NamedKeys()]));
   const finished = Promise.withResolvers<undefined>();
@@ -87,13 +87,13 @@ function cluster(t: TestContext, ids: readonly string[], absent: ReadonlySet<str
   return { nodes, restarts, finished: finished.promise, waits: waits.promise };
 }
 
-test("all nodes come to the new keys, each restarting its etcd twice, one at a time", async (t) => {
+test("all nodes rotate to the new credentials, each restarting its etcd twice, one at a time", async (t) => {
   const { restarts, finished } = cluster(t, ["a", "b", "c"], new Set());
   await finished;
   assert.deepEqual(restarts.toSorted(), ["a", "a", "b", "b", "c", "c"]);
 });
 
-test("a member that is down keeps the old keys in use, and is named", async (t) => {
+test("keeps the old credentials while a member is down, and reports that member", async (t) => {
   const { nodes, waits } = cluster(t, ["a", "b"], new Set(["gone"]));
   await waits;
   for (const { names } of nodes.values()) assert.equal(names.inUse.shows, "old");

@@ -1,4 +1,4 @@
-/** Hands over from old keys to new ones, step by step, as far as the other nodes are. */
+/** Rotates credentials step by step, as far as the other nodes' progress allows. */
 import { engineOfNode } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
@@ -10,16 +10,16 @@ import type { PeerCertificates } from "./peer-certificates.ts";
 import { keptPath, SharedSecret } from "./shared-secret.ts";
 import type { Turn } from "./turn.ts";
 
-/** All keys of a node that it shares with others, and how far they are. */
+/** All credentials that a node shares with its peers, and their rotation state. */
 export class NodeKeys {
-  /** Undefined where nodes have none, or etcd is run elsewhere. */
+  /** Undefined if nodes use no certificates or etcd is external. */
   certificates: PeerCertificates | undefined;
   joinToken: SharedSecret | undefined;
   adminToken: SharedSecret | undefined;
-  /** What each of them waits for. */
+  /** Why each rotation is blocked, by credential name. */
   readonly waits = new Map<string, string>();
 
-  /** Opens the tokens of a config and follows it. Certificates come with the phase `security`. */
+  /** Loads the tokens from the config and tracks changes. Certificates are added in the `security` phase. */
   static async open(live: LiveConfig, signer: PeerSigner | undefined): Promise<NodeKeys> {
     const keys = new NodeKeys();
     const common = { hasOthers: engineOfNode(live.current) === "etcd" };
@@ -45,13 +45,13 @@ export class NodeKeys {
     return this.#kinds;
   }
 
-  /** For the presence record. */
+  /** Returns the credential state for the presence record. */
   describe(): Record<string, { accepts: string[]; shows: string }> {
     const copy = ({ accepts, shows }: Keys) => ({ accepts: [...accepts], shows });
     return Object.fromEntries(this.#kinds.map(({ name, inUse }) => [name, copy(inUse)]));
   }
 
-  /** What is being replaced, a sentence each; empty when only the keys of the config are accepted. */
+  /** One sentence per rotation in progress. Empty if only the configured credentials are accepted. */
   get handingOver(): string[] {
     const lines = this.#kinds.filter(isHandingOver).map(({ name }) => {
       const reason = this.waits.get(name);
@@ -60,7 +60,7 @@ export class NodeKeys {
     return lines.length === 0 && this.certificates?.isChecking === true ? ["certificates: read again"] : lines;
   }
 
-  /** The node is one of its cluster. */
+  /** Call once the node is part of its cluster. */
   async joined(): Promise<void> {
     await Promise.all([this.joinToken?.joined(), this.adminToken?.joined()]);
   }
@@ -74,21 +74,24 @@ interface HandOverOptions {
   nodeId: string;
   keys: NodeKeys;
   nodes: () => readonly NodeEntry[];
-  /** Told after each step. */
+  /** Called after each step. */
   onStep: () => Promise<void>;
-  /** Asks for leave to restart the node's etcd. @returns why not, where it has to wait */
+  /**
+   * Requests permission to restart the local etcd.
+   * @returns the permit, or the reason to wait
+   */
   takeTurn: () => Promise<Turn | string>;
   log: Pick<Logger, "info" | "warn">;
 }
 
-/** Between looks at the other nodes, in milliseconds: while something is handed over, and else. */
+/** Milliseconds between checks of the other nodes, during a rotation and otherwise. */
 const pause = { busy: 250, idle: 2_000 };
 
 export class HandOver {
   readonly #options: HandOverOptions;
   readonly #loop: Loop;
 
-  /** Begins to look. */
+  /** Starts polling. */
   constructor(options: HandOverOptions) {
     this.#options = options;
     this.#loop = new Loop({
@@ -110,7 +113,10 @@ export class HandOver {
     return isBusy ? pause.busy : pause.idle;
   }
 
-  /** One step. @returns whether there are more */
+  /**
+   * Performs one step.
+   * @returns whether more steps remain
+   */
   async #advance(kind: HandedOver, signal: AbortSignal): Promise<boolean> {
     const { keys, onStep, log } = this.#options;
     const step = nextStep(kind.inUse, kind.wanted, this.#others(kind));
@@ -125,7 +131,7 @@ export class HandOver {
     return true;
   }
 
-  /** @returns why it has to wait, where it does */
+  /** @returns the reason to wait, if any */
   async #take(kind: HandedOver, step: "accept" | "show" | "drop", signal: AbortSignal): Promise<string | undefined> {
     if (step === "show") return kind.show().then(() => undefined);
     if (!kind.disrupts) return kind[step](() => Promise.resolve()).then(() => undefined);
@@ -143,11 +149,11 @@ export class HandOver {
     return this.#options.nodes().flatMap(({ nodeId, presence, member }): OtherNode[] => {
       if (nodeId === this.#options.nodeId) return [];
       if (presence === null) {
-        // One that has never run has new keys alone: it can't come before the others show theirs.
+        // A node that has never run has only the new credentials, so it cannot start until the others present theirs.
         const hasRun = member?.started === true;
         return hasRun && waitsForAbsent ? [{ id: nodeId, keys: undefined }] : [];
       }
-      // An earlier release says nothing of keys; a node that has none of this kind is no concern.
+      // Earlier releases do not report credentials. A node without this kind of credential is ignored.
       if (presence.keys === undefined) return [{ id: nodeId, keys: undefined }];
       const found = presence.keys[name];
       return found === undefined ? [] : [{ id: nodeId, keys: found }];

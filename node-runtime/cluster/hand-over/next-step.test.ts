@@ -6,7 +6,7 @@ import { nextStep, type Keys } from "./next-step.ts";
 const old: Keys = { accepts: ["old"], shows: "old" };
 const wanted: Keys = { accepts: ["new"], shows: "new" };
 
-/** Does one step of a node; returns whether there was one. */
+/** Performs a node's next step and returns whether there was one. */
 function advance(nodes: Map<string, Keys>, id: string): boolean {
   const own = nodes.get(id) ?? old;
   const others = [...nodes].filter(([other]) => other !== id).map(([other, keys]) => ({ id: other, keys }));
@@ -17,7 +17,7 @@ function advance(nodes: Map<string, Keys>, id: string): boolean {
   return kind !== "done" && kind !== "wait";
 }
 
-test("in whatever order nodes take their steps, each accepts what any other shows, and all come to the new key", () => {
+test("in any order of steps, every node accepts what the others present, and all reach the new key", () => {
   const ids = ["a", "b", "c", "d"];
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...ids), { maxLength: 40 }), (turns) => {
@@ -36,7 +36,7 @@ test("in whatever order nodes take their steps, each accepts what any other show
   );
 });
 
-test("a node that doesn't say what it accepts is waited for", () => {
+test("waits for a node that does not report which keys it accepts", () => {
   const both: Keys = { accepts: ["old", "new"], shows: "old" };
   const others = [
     { id: "b", keys: both },

@@ -1,17 +1,17 @@
 /**
- * How nodes go from old keys to new ones while they serve: first all accept the new one, then all show it, then the old one
- * is dropped. Each node decides for itself, from what the others say of theirs. Pure.
+ * Zero-downtime credential rotation: all nodes first accept the new credential, then all present it (`show`), then they drop
+ * the old one. Each node decides independently from the state that its peers report. Pure.
  */
 
-/** Keys of one kind, by names that may be known. */
+/** Credentials of one kind, identified by non-secret names. */
 export interface Keys {
-  /** Those that others may show. */
+  /** The credentials accepted from peers. */
   readonly accepts: readonly string[];
-  /** The one that this node shows. */
+  /** The credential that this node presents. */
   readonly shows: string;
 }
 
-/** Another node; its keys are undefined where it doesn't say them now. */
+/** A peer's credentials. `keys` is undefined if the peer does not currently report them. */
 export interface OtherNode {
   readonly id: string;
   readonly keys: Keys | undefined;
@@ -19,10 +19,10 @@ export interface OtherNode {
 
 type Step =
   | { readonly kind: "done" | "accept" | "show" | "drop" }
-  /** Other nodes have to come first. */
+  /** Other nodes must advance first. */
   | { readonly kind: "wait"; readonly for: readonly string[] };
 
-/** What a node does next so that it comes from the keys that it has to those that it is to have. */
+/** Returns the node's next step from its current credentials towards the desired ones. */
 export function nextStep(own: Keys, wanted: Keys, others: readonly OtherNode[]): Step {
   if (wanted.accepts.some((key) => !own.accepts.includes(key))) return { kind: "accept" };
   if (own.shows !== wanted.shows) {
@@ -43,32 +43,29 @@ function after(others: readonly OtherNode[], kind: "show" | "drop"): Step {
   return others.length === 0 ? { kind } : { kind: "wait", for: others.map(({ id }) => id) };
 }
 
-// Keys that nodes show each other, and that are replaced while all of them serve.
+// A credential that nodes present to each other and that is rotated without downtime.
 
 export interface HandedOver {
-  /** In presence records, and for people. */
+  /** Used in presence records and messages. */
   readonly name: string;
-  /** What this node has now. */
   readonly inUse: Keys;
-  /** What its config wants it to have. */
+  /** The desired state, from the config. */
   readonly wanted: Keys;
   /** Whether accepting and dropping restarts etcd. */
   readonly disrupts: boolean;
-  /** Whether members that are down are waited for: without a key that the others accept they couldn't come back. */
+  /** Whether to wait for members that are down. Without an accepted credential they could not rejoin. */
   readonly waitsForAbsent: boolean;
-  /** @param restartEtcd has etcd read its authorities again */
+  /** @param restartEtcd restarts etcd so that it reloads its CAs */
   accept: (restartEtcd: () => Promise<void>) => Promise<void>;
   show: () => Promise<void>;
   /** @param restartEtcd as for `accept` */
   drop: (restartEtcd: () => Promise<void>) => Promise<void>;
 }
 
-/** Whether there is something to be done. */
 export function isHandingOver({ inUse, wanted }: Pick<HandedOver, "inUse" | "wanted">): boolean {
   return inUse.shows !== wanted.shows || !isSame(inUse.accepts, wanted.accepts);
 }
 
-/** Whether two nodes, or a node and its config, have the same keys. */
 export function isSame(left: readonly string[], right: readonly string[]): boolean {
   return left.length === right.length && left.every((key) => right.includes(key));
 }

@@ -12,7 +12,7 @@ import { PeerCertificates } from "./peer-certificates.ts";
 
 const log = { warn: () => undefined, error: () => undefined };
 
-/** Files as a config names them, with what two authorities issue. */
+/** Creates the configured files, and certificates from two CAs. */
 async function files(t: TestContext) {
   const directory = await testDirectory(t);
   const [old, next] = await Promise.all([authority(directory, "old"), authority(directory, "next")]);
@@ -36,7 +36,7 @@ async function files(t: TestContext) {
   return { old, next, use, open };
 }
 
-test("those of another authority wait until they are taken over, step by step", async (t) => {
+test("applies certificates from a different CA only step by step", async (t) => {
   const { old, next, use, open } = await files(t);
   const certificates = await open();
   const before = await readFile(certificates.files.certFile, "utf8");
@@ -59,7 +59,7 @@ test("those of another authority wait until they are taken over, step by step", 
   assert.ok(!isHandingOver(certificates));
 });
 
-test("a member that starts with new files goes on with what it showed; a node that is none, or none any more, does not", async (t) => {
+test("a member that starts with new files keeps its previous certificate, but a new or removed node does not", async (t) => {
   const { use, next, open } = await files(t);
   const { shows } = (await open()).inUse;
   await use(next);
@@ -70,7 +70,10 @@ test("a member that starts with new files goes on with what it showed; a node th
   assert.ok(!isHandingOver(await open()));
 });
 
-/** Stands for the etcd of a member that accepts the certificates of one authority. Node.js says nothing when it refuses one. */
+/**
+ * Stands in for a member's etcd that trusts one CA. Uses openssl because Node.js sends no alert when it rejects a
+ * certificate.
+ */
 async function member(t: TestContext, { caFile, certFile, keyFile }: Awaited<ReturnType<typeof authority>>) {
   const server = spawn("openssl", [
     ...["s_server", "-www", "-accept", "127.0.0.1:0", "-cert", certFile, "-key", keyFile],
@@ -84,7 +87,7 @@ async function member(t: TestContext, { caFile, certFile, keyFile }: Awaited<Ret
   throw new Error("openssl does not listen");
 }
 
-test("a member that was removed while it was away shows the new certificate, once the others refuse the old one", async (t) => {
+test("a member removed while it was down presents the new certificate once the others reject the old one", async (t) => {
   const { use, old, next, open } = await files(t);
   const { shows } = (await open()).inUse;
   await use(next);

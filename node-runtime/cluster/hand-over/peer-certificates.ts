@@ -1,6 +1,6 @@
 /**
- * The certificates that a node and its etcd run with: copies of those that the config names. A renewed certificate is taken
- * over at once; one of another authority only when every member accepts it, which etcd learns by a restart.
+ * The certificates that a node and its etcd use, which are copies of the configured files. A renewed certificate is applied
+ * immediately. One from a different CA is applied only after every member trusts that CA, which requires an etcd restart.
  */
 import { request } from "node:https";
 import type { Logger } from "pino";
@@ -18,16 +18,16 @@ import {
 import { type HandedOver, isSame, type Keys } from "./next-step.ts";
 import { keptPath } from "./shared-secret.ts";
 
-/** The certificate with its key, and whom to believe. */
+/** A certificate with its key and the trusted CAs. */
 type Certificate = Pick<CertificateMaterial, "cert" | "key" | "ca">;
 
 const limitMilliseconds = 2_000;
 
 /**
- * Whether all members that answer refuse it: they do when each of them shows a newer one, which is accepted then.
- * @param members URLs of their etcd
+ * Returns true if all responding members reject the certificate. A node that was down may have missed that it was replaced.
+ * Members reject it once they all present a newer one, which they then accept.
+ * @param members their etcd URLs
  */
-/** Asks members whether they still accept a certificate: a node that was away may have missed that it was replaced. */
 async function isRefused(certificate: Certificate, members: readonly string[]): Promise<boolean> {
   const answers = await Promise.all(members.map((url) => ask(url, certificate)));
   return answers.includes("refused") && !answers.includes("accepted");
@@ -48,26 +48,26 @@ function ask(url: string, { cert, key, ca }: Certificate): Promise<"accepted" | 
 }
 
 interface PeerCertificatesOptions {
-  /** Of `p2p.tls`. */
+  /** From `p2p.tls`. */
   paths: CertificatePaths;
   dataDirectory: string;
-  /** Whether others may know the node by what it showed before. */
+  /** Whether peers may know this node by the certificate that it presented before. */
   isKnown: boolean;
-  /** URLs of the others' etcd. */
+  /** etcd URLs of the other members. */
   members: readonly string[];
   log: Pick<Logger, "warn" | "error">;
   /** Milliseconds since the epoch. */
   now: () => number;
 }
 
-/** What a certificate of none of its own authorities shows: nobody can tell who accepts it. */
+/** CA name for a certificate that none of the node's own CAs issued. It is unknown which peers accept it. */
 const unknownAuthority = "unknown";
 
 export class PeerCertificates implements HandedOver {
   readonly name = "certificates";
   readonly disrupts = true;
   readonly waitsForAbsent = true;
-  /** What etcd reads. Certificate and key are in one file, so that they change together. */
+  /** The files that etcd reads. Certificate and key share a file so that they change atomically. */
   readonly files: { certFile: string; keyFile: string; caFile: string };
   readonly #options: PeerCertificatesOptions;
   readonly #source: CertificateFiles;
@@ -76,10 +76,10 @@ export class PeerCertificates implements HandedOver {
   #working: Promise<unknown> = Promise.resolve();
   #checks = 0;
 
-  /** @throws Error that names the option and the file; EtcdError where the copies can't be written */
+  /** @throws Error naming the option and the file; EtcdError if the copies cannot be written */
   static async open(options: PeerCertificatesOptions): Promise<PeerCertificates> {
     const { paths, log, now } = options;
-    // What is taken over is said when it is.
+    // Changes are logged when they are applied, not when they are read.
     const quiet = { info: () => undefined, warn: log.warn.bind(log), error: log.error.bind(log) };
     const source = await CertificateFiles.open({ use: "p2p", option: "p2p.tls", paths, log: quiet, now });
     const certificates = new PeerCertificates(options, source);
@@ -113,12 +113,12 @@ export class PeerCertificates implements HandedOver {
     return this.#wanted;
   }
 
-  /** Whether changed files may not have been seen yet. */
+  /** Whether a check for changed files is in progress. */
   get isChecking(): boolean {
     return this.#checks > 0;
   }
 
-  /** Reads the files of the config again. Never fails. */
+  /** Rereads the configured files. Never throws. */
   async check(): Promise<void> {
     this.#checks += 1;
     await this.#source.check();
@@ -151,7 +151,7 @@ export class PeerCertificates implements HandedOver {
     this.#source.close();
   }
 
-  /** A node that is known goes on with what it showed, and accepts more at once: etcd is going to start anyway. */
+  /** A known node keeps its previous certificate and trusts the new CAs immediately, since etcd is about to start anyway. */
   async #begin(): Promise<void> {
     const { isKnown, now } = this.#options;
     const before = isKnown ? await readMaterial("p2p.tls", this.files).catch(() => undefined) : undefined;
@@ -173,7 +173,7 @@ export class PeerCertificates implements HandedOver {
     return isRefused(await readMaterial("p2p.tls", this.files), this.#options.members);
   }
 
-  /** What needs no other member's consent. */
+  /** Applies the changes that need no coordination with other members. */
   async #renew(): Promise<void> {
     const { accepts, shows } = this.#wanted;
     const isFree = shows === unknownAuthority;
@@ -189,7 +189,10 @@ export class PeerCertificates implements HandedOver {
     this.#inUse = { ...this.#inUse, shows: keysOf(current).shows };
   }
 
-  /** Those of the config, and further ones. @returns all that were written: the config may have others by now */
+  /**
+   * Writes the configured CAs and any extra ones.
+   * @returns all CAs written, since the config may have changed in the meantime
+   */
   async #writeAuthorities(further?: Buffer): Promise<string[]> {
     const { ca = Buffer.alloc(0) } = this.#source.current;
     const text = further === undefined ? ca.toString() : joinBundles(ca, further);

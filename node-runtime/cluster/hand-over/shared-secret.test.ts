@@ -13,7 +13,7 @@ async function open(changes: Partial<SharedSecretOptions> & { path: string }) {
   return { secret, latest: () => told.at(-1) };
 }
 
-test("a new secret is accepted at once, used when it is shown, and the old one goes last", async (t) => {
+test("accepts a new secret immediately, uses it after the show step, and drops the old one last", async (t) => {
   const { secret, latest } = await open({ path: join(await testDirectory(t), "secret.json") });
   assert.deepEqual(latest(), ["old"]);
   await secret.joined();
@@ -26,7 +26,7 @@ test("a new secret is accepted at once, used when it is shown, and the old one g
   assert.ok(!JSON.stringify([secret.inUse, secret.wanted]).includes("new"), "names tell nothing");
 });
 
-test("after a restart a member is still known by the secret that it used; a node that never joined has the new one", async (t) => {
+test("a member keeps its active secret across a restart, while a node that never joined uses the new one", async (t) => {
   const path = join(await testDirectory(t), "secret.json");
   await open({ path });
   assert.deepEqual((await open({ path, secret: "new" })).latest(), ["new"]);
@@ -36,7 +36,7 @@ test("after a restart a member is still known by the secret that it used; a node
   assert.deepEqual(latest(), ["old", "new"]);
 });
 
-test("a node that is not in the cluster yet, or not any more, proves the secret of its config: others may accept no other", async (t) => {
+test("a node outside the cluster uses its configured secret, because the others may accept no other", async (t) => {
   const path = join(await testDirectory(t), "secret.json");
   const corrected = await open({ path, secret: "mistaken" });
   corrected.secret.want("new");
@@ -45,7 +45,7 @@ test("a node that is not in the cluster yet, or not any more, proves the secret 
   assert.deepEqual((await open({ path, secret: "new" })).latest(), ["new", "old"]);
 });
 
-test("one that nodes don't prove to each other is used at once, and alone where there are no others", async (t) => {
+test("uses a secret that does not authenticate peers immediately, and drops the old one if there are no other nodes", async (t) => {
   const path = join(await testDirectory(t), "secret.json");
   const { secret, latest } = await open({ path, isProven: false });
   secret.want("new");

@@ -1,4 +1,4 @@
-/** A secret that nodes share: the one before is accepted until every node that is up has the new one. */
+/** A secret shared between nodes. The previous one is accepted until every running node has the new one. */
 import { createHmac } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
@@ -6,14 +6,13 @@ import { tryReadJson } from "../../common/files.ts";
 import { writeDurably } from "../durable-file.ts";
 import type { HandedOver, Keys } from "./next-step.ts";
 
-// Where a node keeps the keys that it has in use, beside its data: after a restart the other nodes know it by them.
+// A node stores its active credentials next to its data, because peers still know it by them after a restart.
 
-/** The path of one of the files. */
 export function keptPath(dataDirectory: string, file: string): string {
   return join(dataDirectory, "keys", file);
 }
 
-/** What was kept; undefined where there is nothing that can be read. */
+/** Returns the stored value, or undefined if it is missing or unreadable. */
 export async function readKept<Schema extends z.ZodType>(
   path: string,
   schema: Schema,
@@ -23,13 +22,13 @@ export async function readKept<Schema extends z.ZodType>(
 
 export interface SharedSecretOptions {
   name: string;
-  /** Where it is kept. */
+  /** Path of the file that stores it. */
   path: string;
-  /** The one of the config; undefined where there is none. */
+  /** The configured secret, if any. */
   secret: string | undefined;
-  /** Whether nodes prove it to each other: then it is used only when all accept it. Others wait for nobody. */
+  /** Whether nodes authenticate to each other with it. If so, it is used only once all accept it; otherwise there is no wait. */
   isProven: boolean;
-  /** Whether there are other nodes: without any a new one counts at once, alone. */
+  /** Whether there are other nodes. If not, a new secret replaces the old one immediately. */
   hasOthers: boolean;
 }
 
@@ -41,7 +40,7 @@ export class SharedSecret implements HandedOver {
   readonly waitsForAbsent = false;
   readonly #options: SharedSecretOptions;
   #wanted: string | undefined;
-  /** The one that is used first. */
+  /** The active secret comes first. */
   #secrets: readonly string[];
   #hasJoined = false;
   readonly #followers: ((secrets: readonly string[]) => void)[] = [];
@@ -60,13 +59,13 @@ export class SharedSecret implements HandedOver {
     this.#secrets = before;
   }
 
-  /** Tells the secrets to accept, the one to use first: now, and whenever they change. */
+  /** Calls the listener with the accepted secrets, the active one first: immediately and on every change. */
   follow(follower: (secrets: readonly string[]) => void): void {
     this.#followers.push(follower);
     follower(this.#accepted);
   }
 
-  /** The config has this one now. */
+  /** Sets the secret that the config now specifies. */
   want(secret: string | undefined): void {
     const { isProven, hasOthers } = this.#options;
     this.#wanted = secret;
@@ -75,7 +74,7 @@ export class SharedSecret implements HandedOver {
       return;
     }
     const others = hasOthers ? this.#secrets.filter((each) => each !== secret) : [];
-    // One that was in use stays the one to use until all accept the new one.
+    // The previous secret stays active until all nodes accept the new one.
     this.#become(
       isProven && others.length > 0 && this.#secrets[0] !== secret ? [...others, secret] : [secret, ...others],
     );
@@ -89,7 +88,7 @@ export class SharedSecret implements HandedOver {
     return keysOf(this.#config);
   }
 
-  /** The node is one of its cluster: the others know it by what it uses. */
+  /** Call once the node is part of its cluster. Peers then know it by its active secret. */
   async joined(): Promise<void> {
     this.#hasJoined = true;
     this.#become(this.#secrets);
@@ -118,7 +117,7 @@ export class SharedSecret implements HandedOver {
     return [...this.#config, ...this.#secrets.filter((each) => each !== this.#wanted)];
   }
 
-  /** Until the node has joined it uses the one of the config: those who are to let it in may accept no other. */
+  /** Until the node has joined it uses the configured secret, because the members that admit it may accept no other. */
   get #accepted(): readonly string[] {
     return this.#hasJoined ? this.#secrets : this.#newestFirst;
   }
@@ -133,7 +132,7 @@ export class SharedSecret implements HandedOver {
   }
 }
 
-/** Says whether two nodes have the same secret, and nothing else of it. */
+/** Returns a fingerprint that reveals only whether two nodes have the same secret. */
 function nameOf(secret: string): string {
   return createHmac("sha256", secret).update("quorumkit shared secret").digest("base64url").slice(0, 16);
 }

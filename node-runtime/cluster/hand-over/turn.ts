@@ -1,4 +1,4 @@
-/** Leave to restart the own etcd: one member at a time in the whole cluster, and only where the others are a majority. */
+/** Permission to restart the local etcd: one member at a time across the cluster, and only if the others form a quorum. */
 import { ConstantBackoff, handleAll, retry } from "cockatiel";
 import type { Logger } from "pino";
 import { type DisruptionBudget, type DisruptionHold, quorumPermits } from "../disruption-budget.ts";
@@ -7,9 +7,9 @@ import type { Store } from "../../store/store.ts";
 import type { RollCall } from "../membership/roll-call.ts";
 
 export interface Turn {
-  /** Hands the leadership over first. Resolves when etcd answers again. */
+  /** Transfers leadership first. Resolves when etcd responds again. */
   restart: (reason: string, signal: AbortSignal) => Promise<void>;
-  /** Lets the next one come. Never fails. */
+  /** Lets the next node proceed. Never throws. */
   end: () => Promise<void>;
 }
 
@@ -23,10 +23,10 @@ interface TurnOptions {
   log: Pick<Logger, "warn">;
 }
 
-/** A holder that is gone for longer than this is not waited for, in milliseconds. */
+/** The hold expires after this time if its holder disappears. */
 const holdMilliseconds = 60_000;
 
-/** @returns why not, where it has to wait */
+/** @returns the permit, or the reason to wait */
 export async function takeTurn(options: TurnOptions): Promise<Turn | string> {
   const { nodeId, store, budget, rollCall, handOver, care, log } = options;
   const refusal = refusalOf(await rollCall(), nodeId);
@@ -36,7 +36,7 @@ export async function takeTurn(options: TurnOptions): Promise<Turn | string> {
   const { hold } = acquired;
   const end = (): Promise<void> => giveBack(hold, log);
   try {
-    // Somebody may have failed since; from here on nobody else disrupts.
+    // A member may have failed since the first check. From here on, no other node can start a disruption.
     const late = refusalOf(await rollCall(), nodeId);
     if (late !== undefined) {
       await end();
@@ -55,7 +55,7 @@ export async function takeTurn(options: TurnOptions): Promise<Turn | string> {
   };
 }
 
-/** The store is there again a moment after etcd: until then others would wait for nothing. */
+/** Retries because the store recovers shortly after etcd. Otherwise other nodes would wait needlessly. */
 async function giveBack(hold: DisruptionHold, log: TurnOptions["log"]): Promise<void> {
   const policy = retry(handleAll, { maxAttempts: 20, backoff: new ConstantBackoff(250) });
   await policy
@@ -65,7 +65,7 @@ async function giveBack(hold: DisruptionHold, log: TurnOptions["log"]): Promise<
     });
 }
 
-/** One or two voters can't do without any: all the same they have to get new keys, in a moment when both are well. */
+/** With one or two voters any restart loses quorum. They still need new credentials, so restart while all are healthy. */
 function refusalOf(call: RollCall, nodeId: string): string | undefined {
   const { voters, healthy } = call.quorum;
   if (voters <= 2) return healthy === voters ? undefined : `waits until all ${voters} voters are healthy`;

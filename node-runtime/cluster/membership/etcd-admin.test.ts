@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { AlarmMember } from "../../store/etcd/generated/messages.ts";
 import { disarmGone } from "./etcd-admin.ts";
 
-test("the alarm of a member that is gone is taken back; one that names nobody is left to a person", async () => {
+test("disarms the alarm of a removed member, and leaves one that names no member to the operator", async () => {
   const up = (...ids: string[]): AlarmMember[] => ids.map((memberID) => ({ memberID, alarm: "CORRUPT" }));
   const look = async (nobodys?: boolean) => {
     const taken: string[] = [];

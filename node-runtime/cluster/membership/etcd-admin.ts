@@ -1,4 +1,4 @@
-/** etcd as the cluster's own work needs it, so that tests can stand in, and the member list that it last gave. */
+/** The subset of the etcd client that cluster management needs, so that tests can fake it, and the cached member list. */
 import { ConstantBackoff, handleWhen, retry } from "cockatiel";
 import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
@@ -21,7 +21,10 @@ export type EtcdAdmin = Pick<
   | "close"
 >;
 
-/** A call of etcd that failed, as the problem that a client is answered with. @param what for example `remove node-3` */
+/**
+ * Converts a failed etcd call to the API problem that is returned to the client.
+ * @param what for example `remove node-3`
+ */
 export function etcdProblem(error: unknown, what: string): unknown {
   if (!(error instanceof EtcdCallError)) return error;
   const [code, fix] = meaningOf(error);
@@ -31,15 +34,12 @@ export function etcdProblem(error: unknown, what: string): unknown {
   });
 }
 
-/**
- * Whether etcd refused a change since members are not connected, or not for long enough: one that has just come up counts
- * after 5 s.
- */
+/** Returns true if etcd rejected a change because members are not connected. A restarted member counts only after 5 s. */
 function isUnsettled(error: unknown): boolean {
   return error instanceof EtcdCallError && error.details.includes("unhealthy cluster");
 }
 
-/** Whether a learner could not be promoted since it has not caught up yet. */
+/** Returns true if a learner could not be promoted because it has not caught up. */
 export function isLagging(error: unknown): boolean {
   return error instanceof EtcdCallError && error.details.includes("in sync with leader");
 }
@@ -67,13 +67,13 @@ function meaningOf({ code, details }: EtcdCallError): [ProblemCode, string] {
   return ["conflict", ""];
 }
 
-/** Whose alarm it is where etcd has found states that differ, and no majority that says which is wrong. */
+/** The member id of an alarm for which etcd found diverged states but no majority to single out a member. */
 export const nobodysId = "0";
 
 /**
- * etcd keeps the alarm of a member that is gone, and refuses writes for ever.
- * @param nobodys whether one that names no member goes, too: somebody has said who was wrong
- * @returns the alarms that are up
+ * Disarms the alarms of removed members, which etcd would keep while rejecting writes indefinitely.
+ * @param nobodys whether to also disarm an alarm that names no member, because the corrupted member has been identified
+ * @returns the remaining alarms
  */
 export async function disarmGone(
   client: Pick<EtcdAdmin, "alarms" | "disarm">,
@@ -89,11 +89,11 @@ export async function disarmGone(
 
 interface DirectoryOptions {
   client: Pick<EtcdAdmin, "memberList">;
-  /** @see membersOf */
+  /** @see toMemberList */
   nodeAt: (address: string) => string | undefined;
 }
 
-/** The member list as it was last seen. */
+/** Caches the last known member list. */
 export class MemberDirectory {
   readonly #options: DirectoryOptions;
   #current: MemberList | undefined;
@@ -102,17 +102,20 @@ export class MemberDirectory {
     this.#options = options;
   }
 
-  /** Undefined before the first look. */
+  /** Undefined before the first read. */
   get current(): MemberList | undefined {
     return this.#current;
   }
 
-  /** Reads the list that a majority agrees on. @throws EtcdCallError without a quorum */
+  /**
+   * Reads the list that a quorum agrees on.
+   * @throws EtcdCallError without a quorum
+   */
   async read(): Promise<MemberList> {
     return this.accept(await this.#options.client.memberList(true));
   }
 
-  /** The list as this node's member has it; without a leader, as it was last seen. */
+  /** Returns the local member's list, or the cached one if there is no leader. */
   async latest(): Promise<MemberList> {
     try {
       return this.accept(await this.#options.client.memberList(false));
@@ -122,14 +125,12 @@ export class MemberDirectory {
     }
   }
 
-  /** Takes over the list that came with another answer. */
+  /** Updates the cache from the list in another response. */
   accept(answer: MemberListResponse): MemberList {
     this.#current = membersOf(answer, this.#options.nodeAt);
     return this.#current;
   }
 }
 
-// Patience with etcd's rule that members count only when they have been connected for 5 s.
-
-/** Asks for a change again, for 6 s, that etcd refuses since a member has just come up. */
+/** Retries a change for 6 s if etcd rejects it because a member has been connected for less than 5 s. */
 export const settling = retry(handleWhen(isUnsettled), { maxAttempts: 12, backoff: new ConstantBackoff(500) });

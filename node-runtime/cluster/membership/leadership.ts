@@ -1,4 +1,4 @@
-/** Moves the leadership by etcd's MoveLeader. */
+/** Transfers leadership with etcd's MoveLeader. */
 import { ApiProblem } from "../../http/problem.ts";
 import type { MemberMonitor } from "../../store/etcd/monitor.ts";
 import type { Store } from "../../store/store.ts";
@@ -16,19 +16,19 @@ interface LeadershipOptions {
   rollCaller: RollCaller;
   monitor: Pick<MemberMonitor, "look">;
   now: () => number;
-  /** Waited for between the intent and the move. */
+  /** Awaited after the intent is recorded and before the transfer. */
   beforeMove?: ((call: RollCall) => Promise<void>) | undefined;
 }
 
 export interface LeadershipMove {
-  /** False where the target led already. */
+  /** False if the target was already the leader. */
   readonly moved: boolean;
   readonly leader: Member;
   readonly previous: Member;
 }
 
 interface MoveRequest {
-  /** Node id; without it the healthy voter that has the most of the log. */
+  /** Node id. Default: the healthy voter with the most up-to-date log. */
   readonly to?: string;
   readonly kind: LeadershipIntent["kind"];
 }
@@ -41,8 +41,8 @@ export class Leadership {
   }
 
   /**
-   * Hands the leadership over and waits until it has arrived.
-   * @throws ApiProblem `no-quorum`, `not-a-member`, `conflict`: the target can't lead
+   * Transfers leadership and waits until the transfer is complete.
+   * @throws ApiProblem `no-quorum`, `not-a-member`, or `conflict` if the target cannot become leader
    */
   async move({ to, kind }: MoveRequest): Promise<LeadershipMove> {
     const { clients, rollCaller, monitor } = this.#options;
@@ -63,7 +63,8 @@ export class Leadership {
     return { moved: true, leader: target.member, previous };
   }
 
-  // The intent only names a cause, and runs out by itself: the leadership moves also while etcd refuses writes.
+  // Best effort: the intent only records a cause and is ignored once it is old. The transfer must work even while etcd
+  // rejects writes.
 
   async #intend({ kind, term }: Pick<LeadershipIntent, "kind" | "term">): Promise<void> {
     const { store, nodeId, now } = this.#options;

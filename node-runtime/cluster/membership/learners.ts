@@ -1,4 +1,4 @@
-/** Lets members in as learners, and makes voters of those that caught up. */
+/** Adds members as learners and promotes those that have caught up. */
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
 import { ApiProblem } from "../../http/problem.ts";
@@ -13,12 +13,12 @@ import { type RollCaller, votersIn } from "./roll-call.ts";
 
 export interface NewNode {
   readonly nodeId: string;
-  /** `host:port` where its peers will reach it. */
+  /** The `host:port` at which its peers will reach it. */
   readonly address: string;
   readonly role: "member" | "gateway";
 }
 
-/** Nodes that may join though no config names them (add-node). */
+/** Nodes that may join although no config lists them (add-node). */
 export class Admissions {
   readonly #store: Pick<Store, "get" | "txn" | "range">;
   readonly #now: () => number;
@@ -28,7 +28,7 @@ export class Admissions {
     this.#now = now;
   }
 
-  /** The admission of a node; null without one. */
+  /** Returns a node's admission, or null if it has none. */
   async find(nodeId: string): Promise<AdmissionRecord | null> {
     const entry = await this.#store.get(admittedPrefix + nodeId);
     return entry === null ? null : (readRecord(admissionRecord, entry.value) ?? null);
@@ -39,7 +39,10 @@ export class Admissions {
     return entries.flatMap(({ value }) => readRecord(admissionRecord, value) ?? []);
   }
 
-  /** Lets a node in. Asked again with the same words it changes nothing. @throws ApiProblem `conflict` with other words */
+  /**
+   * Admits a node. Idempotent for the same parameters.
+   * @throws ApiProblem `conflict` if it was admitted with different parameters
+   */
   async admit({ nodeId, address, role }: NewNode, replaces: string | null = null): Promise<AdmissionRecord> {
     const key = admittedPrefix + nodeId;
     const record = { node_id: nodeId, address, role, admitted_at: new Date(this.#now()).toISOString(), replaces };
@@ -57,7 +60,7 @@ export class Admissions {
     );
   }
 
-  /** The replacement is done: the record stays, what it waited for is over. */
+  /** Marks the replacement as done. The record remains, with `replaces` cleared. */
   async settled(record: AdmissionRecord): Promise<void> {
     const key = admittedPrefix + record.node_id;
     await this.#store.txn({
@@ -66,7 +69,7 @@ export class Admissions {
     });
   }
 
-  /** @returns whether there was one */
+  /** @returns whether the admission existed */
   async withdraw(nodeId: string): Promise<boolean> {
     const { results } = await this.#store.txn({ then: [{ operation: "delete", key: admittedPrefix + nodeId }] });
     const [first] = results;
@@ -74,7 +77,10 @@ export class Admissions {
   }
 }
 
-/** Adds a member that follows without a vote. @throws ApiProblem `join-busy` while another one learns, `no-quorum`, `conflict` */
+/**
+ * Adds a non-voting member.
+ * @throws ApiProblem `join-busy` while there is another learner, `no-quorum`, `conflict`
+ */
 export async function addLearner(
   client: Pick<EtcdAdmin, "memberAdd">,
   directory: MemberDirectory,
@@ -100,13 +106,13 @@ interface PromoterOptions {
   removal: Removal;
   hasDuty: () => boolean;
   logger: Pick<Logger, "info" | "warn">;
-  /** Told after each change. */
+  /** Called after each change. */
   onChange: () => void;
-  /** Between looks; default 5 s without a learner, 500 ms with one. */
+  /** Interval between checks. Default 5 s without a learner, 500 ms with one. */
   intervalMilliseconds?: { idle: number; learning: number };
 }
 
-/** Runs on every node; only the one that has the duty acts. */
+/** Runs on every node, but only the coordinator acts. */
 export class Promoter {
   readonly #options: PromoterOptions;
   readonly #loop: Loop;
@@ -121,7 +127,7 @@ export class Promoter {
     });
   }
 
-  /** Looks now. */
+  /** Triggers a check now. */
   wake(): void {
     this.#loop.wake();
   }
@@ -145,7 +151,7 @@ export class Promoter {
     return left > 0 || members.some(({ learner }) => learner) ? learning : idle;
   }
 
-  /** @returns false where it has not caught up, doesn't answer, or its vote would be one too many now */
+  /** @returns false if the learner has not caught up, is unreachable, or promoting it now would endanger quorum */
   async #promote(learner: Member): Promise<boolean> {
     const { client, directory, rollCaller, logger, onChange } = this.#options;
     const { reports } = await rollCaller.fresh();
@@ -163,7 +169,7 @@ export class Promoter {
     return true;
   }
 
-  /** A node that was to be replaced goes as soon as its successor votes. */
+  /** Removes each node that is being replaced as soon as its successor is a voter. */
   async #finishReplacements(): Promise<void> {
     const { admissions, directory, removal, logger, onChange } = this.#options;
     for (const record of await admissions.all()) {

@@ -5,7 +5,7 @@ import { until } from "../testing/etcd-members.ts";
 import { quickTiming, startTestCluster, type TestCluster } from "../testing/in-process-cluster.ts";
 import type { Member } from "./members.ts";
 
-/** Its presence ends before it counts as lost. */
+/** Presence expires before the member counts as lost. */
 const timing = {
   ...quickTiming,
   presenceTtlMilliseconds: 1_500,
@@ -19,7 +19,7 @@ async function memberOf(cluster: TestCluster, asked: string, nodeId: string): Pr
   return member;
 }
 
-/** Why a lost member is not removed; undefined where it was. */
+/** Returns why a lost member was not removed, or undefined if it was. */
 async function refusal(
   cluster: TestCluster,
   asked: string,
@@ -35,13 +35,13 @@ async function refusal(
   }
 }
 
-/** Ends a node as a machine that is gone does. */
+/** Stops a node as if its host had failed. */
 async function lose(cluster: TestCluster, name: string): Promise<void> {
   await cluster.members.kill(name);
   await cluster.nodes.get(name)?.close();
 }
 
-test("a member that is up is never removed, one that went silent is, once in a minute", async (t) => {
+test("never removes a member that is up, and removes an unresponsive one at most once a minute", async (t) => {
   const cluster = await startTestCluster(t, 3, { timing });
   const leader = await cluster.leader();
   const [lost = "", other = ""] = [...cluster.nodes.keys()].filter((name) => name !== leader);
@@ -72,14 +72,14 @@ test("a member that is up is never removed, one that went silent is, once in a m
   assert.ok(event?.type === "member-data-lost");
   assert.deepEqual([event.node, event.written_by, event.member_id], [lost, leader, BigInt(member.id).toString(16)]);
 
-  // Its successor comes up without data, too: that is no way to go on.
+  // Its successor also starts without data, which must not be allowed to repeat.
   const reserved = await cluster.members.reserve(`${lost}-again`);
   const { member: second } = await cluster.node(leader).membership.addLearner([reserved.peerUrl]);
   await until(async () => (await refusal(cluster, leader, lost, second))?.includes("less than 60 s ago") === true);
   assert.equal((await cluster.node(leader).membership.members()).members.length, 3);
 });
 
-test("nobody is removed while another voter is missing, and the cluster is as it was", async (t) => {
+test("removes no member and changes nothing while another voter is down", async (t) => {
   const cluster = await startTestCluster(t, 5, { timing });
   const leader = await cluster.leader();
   const [lost = "", missing = ""] = [...cluster.nodes.keys()].filter((name) => name !== leader);

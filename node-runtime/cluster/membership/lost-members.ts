@@ -1,9 +1,8 @@
 /**
- * Takes a member out whose data is gone, so that its node can join anew without anybody's help.
- *
- * The node that asks has proven by the join token that it may speak for its id, and says that it has no data. That alone
- * is not believed: the member must have been silent for a while, every other voter must be healthy, and it happens once
- * in a minute at most. A member that is removed never votes again under its old raft id, whatever becomes of its data.
+ * Removes a member whose data is lost, so that its node can rejoin automatically. The requesting node has authenticated with
+ * the join token and claims to have no data. That claim alone is not trusted: the member must have been unresponsive for a
+ * while, every other voter must be healthy, and removal happens at most once a minute. A removed member never votes again
+ * under its old Raft id, whatever happens to its data.
  */
 import type { Logger } from "pino";
 import { ApiProblem } from "../../http/problem.ts";
@@ -22,21 +21,20 @@ export interface LostMembersOptions {
   rollCaller: Pick<RollCaller, "fresh">;
   store: Pick<Store, "get" | "grantLease" | "revokeLease">;
   events: Pick<EventLog, "append">;
-  /** Whether this node leads. */
   leads: () => boolean;
-  /** Whether a node says that it is up. */
+  /** Whether the node has a presence record. */
   isPresent: (nodeId: string) => boolean;
   logger: Pick<Logger, "warn">;
-  /** Told after each removal. */
+  /** Called after each removal. */
   onChange: () => void;
   now: () => number;
-  /** How long a member has to be silent before it is taken for lost. Default 10 s. */
+  /** How long a member must be unresponsive to be considered lost. Default 10 s. */
   silenceMilliseconds?: number;
-  /** How long a node has to wait between two rejoins. Default 1 min. */
+  /** Minimum time between two rejoins of a node. Default 1 min. */
   pauseMilliseconds?: number;
 }
 
-/** Since when a member was silent each time that its node asked, and when that was last. */
+/** Since when a member has been unresponsive at every join request, and the time of the last request. */
 interface Silence {
   since: number;
   asked: number;
@@ -52,7 +50,7 @@ export class LostMembers {
 
   /**
    * Removes the member of a node that has lost its data.
-   * @throws ApiProblem `not-leader`, `node-id-taken`, `quorum-would-be-lost`, `no-quorum`; then nothing has changed
+   * @throws ApiProblem `not-leader`, `node-id-taken`, `quorum-would-be-lost`, `no-quorum`; nothing has changed in that case
    */
   async remove(nodeId: string, member: Member): Promise<MemberList> {
     const { leads, rollCaller, client, directory, logger, onChange } = this.#options;
@@ -85,7 +83,7 @@ export class LostMembers {
       throw isUp(nodeId, "its etcd answers");
     }
     const known = this.#silences.get(nodeId);
-    // Who asks again only after a long time is not known to have been silent in between.
+    // After a long gap between requests, the member is not known to have been unresponsive in between.
     const since = known === undefined || asked - known.asked > silenceMilliseconds ? asked : known.since;
     this.#silences.set(nodeId, { since, asked });
     if (isPresent(nodeId)) throw isUp(nodeId, "it has said so in the last seconds");
@@ -98,13 +96,16 @@ export class LostMembers {
     );
   }
 
-  /** Writes down what is about to happen, unless it has happened a moment ago. @returns what takes the pause back */
+  /**
+   * Records the upcoming removal and starts the cooldown. Throws if the node rejoined recently.
+   * @returns a function that cancels the cooldown
+   */
   async #mark(nodeId: string, member: Member): Promise<() => Promise<void>> {
     const { store, events, now, nodeId: self, pauseMilliseconds = 60_000 } = this.#options;
     const key = rejoinsPrefix + nodeId;
     const { id: lease } = await store.grantLease(pauseMilliseconds);
     const giveBack = async (): Promise<void> => {
-      // Else it ends by itself.
+      // If this fails, the lease expires.
       await store.revokeLease(lease).catch(() => undefined);
     };
     const memberId = shownId(member.id);
@@ -116,7 +117,7 @@ export class LostMembers {
         then: [{ operation: "put", key, value: at, lease }],
       });
       if (written !== undefined) return giveBack;
-      // Another event may have come in between.
+      // The conflict may have been with another event.
       if ((await store.get(key)) === null) continue;
       await giveBack();
       throw new ApiProblem(
@@ -134,7 +135,7 @@ function isUp(nodeId: string, how: string): ApiProblem {
   return new ApiProblem("node-id-taken", detail);
 }
 
-/** Nobody else may be missing: with two copies gone, the one that is removed could have been the last with some write. */
+/** No other voter may be down: with two replicas missing, the removed one could have held the last copy of a write. */
 function requireOthers(member: Member, { reports }: RollCall): void {
   const what = `${nameOf(member)} can't be replaced now`;
   const voters = reports.filter((report) => !report.member.learner);

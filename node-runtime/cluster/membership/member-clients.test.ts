@@ -14,7 +14,7 @@ const member = (id: string, clientUrls = [`http://127.0.0.1:${id}`]): Member => 
   clientUrls,
 });
 
-/** Clients that only tell whether they are closed. */
+/** Fake clients that only record whether they are closed. */
 function recorder() {
   const opened: { urls: readonly string[]; closed: boolean }[] = [];
   const open = (urls: readonly string[]): EtcdAdmin => {
@@ -28,7 +28,7 @@ function recorder() {
   return { opened, open };
 }
 
-test("one client for each member, closed when it has been idle", async (t) => {
+test("opens one client per member and closes it when idle", async (t) => {
   mock.timers.enable({ apis: ["setTimeout"] });
   t.after(() => {
     mock.timers.reset();
@@ -53,7 +53,7 @@ test("one client for each member, closed when it has been idle", async (t) => {
   assert.equal(clients.size, 0);
 });
 
-test("new certificates take new connections, and leave those in use to their end", async () => {
+test("opens new connections after a certificate change, and lets in-flight calls finish", async () => {
   const { opened, open } = recorder();
   const clients = new MemberClients({ open });
   const going = Promise.withResolvers<undefined>();
@@ -78,7 +78,7 @@ test("new certificates take new connections, and leave those in use to their end
   );
 });
 
-test("a member that has not started can't be asked", async () => {
+test("rejects calls to a member that has not started", async () => {
   const clients = new MemberClients({ open: recorder().open });
   await assert.rejects(
     clients.use(member("1", []), () => Promise.resolve()),

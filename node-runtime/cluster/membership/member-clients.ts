@@ -1,17 +1,20 @@
-/** Clients of single members, opened when something is asked of one and closed when nothing has been for a while. */
+/** Per-member etcd clients, opened on demand and closed when idle. */
 import { ApiProblem } from "../../http/problem.ts";
 import { EtcdClient, type EtcdTls } from "../../store/etcd/client.ts";
 import type { EtcdAdmin } from "./etcd-admin.ts";
 import { nameOf, type Member } from "./members.ts";
 
 interface MemberClientsOptions {
-  /** Opens a client of one member. @see openWith */
+  /**
+   * Opens a client for one member.
+   * @see createClientFactory
+   */
   open: (clientUrls: readonly string[]) => EtcdAdmin;
   /** Default one minute. */
   idleMilliseconds?: number;
 }
 
-/** Opens clients with the certificates of now. */
+/** Returns a factory that opens clients with the current certificates. */
 export function openWith(
   tls: () => EtcdTls | undefined,
   timeoutMilliseconds: number,
@@ -41,12 +44,15 @@ export class MemberClients {
     this.#options = options;
   }
 
-  /** Clients that are open. */
+  /** Number of open clients. */
   get size(): number {
     return this.#kept.size;
   }
 
-  /** Asks one member itself. @throws ApiProblem `peer-unreachable` for a member that has not started: it has no address yet */
+  /**
+   * Runs `work` against one specific member.
+   * @throws ApiProblem `peer-unreachable` if the member has not started and so has no address
+   */
   async use<Result>(member: Member, work: (client: EtcdAdmin) => Promise<Result>): Promise<Result> {
     if (this.#closed) throw new ApiProblem("not-ready", "the node is stopping");
     if (member.clientUrls.length === 0) {
@@ -65,7 +71,7 @@ export class MemberClients {
     }
   }
 
-  /** Certificates have changed: calls from now on use new connections. Those under way keep theirs. */
+  /** Call after a certificate change. New calls use new connections, and in-flight calls keep theirs. */
   renew(): void {
     for (const [name, kept] of this.#kept) {
       this.#kept.delete(name);
@@ -74,7 +80,7 @@ export class MemberClients {
     }
   }
 
-  /** Calls that are under way fail. */
+  /** In-flight calls fail. */
   close(): void {
     this.#closed = true;
     for (const { client, idle } of this.#kept.values()) {

@@ -1,17 +1,17 @@
-/** The member list of etcd in the words of this project. */
+/** etcd's member list, mapped to this project's types. */
 import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
 import type { MemberListResponse } from "../../store/etcd/generated/messages.ts";
 import type { QuorumVerdict } from "./quorum.ts";
 
-/** One member of etcd. Its name is the id of the node that runs it. */
+/** An etcd member. Its name is the id of the node that runs it. */
 export interface Member {
-  /** Decimal, as in etcd's answers. */
+  /** Decimal, as in etcd's responses. */
   readonly id: string;
-  /** Null while the member has not started and its address is not one that is known. */
+  /** Null if the member has not started and its address is unknown. */
   readonly nodeId: string | null;
-  /** It has run once: then it has a client URL. A founder has its name before that. */
+  /** Whether it has ever run, and so has a client URL. A bootstrap member has a name before that. */
   readonly started: boolean;
-  /** Follows the log, doesn't vote. */
+  /** Replicates the log but does not vote. */
   readonly learner: boolean;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
@@ -19,21 +19,21 @@ export interface Member {
 
 export interface MemberList {
   readonly clusterId: string;
-  /** Sorted by node id, nameless ones last. */
+  /** Sorted by node id, with unnamed members last. */
   readonly members: readonly Member[];
 }
 
-/** Hexadecimal, as etcdctl and etcd's log show ids. */
+/** Formats an id in hexadecimal, as etcdctl and etcd's log do. */
 export function shownId(id: string): string {
   return BigInt(id).toString(16);
 }
 
-/** What a member is called where it may have no name yet. */
+/** Returns a display name, even for a member that has no name yet. */
 export function nameOf(member: Pick<Member, "id" | "nodeId">): string {
   return member.nodeId ?? `member ${shownId(member.id)}`;
 }
 
-/** @param nodeAt the node that is known to have this peer address (`host:port`); a member that has not started has no name */
+/** @param nodeAt returns the node at a peer address (`host:port`), because a member that has not started has no name */
 export function membersOf(answer: MemberListResponse, nodeAt: (address: string) => string | undefined): MemberList {
   const members = answer.members.map((member): Member => {
     const known = member.peerURLs.map((url) => nodeAt(addressOf(url))).find((id) => id !== undefined);
@@ -53,7 +53,6 @@ export function memberOfNode({ members }: Pick<MemberList, "members">, nodeId: s
   return members.find((member) => member.nodeId === nodeId);
 }
 
-/** `host:port` of an URL. */
 function addressOf(url: string): string {
   return URL.canParse(url) ? new URL(url).host : url;
 }
@@ -64,7 +63,7 @@ function byNode(left: Member, right: Member): number {
   return left.nodeId < right.nodeId ? -1 : left.nodeId > right.nodeId ? 1 : 0;
 }
 
-/** Refusals of changes, as the problems that clients are answered with. */
+/** Maps rejection reasons to API problem codes. */
 const codes = {
   "unknown-member": "not-a-member",
   "last-member": "quorum-would-be-lost",
@@ -72,13 +71,16 @@ const codes = {
   "quorum-would-be-lost": "quorum-would-be-lost",
 } as const satisfies Record<Extract<QuorumVerdict, { allowed: false }>["reason"], ProblemCode>;
 
-/** @returns the warnings; @throws ApiProblem where the change is refused */
+/**
+ * @returns the warnings
+ * @throws ApiProblem if the change is rejected
+ */
 export function requireAllowed(verdict: QuorumVerdict, what: string): readonly string[] {
   if (verdict.allowed) return verdict.warnings;
   throw new ApiProblem(codes[verdict.reason], `${what}: ${verdict.detail}`, { members: { reason: verdict.reason } });
 }
 
-/** @param known ids of the nodes that there are */
+/** @param known ids of the existing nodes */
 export function notAMember(nodeId: string, known: readonly string[]): ApiProblem {
   return new ApiProblem("not-a-member", `${nodeId} is not a node of this cluster; there are ${known.join(", ")}`);
 }

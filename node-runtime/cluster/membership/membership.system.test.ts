@@ -4,7 +4,7 @@ import { ApiProblem } from "../../http/problem.ts";
 import { until } from "../testing/etcd-members.ts";
 import { startTestCluster, type TestCluster } from "../testing/in-process-cluster.ts";
 
-/** A refusal with this code. */
+/** Matches a rejection with this code and message. */
 function refusal(code: string, words: RegExp) {
   return (error: unknown): boolean => {
     assert.ok(error instanceof ApiProblem, String(error));
@@ -25,7 +25,7 @@ function followerOf(cluster: TestCluster, leader: string): string {
   return follower;
 }
 
-test("leadership goes to the named node, whichever node is asked; all of them see it", async (t) => {
+test("transfers leadership to the named node through any node, and all nodes see it", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const leader = await cluster.leader();
   const target = followerOf(cluster, leader);
@@ -42,7 +42,7 @@ test("leadership goes to the named node, whichever node is asked; all of them se
   await until(async () => (await cluster.node(asked).events({ limit: 10, types: ["election"] })).length >= 1);
 });
 
-test("an admitted node becomes a learner and is promoted; a replaced one goes by itself", async (t) => {
+test("an admitted node becomes a learner and is promoted, and a replaced node is removed automatically", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const leader = await cluster.leader();
   const asked = followerOf(cluster, leader);
@@ -76,7 +76,7 @@ test("an admitted node becomes a learner and is promoted; a replaced one goes by
   assert.deepEqual(await events("member-removed"), [old]);
 });
 
-test("a leader that leaves hands the leadership over first; the last member stays", async (t) => {
+test("a leaving leader transfers leadership first, and the last member cannot leave", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const leader = await cluster.leader();
   const { warnings } = await cluster.node(leader).membership.leave();
@@ -106,7 +106,7 @@ test("a leader that leaves hands the leadership over first; the last member stay
   );
 });
 
-test("what would lose the quorum is refused; a dead member can go", async (t) => {
+test("rejects a change that would lose quorum, but removes a dead member", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const leader = await cluster.leader();
   const dead = followerOf(cluster, leader);
@@ -123,7 +123,7 @@ test("what would lose the quorum is refused; a dead member can go", async (t) =>
   assert.match(warnings.join(), /2 voters can't lose any/);
 });
 
-test("without a quorum changes are refused at once and the check says unhealthy", async (t) => {
+test("without a quorum, rejects changes immediately and reports unhealthy", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const leader = await cluster.leader();
   const [first, second] = [...cluster.nodes.keys()].filter((name) => name !== leader);
@@ -139,7 +139,7 @@ test("without a quorum changes are refused at once and the check says unhealthy"
   }
   assert.equal(cut.standing().role, "candidate");
   assert.equal(cut.figures().quorumOk, false);
-  // Its own sign of life may have run out before the quorum was lost, on a machine that is busy.
+  // On a busy host, its own presence record may have expired before quorum was lost.
   const statusOf = (id: string | undefined) => cut.nodes().find(({ nodeId }) => nodeId === id)?.status;
   await until(() => statusOf(first) === "unreachable" && statusOf(second) === "unreachable");
 });

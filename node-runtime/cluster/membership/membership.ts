@@ -1,4 +1,4 @@
-/** Changes of the membership, as the routes ask for them. Any node can be asked. */
+/** The membership changes behind the API routes. Any node can serve them. */
 import { ApiProblem } from "../../http/problem.ts";
 import type { PresenceKeeper } from "../presence/keeper.ts";
 import type { AdmissionRecord } from "../presence/records.ts";
@@ -22,13 +22,13 @@ interface RemovalOptions {
 }
 
 interface RemovalResult {
-  /** Null for a node that was admitted and no member. */
+  /** Null for a node that was admitted but is not a member. */
   readonly removed: Member | null;
   readonly members: MemberList;
   readonly warnings: readonly string[];
 }
 
-/** Takes members out of the cluster: remove-node and leave. */
+/** Removes members from the cluster, for remove-node and leave. */
 export class Removal {
   readonly #options: RemovalOptions;
 
@@ -37,8 +37,8 @@ export class Removal {
   }
 
   /**
-   * Removes a node. A leader hands the leadership over first. With `force` only etcd itself judges whether that is safe;
-   * it never takes the last member.
+   * Removes a node. A leader transfers leadership first. With `force`, only etcd's own safety check applies. The last member
+   * is never removed.
    * @throws ApiProblem `not-a-member`, `quorum-would-be-lost`, `no-quorum`
    */
   async remove(nodeId: string, force: boolean): Promise<RemovalResult> {
@@ -57,12 +57,12 @@ export class Removal {
       ({ alarm, memberID }) => alarm === "CORRUPT" && (memberID === member.id || memberID === nobodysId),
     );
     if (differs) return { ...(await this.#takeDiffering(member)), warnings };
-    // Before the member goes: with it goes the store of its node.
+    // Withdraw first, because the removed member's node loses its store.
     await admissions.withdraw(nodeId);
     return { removed: member, members: await this.#take(member), warnings };
   }
 
-  /** Nothing can be written before the alarm is taken away, and that comes back while the member is there. */
+  /** Nothing can be written until the CORRUPT alarm is disarmed, and the alarm recurs while the member exists. */
   async #takeDiffering(member: Member): Promise<Pick<RemovalResult, "removed" | "members">> {
     const { client, admissions, nodeId } = this.#options;
     if (member.nodeId === nodeId) {
@@ -77,7 +77,10 @@ export class Removal {
     return { removed: member, members };
   }
 
-  /** Judges the removal of a voter, and moves the leadership off it. @returns warnings */
+  /**
+   * Checks that a voter can be removed safely, and transfers leadership away from it.
+   * @returns warnings
+   */
   async #clearTheWay(member: Member, force: boolean): Promise<readonly string[]> {
     if (member.learner) return [];
     const { rollCaller, leadership } = this.#options;
@@ -97,7 +100,7 @@ export class Removal {
       if (member.nodeId !== nodeId) {
         return directory.accept(await settling.execute(() => client.memberRemove(member.id)));
       }
-      // A member that is removed stops at once and can't be relied on to answer, nor can its store afterwards.
+      // A removed member stops immediately, so it may not respond, and its store is unusable afterwards.
       const other = otherVoter((await rollCaller.fresh()).reports, member);
       await presence.withdraw();
       return directory.accept(
@@ -123,16 +126,16 @@ interface AdmissionResult {
   readonly warnings: readonly string[];
 }
 
-/** What can be done to the membership. Each refuses with an ApiProblem, and then nothing has changed. */
+/** Membership operations. Each rejects with an ApiProblem, in which case nothing has changed. */
 export interface MembershipChanges {
-  /** Lets a node join by itself. */
+  /** Admits a node, which then joins automatically. */
   addNode(node: NewNode): Promise<AdmissionResult>;
   removeNode(nodeId: string, options: { force: boolean }): Promise<RemovalResult>;
-  /** Takes this node out. */
+  /** Removes this node. */
   leave(): Promise<RemovalResult>;
-  /** Lets `successor` join; `nodeId` leaves when it votes, or, where it is not healthy, at once. */
+  /** Admits `successor`. `nodeId` is removed once the successor is a voter, or immediately if it is unhealthy. */
   replaceNode(nodeId: string, successor: NewNode): Promise<AdmissionResult>;
-  /** @param to node id; without it the healthy voter that has the most of the log */
+  /** @param to node id. Default: the healthy voter with the most up-to-date log. */
   transferLeadership(to?: string): Promise<LeadershipMove>;
 }
 
@@ -144,7 +147,7 @@ interface MembershipOptions {
   leadership: Leadership;
   removal: Removal;
   admissions: Admissions;
-  /** Told after each change. */
+  /** Called after each change. */
   onChange: () => void;
 }
 
@@ -155,14 +158,17 @@ export class Membership implements MembershipChanges {
     this.#options = options;
   }
 
-  /** The members that a majority agrees on. @throws ApiProblem `no-quorum` */
+  /**
+   * Returns the member list that a quorum agrees on.
+   * @throws ApiProblem `no-quorum`
+   */
   members(): Promise<MemberList> {
     return this.#options.directory.read().catch((error: unknown) => {
       throw etcdProblem(error, "the members can't be read");
     });
   }
 
-  /** Adds a member that follows without a vote; it is promoted when it has caught up. */
+  /** Adds a non-voting member, which is promoted once it has caught up. */
   async addLearner(peerUrls: readonly string[]): Promise<{ member: Member; members: MemberList }> {
     const added = await addLearner(this.#options.client, this.#options.directory, peerUrls);
     this.#options.onChange();
@@ -208,7 +214,7 @@ export class Membership implements MembershipChanges {
     return { admission: await this.#options.admissions.admit(successor, nodeId), members, warnings };
   }
 
-  /** etcd lets nobody in while a member is gone: that one goes first. */
+  /** etcd accepts no new member while another is down, so the dead member is removed first. */
   async #replaceDead(nodeId: string, successor: NewNode): Promise<AdmissionResult> {
     const { members, warnings } = await this.removeNode(nodeId, { force: false });
     return { admission: await this.#options.admissions.admit(successor), members, warnings };

@@ -11,11 +11,11 @@ const anyChange = fc
   .tuple(fc.constantFrom("remove" as const, "promote" as const), fc.nat(8))
   .map(([kind, at]) => ({ kind, at }));
 
-/** The change of a case: a voter that is there is removed, one that isn't is promoted. */
+/** Builds a case's change: removes an existing voter or promotes a new one. */
 const changeOf = (given: readonly Voter[], { kind, at }: { kind: "remove" | "promote"; at: number }) =>
   ({ kind, id: kind === "promote" ? "node-new" : `node-${(at % given.length) + 1}` }) as const;
 
-test("any two majorities share a voter, and no smaller number has that", () => {
+test("any two majorities share a voter, and no smaller size guarantees that", () => {
   for (let count = 1; count <= 9; count += 1) {
     assert.ok(2 * majorityOf(count) > count);
     assert.ok(2 * (majorityOf(count) - 1) <= count);
@@ -23,7 +23,7 @@ test("any two majorities share a voter, and no smaller number has that", () => {
   }
 });
 
-test("what is allowed leaves a healthy majority of what remains; nothing else is refused", () => {
+test("allows a change if and only if it leaves a healthy majority", () => {
   fc.assert(
     fc.property(anyVoters, anyChange, (given, choice) => {
       const change = changeOf(given, choice);
@@ -35,7 +35,7 @@ test("what is allowed leaves a healthy majority of what remains; nothing else is
   );
 });
 
-test("one more healthy voter never turns yes into no, unless it is the one that goes", () => {
+test("an additional healthy voter never turns an allowed change into a rejected one, unless it is the one removed", () => {
   fc.assert(
     fc.property(anyVoters, anyChange, fc.nat(8), (given, choice, cured) => {
       const change = changeOf(given, choice);
@@ -46,7 +46,7 @@ test("one more healthy voter never turns yes into no, unless it is the one that 
   );
 });
 
-test("the last member stays, by force too; force allows everything else that names a voter", () => {
+test("force allows every change that names a voter, except removing the last member", () => {
   fc.assert(
     fc.property(anyVoters, anyChange, (given, choice) => {
       const change = changeOf(given, choice);
@@ -56,7 +56,7 @@ test("the last member stays, by force too; force allows everything else that nam
   );
 });
 
-test("an unhealthy voter can go whenever there is a quorum", () => {
+test("an unhealthy voter can be removed whenever there is a quorum", () => {
   fc.assert(
     fc.property(anyVoters, (given) => {
       const sick = given.find(({ healthy }) => !healthy);
@@ -66,7 +66,7 @@ test("an unhealthy voter can go whenever there is a quorum", () => {
   );
 });
 
-test("says why", () => {
+test("explains rejections and warnings", () => {
   const reasonOf = (given: Voter[], id: string) => {
     const verdict = judgeChange(given, { kind: "remove", id });
     return verdict.allowed ? verdict.warnings.join(" ") : verdict.reason;

@@ -1,4 +1,4 @@
-/** Whether a change of the members leaves a quorum. Pure: given who votes and who is healthy. */
+/** Pure checks of whether a membership change preserves quorum, given the voters and their health. */
 import type { HealthCheck } from "../../common/health-check.ts";
 import { hasAlarm } from "../../store/etcd/alarms.ts";
 import type { Standing } from "../cluster.ts";
@@ -7,19 +7,19 @@ import type { MemberReport, RollCall } from "./roll-call.ts";
 
 export interface Voter {
   readonly id: string;
-  /** It answers and knows the leader. */
+  /** It responds and knows the leader. */
   readonly healthy: boolean;
 }
 
 type MembershipChange =
   | { readonly kind: "remove"; readonly id: string }
-  /** A learner becomes a voter. It is healthy: it has caught up. */
+  /** A learner becomes a voter. It counts as healthy because it has caught up. */
   | { readonly kind: "promote"; readonly id: string };
 
 export type QuorumVerdict =
   | {
       readonly allowed: true;
-      /** What the cluster is worse at afterwards, a sentence each. */
+      /** How the change weakens the cluster, one sentence each. */
       readonly warnings: readonly string[];
     }
   | {
@@ -28,14 +28,14 @@ export type QuorumVerdict =
       readonly detail: string;
     };
 
-/** The smallest number of voters that can decide. */
+/** Returns the number of voters that form a majority. */
 export function majorityOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
 /**
- * How many have to come back, and who could, where the quorum is lost. Nobody is healthy without a leader, and those that
- * answer vote as soon as there are enough of them.
+ * Returns how many voters must return to restore quorum, and the candidates. Without a leader no voter is healthy, but
+ * reachable ones elect a leader as soon as there are enough of them.
  */
 export function lackingOf(
   voters: readonly string[],
@@ -45,7 +45,7 @@ export function lackingOf(
   return { count: Math.max(1, majorityOf(voters.length) - answering), among: away.length > 0 ? away : voters };
 }
 
-/** How many voters may fail and leave the rest able to decide. */
+/** Returns how many voters can fail without losing quorum. */
 export function faultToleranceOf(voters: number): number {
   return voters === 0 ? 0 : voters - majorityOf(voters);
 }
@@ -55,7 +55,7 @@ export interface Quorum {
   readonly healthy: number;
   readonly needed: number;
   readonly ok: boolean;
-  /** How many more may fail now. */
+  /** How many more voters can fail now. */
   readonly spare: number;
 }
 
@@ -65,7 +65,7 @@ export function quorumOf(voters: readonly Voter[]): Quorum {
   return { voters: voters.length, healthy, needed, ok: healthy >= needed, spare: Math.max(0, healthy - needed) };
 }
 
-/** The voters as they would be after a change. */
+/** Returns the voters as they would be after a change. */
 export function votersAfter(voters: readonly Voter[], change: MembershipChange): readonly Voter[] {
   return change.kind === "remove"
     ? voters.filter(({ id }) => id !== change.id)
@@ -73,9 +73,9 @@ export function votersAfter(voters: readonly Voter[], change: MembershipChange):
 }
 
 /**
- * Judges one change. An even number of voters is what every step of a replacement, or of a scaling by two, goes through:
- * it is allowed and comes with a warning. `force` leaves the judgement to etcd, which refuses what would stop it at once;
- * the last member can't be removed by force either.
+ * Evaluates one change. An even number of voters is allowed with a warning, because every replacement and every scaling by
+ * two passes through it. `force` defers to etcd, which rejects changes that would stop it immediately. Even `force` cannot
+ * remove the last member.
  */
 export function judgeChange(voters: readonly Voter[], change: MembershipChange, force = false): QuorumVerdict {
   if (change.kind === "remove" && !voters.some(({ id }) => id === change.id)) {
@@ -118,7 +118,10 @@ function warningsOf({ voters, spare }: Quorum): string[] {
   return warnings;
 }
 
-/** The health check `quorum`. @param call the latest roll call; undefined before the first */
+/**
+ * The `quorum` health check.
+ * @param call the latest poll, or undefined before the first
+ */
 export function quorumCheck(standing: Pick<Standing, "leader" | "term">, call: RollCall | undefined): HealthCheck {
   const details = {
     leader: standing.leader,

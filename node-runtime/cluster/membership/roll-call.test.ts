@@ -8,7 +8,7 @@ const member = (id: string) => ({
 });
 const status = { leader: "1", raftTerm: "1", header: { revision: "1" }, version: "3.6.17" };
 
-test("every member tells all alarms, and each counts against the one it names, also where that is silent", async () => {
+test("attributes each alarm to the member that it names, even if that member is unreachable", async () => {
   const alarms = ["memberID:2 alarm:CORRUPT ", "memberID:3 alarm:NOSPACE ", "alarm:CORRUPT "];
   const call = await new RollCaller({
     directory: { latest: () => Promise.resolve({ clusterId: "1", members: ["1", "2", "3"].map(member) }) } as never,

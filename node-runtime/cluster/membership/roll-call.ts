@@ -1,4 +1,4 @@
-/** Asks every member how it is. */
+/** Polls the status of every member. */
 import { alarmIn, hasAlarm } from "../../store/etcd/alarms.ts";
 import type { StatusResponse } from "../../store/etcd/generated/messages.ts";
 import type { MemberDirectory } from "./etcd-admin.ts";
@@ -6,11 +6,11 @@ import type { MemberClients } from "./member-clients.ts";
 import type { Member } from "./members.ts";
 import { quorumOf, type Quorum, type Voter } from "./quorum.ts";
 
-/** What one member said, or that it did not. Figures of a member that did not answer are null. */
+/** One member's status. The values are null if it did not respond. */
 export interface MemberReport {
   readonly member: Member;
   readonly reachable: boolean;
-  /** It answers, knows a leader and holds its state for sound. */
+  /** It responds, knows a leader and has no CORRUPT alarm. */
   readonly healthy: boolean;
   readonly leaderId: string | null;
   readonly term: number | null;
@@ -19,10 +19,10 @@ export interface MemberReport {
   readonly revision: number | null;
   readonly sizeBytes: number | null;
   readonly version: string | null;
-  /** What etcd says of this member: its alarms, which the others tell too, and that it knows no leader. */
+  /** etcd's errors for this member: its alarms, which other members also report, and "no leader". */
   readonly complaints: readonly string[];
   readonly roundTripMilliseconds: number | null;
-  /** Why it did not answer. */
+  /** Why it did not respond. */
   readonly error: string | null;
 }
 
@@ -31,7 +31,7 @@ export interface RollCall {
   readonly clusterId: string;
   /** In the order of the member list. */
   readonly reports: readonly MemberReport[];
-  /** Member id of the leader of the highest term that anyone knows. */
+  /** Member id of the leader with the highest reported term. */
   readonly leaderId: string | null;
   readonly term: number;
   readonly quorum: Quorum;
@@ -56,12 +56,12 @@ export class RollCaller {
     this.#options = options;
   }
 
-  /** The latest one; undefined before the first. */
+  /** The latest poll, or undefined before the first. */
   get latest(): RollCall | undefined {
     return this.#latest;
   }
 
-  /** Asks all members at once. Callers that come meanwhile share the answers. */
+  /** Queries all members concurrently. Concurrent callers share the result. */
   take(): Promise<RollCall> {
     this.#running ??= this.#take().finally(() => {
       this.#running = undefined;
@@ -69,7 +69,7 @@ export class RollCaller {
     return this.#running;
   }
 
-  /** As `take`, and nobody is asked before this is called: for decisions, which old answers would mislead. */
+  /** Like `poll`, but never shares a poll that started before the call. Use it for decisions, which need current data. */
   fresh(): Promise<RollCall> {
     if (this.#running === undefined) return this.take();
     this.#next ??= this.#running
@@ -101,7 +101,7 @@ export class RollCaller {
   }
 }
 
-/** Every member tells the alarms of all; each counts against the one that it names, which may be silent. */
+/** Every member reports all alarms. Attributes each to the member that it names, which may be unreachable. */
 function eachWithItsOwn(reports: readonly MemberReport[]): MemberReport[] {
   const told = [...new Set(reports.flatMap((report) => report.complaints))];
   return reports.map((report) => {
@@ -113,12 +113,12 @@ function eachWithItsOwn(reports: readonly MemberReport[]): MemberReport[] {
   });
 }
 
-/** The voters of a roll call, named by member id. */
+/** Returns the voters of a poll, identified by member id. */
 export function votersIn(reports: readonly MemberReport[]): readonly Voter[] {
   return reports.filter(({ member }) => !member.learner).map(({ member: { id }, healthy }) => ({ id, healthy }));
 }
 
-/** Who should lead after a leader that goes: of the healthy voters the one that has the most of the log. */
+/** Returns the best successor for a departing leader: the healthy voter with the most up-to-date log. */
 export function bestSuccessor(reports: readonly MemberReport[], leaving: string): MemberReport | undefined {
   return reports
     .filter(({ member, healthy }) => healthy && !member.learner && member.id !== leaving)

@@ -37,7 +37,7 @@ async function serve(t: TestContext, listener: RequestListener): Promise<string>
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test("nobody there, nobody answering, and something else answering are all `unreachable`, in words", async (t) => {
+test("reports no listener, a timeout and a foreign service as `unreachable`, each with a reason", async (t) => {
   const client = clientOf(t);
   const [nobody] = await places("nobody");
   const cases: [url: string, words: RegExp, timeoutMilliseconds?: number][] = [
@@ -66,7 +66,7 @@ test("a request keeps the path of the join address", async (t) => {
   assert.deepEqual(paths, [`/orders${request.path}`]);
 });
 
-test("a good answer that no node signed is not believed", async (t) => {
+test("rejects a valid response that no node signed", async (t) => {
   const url = await serve(t, (_request, response) => response.end('{"node_id":"node-2"}'));
   await assert.rejects(clientOf(t).call({ ...request, url }), (error) => {
     assert.ok(error instanceof PeerRefusedError);
@@ -75,14 +75,14 @@ test("a good answer that no node signed is not believed", async (t) => {
   });
 });
 
-test("an answer without end is cut off", async (t) => {
+test("aborts an oversized response", async (t) => {
   const url = await serve(t, (_request, response) => {
     response.end(Buffer.alloc(1024 * 1024));
   });
   await assert.rejects(clientOf(t).call({ ...request, url }), PeerUnreachableError);
 });
 
-test("the caller's signal ends a call with its own reason", async (t) => {
+test("the caller's signal aborts a call with its reason", async (t) => {
   const url = await serve(t, () => undefined);
   const stop = new AbortController();
   const call = clientOf(t).call({ ...request, url, signal: stop.signal });
@@ -90,7 +90,7 @@ test("the caller's signal ends a call with its own reason", async (t) => {
   await assert.rejects(call, /the node stops/);
 });
 
-test("refusals come with code and detail; a replayed request and a changed body are among them", async (t) => {
+test("rejections carry a code and detail, including for a replayed request and a modified body", async (t) => {
   const [place] = await places("node-2");
   assert.ok(place !== undefined);
   const node = await startNode(t, configOf(place, [], await testDirectory(t)));
@@ -115,7 +115,7 @@ test("refusals come with code and detail; a replayed request and a changed body 
   assert.equal(((await changed.json()) as { code: string }).code, "join-token-wrong");
 });
 
-test("one address is told only so often why it is refused; those who may come are still let in", async (t) => {
+test("rate-limits detailed rejections per address, and still accepts valid requests", async (t) => {
   const [place] = await places("node-2");
   assert.ok(place !== undefined);
   const start = Date.now();
@@ -134,7 +134,7 @@ test("one address is told only so often why it is refused; those who may come ar
   assert.equal((await fetch(`${node.url}${request.path}`)).status, 401);
 });
 
-test("with certificates: trusts its own authority, and shows who it is", async (t) => {
+test("with certificates, trusts its own CA and presents its client certificate", async (t) => {
   const directory = await testDirectory(t);
   const [own, foreign] = await Promise.all([authority(directory, "own"), authority(directory, "foreign")]);
   const [cert, key, ca] = await Promise.all([own.certFile, own.keyFile, own.caFile].map((file) => readFile(file)));

@@ -1,4 +1,4 @@
-/** Calls the API of other nodes: each request is signed, and only a signed answer is believed. */
+/** Client for the API of other nodes. It signs every request and accepts only signed responses. */
 import { Agent as HttpAgent, request as requestHttp, type IncomingMessage } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import type { Logger } from "pino";
@@ -12,22 +12,22 @@ import { answerSignatureHeader } from "./peer-gate.ts";
 import { type PeerTls, readPeerTls } from "./peer-tls.ts";
 import { digestOf, type PeerSigner } from "./signer.ts";
 
-/** Answers between nodes are small; a larger one comes from something else. */
+/** Responses between nodes are small. A larger one comes from some other service. */
 const maximumAnswerBytes = 256 * 1024;
 const defaultTimeoutMilliseconds = 2_000;
 
-/** There was no answer of a node: nothing listens, it took too long, or something else answers there. */
+/** No node responded: nothing is listening, the call timed out, or another service responded. */
 export class PeerUnreachableError extends Error {
   override readonly name = "PeerUnreachableError";
 }
 
-/** A node answered that it won't. The message is its `detail`. */
+/** A node rejected the request. The message is the problem's `detail`. */
 export class PeerRefusedError extends Error {
   override readonly name = "PeerRefusedError";
-  /** Stable, as in http/problem.ts. */
+  /** A stable code from http/problem.ts. */
   readonly code: string;
   readonly status: number;
-  /** Of a refusal for its time: milliseconds that this node's clock is ahead of the other's, as that one saw it. */
+  /** For a clock skew rejection: milliseconds by which this node's clock is ahead, as measured by the peer. */
   readonly clockDifference: number | undefined;
 
   constructor(code: string, status: number, detail: string, clockDifference?: number) {
@@ -38,7 +38,6 @@ export class PeerRefusedError extends Error {
   }
 }
 
-/** An answer of another node. */
 interface PeerAnswer<Answer> {
   answer: Answer;
   /** The node that signed it. */
@@ -46,16 +45,15 @@ interface PeerAnswer<Answer> {
   clock: ClockReading;
 }
 
-/** A request to another node. */
 interface PeerRequest<Answer> {
-  /** Of its API, for example `https://node-2:8443`. */
+  /** The node's API URL, for example `https://node-2:8443`. */
   url: string;
   method: "GET" | "POST";
-  /** With its query. */
+  /** Includes the query string. */
   path: string;
-  /** Goes out as JSON. */
+  /** Sent as JSON. */
   body?: unknown;
-  /** What its answer must be. */
+  /** Schema of the response body. */
   answer: z.ZodType<Answer>;
   /** Default 2000. */
   timeoutMilliseconds?: number;
@@ -83,7 +81,7 @@ export class PeerClient {
     this.#secure.destroy();
   }
 
-  /** @throws PeerUnreachableError, PeerRefusedError; whatever `signal` aborts with */
+  /** @throws PeerUnreachableError, PeerRefusedError, or the abort reason of `signal` */
   async call<Answer>(call: PeerRequest<Answer>): Promise<PeerAnswer<Answer>> {
     const { url, path, method } = call;
     const body = call.body === undefined ? "" : JSON.stringify(call.body);
@@ -142,7 +140,7 @@ export class PeerClient {
   }
 }
 
-/** A client that shows the certificates of now, also when they are renewed; undefined for a node without a join token. */
+/** Opens a client that reloads its certificates when they change. Returns undefined if the node has no join token. */
 export async function openPeerClient(
   signer: PeerSigner | undefined,
   live: LiveConfig,
@@ -164,7 +162,7 @@ export async function openPeerClient(
   return client;
 }
 
-/** Breakers around calls of the API of other nodes. */
+/** Creates the circuit breakers for calls to other nodes' APIs. */
 export function apiBreakers(live: LiveConfig): Breakers {
   return new Breakers({
     isFailure: (error) => error instanceof PeerUnreachableError,

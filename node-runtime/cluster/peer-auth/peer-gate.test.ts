@@ -19,7 +19,7 @@ async function signed(signer: PeerSigner, method: string, path: string, body = "
 const members = "/api/v1/cluster/members";
 const removal = "/api/v1/cluster/remove-node";
 
-test("a request signed with the join token is let in where nodes may ask, once, and nowhere else", async (t) => {
+test("accepts a request signed with the join token once, and only on routes that nodes may call", async (t) => {
   const { url, records } = await startTestNode(t, { security, cluster: { join_token: joinToken } });
   const signer = signerWith(joinToken);
   const headers = await signed(signer, "GET", members);
@@ -35,7 +35,7 @@ test("a request signed with the join token is let in where nodes may ask, once, 
     body,
     headers: { "content-type": "application/json", ...(await signed(signer, "POST", removal, body)) },
   });
-  // It was let in: a lone node has nobody to remove.
+  // The request was authenticated, but a single node has no member to remove.
   assert.deepEqual([removed.status, removed.body["code"]], [409, "lone-node"]);
   const audited = records.find((record) => record["audit"] === true && record["path"] === removal);
   assert.deepEqual([audited?.["credential"], audited?.["holder"]], ["join-token", "node node-2"]);
@@ -58,7 +58,7 @@ test("a request signed with the join token is let in where nodes may ask, once, 
   assert.deepEqual([refused.status, refused.body["code"]], [401, "unauthorized"]);
 });
 
-test("a wrong signature, another body or another path is refused", async (t) => {
+test("rejects a wrong signature, a different body or a different path", async (t) => {
   const { url } = await startTestNode(t, { security, cluster: { join_token: joinToken } });
   const forged = await call(url, members, { headers: await signed(signerWith(`${joinToken}!`), "GET", members) });
   assert.deepEqual([forged.status, forged.body["code"]], [401, "join-token-wrong"]);
@@ -69,7 +69,7 @@ test("a wrong signature, another body or another path is refused", async (t) => 
   assert.equal(moved.status, 401);
 });
 
-test("a node without a join token lets no signed request in", async (t) => {
+test("a node without a join token rejects every signed request", async (t) => {
   const { url } = await startTestNode(t, { security });
   const answer = await call(url, members, { headers: await signed(signerWith(joinToken), "GET", members) });
   assert.deepEqual([answer.status, answer.body["code"]], [401, "join-token-wrong"]);

@@ -1,4 +1,4 @@
-/** Lets signed requests of other nodes in, for routes that are `public` for everyone else's sake. */
+/** Authenticates signed requests from other nodes, on routes that the auth guard treats as `public`. */
 import { createHash } from "node:crypto";
 import { type Readable, Transform } from "node:stream";
 import type {
@@ -13,13 +13,12 @@ import { BucketTable, limitedAddress } from "../../http/access/rate-limits.ts";
 import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
 import { digestOf, type PeerSigner, requestType, type VerifiedPeer } from "./signer.ts";
 
-/** The header that an answer's signature comes in. */
 export const answerSignatureHeader = "x-quorumkit-signature";
 
-/** How often one address is told why it is refused. A node that waits asks once in two seconds. */
+/** Rate limit for detailed rejections per address. A waiting node retries every two seconds. */
 const refusalLimits = { perSecond: 2, burst: 20 };
 
-/** Refusals that don't pass by themselves: whoever gets many of them is misconfigured, or tries its luck. */
+/** Non-transient rejections. A client that gets many of them is misconfigured or probing. */
 const limited: ReadonlySet<string> = new Set<ProblemCode>([
   "join-token-wrong",
   "request-replayed",
@@ -37,7 +36,7 @@ interface PeerHooks {
 }
 
 export class PeerGate {
-  /** Checks the signature before the body is looked at, and signs the answer. */
+  /** Verify the signature before the body is validated, and sign the response. */
   readonly hooks: PeerHooks;
   readonly #signer: PeerSigner | undefined;
   readonly #now: () => number;
@@ -45,7 +44,7 @@ export class PeerGate {
   readonly #digests = new WeakMap<FastifyRequest, () => string>();
   readonly #peers = new WeakMap<FastifyRequest, VerifiedPeer>();
 
-  /** @param signer undefined for a node without a join token: it lets nobody in */
+  /** @param signer undefined for a node without a join token, which rejects every request */
   constructor(signer: PeerSigner | undefined, now: () => number) {
     this.#signer = signer;
     this.#now = now;
@@ -56,7 +55,7 @@ export class PeerGate {
     };
   }
 
-  /** Who sent a request that passed the hooks. */
+  /** Returns the sender of a request that passed the hooks. */
   peerOf(request: FastifyRequest): VerifiedPeer {
     const peer = this.#peers.get(request);
     if (peer === undefined) throw new Error("the route is without the hooks of the peer gate");
@@ -64,8 +63,8 @@ export class PeerGate {
   }
 
   /**
-   * Logs why a node is refused, and counts it for its address; the audit log has each refusal anyway.
-   * @returns what to answer: the refusal, or that there were too many
+   * Logs a rejection and counts it against the client's address. The audit log records every rejection regardless.
+   * @returns the error to respond with: the rejection, or `too-many-requests`
    */
   refused(request: FastifyRequest, error: unknown): unknown {
     if (!(error instanceof ApiProblem) || !limited.has(error.code)) return error;
@@ -130,9 +129,9 @@ export class PeerGate {
   }
 }
 
-// Routes for people that nodes, and the tools that provision them, may call too: by a request signed with the join token.
+// User-facing routes that nodes and provisioning tools may also call, with a request signed with the join token.
 
-/** Whether a request says that it is signed with the join token. Nothing is checked yet. */
+/** Returns true if a request claims to be signed with the join token. It verifies nothing. */
 export function isSigned(request: FastifyRequest): boolean {
   const header = /^Bearer +([\w-]+)\.[\w-]+\.[\w-]+ *$/i.exec(request.headers.authorization ?? "")?.[1];
   if (header === undefined) return false;
@@ -144,7 +143,7 @@ export function isSigned(request: FastifyRequest): boolean {
   }
 }
 
-/** Has the gate check signed requests of a route; any other request is the guard's. */
+/** Verifies a route's signed requests with the authenticator. All other requests go to the auth guard. */
 export function admitSignedRequests(route: RouteOptions, gate: PeerGate): void {
   const { preParsing, preValidation, onSend } = gate.hooks;
   const signsBody = route.config?.unsignedBody !== true;

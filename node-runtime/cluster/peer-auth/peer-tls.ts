@@ -1,24 +1,24 @@
-/** What a node shows and trusts when it calls another one. */
+/** TLS settings for calls to other nodes. */
 import { tlsPortOf, type NodeConfig } from "@quorumkit/schema";
 import { urlOf } from "../../etcd/plan.ts";
 import { readPem } from "../../tls/material.ts";
 
 /** Certificates in PEM. */
 export interface PeerTls {
-  /** Authorities that are trusted; the system's own where none is given. */
+  /** Trusted CAs. Default: the system's. */
   ca?: readonly Buffer[];
   cert?: Buffer;
   key?: Buffer;
   minVersion: "TLSv1.2" | "TLSv1.3";
 }
 
-/** The address of another node's API; the options of the API are the same on all nodes. */
+/** Returns a peer's API URL. All nodes have the same API options. */
 export function apiUrlOf({ api }: NodeConfig, { host, port }: NodeConfig["cluster"]["peers"][number]): string {
   const secure = api.plainHttp !== "serve" && tlsPortOf(api) !== undefined;
   return urlOf(secure ? "https" : "http", host, port);
 }
 
-/** The address of the API of a node that is up: as this node's config has it, else as the node itself says (`host:port`). */
+/** Returns a running node's API URL: from this node's config if listed, otherwise from its advertised `host:port`. */
 export function apiUrlOfNode(config: NodeConfig, { nodeId, address }: { nodeId: string; address: string }): string {
   const peer = config.cluster.peers.find(({ id }) => id === nodeId);
   if (peer !== undefined) return apiUrlOf(config, peer);
@@ -26,9 +26,9 @@ export function apiUrlOfNode(config: NodeConfig, { nodeId, address }: { nodeId: 
 }
 
 /**
- * Trusts the authorities of p2p.tls and of api.tls, since the API may have a certificate of either, and shows the
- * certificate of p2p.tls.
- * @throws Error naming the option whose file can't be read
+ * Trusts the CAs of both p2p.tls and api.tls, because the API may use a certificate from either. Presents the p2p.tls
+ * certificate.
+ * @throws Error naming the option whose file is unreadable
  */
 export async function readPeerTls({ p2p, api }: Pick<NodeConfig, "p2p" | "api">): Promise<PeerTls> {
   const own = p2p.tls.enabled ? p2p.tls : undefined;

@@ -22,7 +22,7 @@ async function refusal(work: Promise<unknown>): Promise<ApiProblem> {
   return error;
 }
 
-test("a node is known by the token that both have, and the token is not in what it sends", async () => {
+test("authenticates a node by the shared token without sending the token", async () => {
   const { signature } = await signerOf("node-1").signRequest(parts);
   const peer = await signerOf("node-2").verifyRequest(signature, parts);
   assert.equal(peer.nodeId, "node-1");
@@ -30,7 +30,7 @@ test("a node is known by the token that both have, and the token is not in what 
   assert.ok(!sent.join(" ").includes(token));
 });
 
-test("another token, no token and a token of users are refused as such", async () => {
+test("rejects a different token, a missing token and a user token with specific errors", async () => {
   const other = await signerOf("node-1", { secret: `${token}x` }).signRequest(parts);
   const wrong = await refusal(signerOf("node-2").verifyRequest(other.signature, parts));
   assert.equal(wrong.code, "join-token-wrong");
@@ -43,7 +43,7 @@ test("another token, no token and a token of users are refused as such", async (
   assert.equal((await refusal(signerOf("node-2").verifyRequest(unsigned, parts))).code, "join-token-wrong");
 });
 
-test("whatever is changed on the way is refused", async () => {
+test("rejects any request that was modified in transit", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.record({ method: fc.string(), path: fc.string(), bodyDigest: fc.string() }),
@@ -58,14 +58,14 @@ test("whatever is changed on the way is refused", async () => {
   );
 });
 
-test("a cluster of another name is another cluster, even with the same token", async () => {
+test("rejects a node with a different cluster name, even with the same token", async () => {
   const { signature } = await signerOf("node-1", { cluster: "other" }).signRequest(parts);
   const error = await refusal(signerOf("node-2").verifyRequest(signature, parts));
   assert.equal(error.code, "foreign-data");
   assert.match(error.message, /node-1 belongs to the cluster other, node-2 to test/);
 });
 
-test("a clock that is off is told apart from a wrong token, with how much and which way", async () => {
+test("reports clock skew separately from a wrong token, with its size and direction", async () => {
   for (const [hours, words] of [
     [3, "3 h ahead of"],
     [-3, "3 h behind"],
@@ -81,14 +81,14 @@ test("a clock that is off is told apart from a wrong token, with how much and wh
   assert.match((await refusal(signerOf("node-2").verifyRequest(off.signature, parts))).message, /6 s behind/);
 });
 
-test("a signature is good for one request", async () => {
+test("a signature is valid for one request only", async () => {
   const receiver = signerOf("node-2");
   const { signature } = await signerOf("node-1").signRequest(parts);
   await receiver.verifyRequest(signature, parts);
   assert.equal((await refusal(receiver.verifyRequest(signature, parts))).code, "request-replayed");
 });
 
-test("an answer is believed for its own request only", async () => {
+test("accepts a response only for its own request", async () => {
   const [asker, answerer] = [signerOf("node-1"), signerOf("node-2")];
   const signature = await answerer.signAnswer("request-1", 200, "{}");
   const good = { requestId: "request-1", status: 200, body: "{}" };
@@ -101,7 +101,7 @@ test("an answer is believed for its own request only", async () => {
   assert.equal(await asker.verifyAnswer(request.signature, good), undefined);
 });
 
-test("while the join token is replaced both are accepted, and an answer is signed as its request was", async () => {
+test("accepts both tokens during a rotation, and signs a response with its request's token", async () => {
   const next = token.toUpperCase();
   const [both, before, after] = [signerOf("node-1"), signerOf("node-2"), signerOf("node-3", { secret: next })];
   both.useTokens([next, token]);
@@ -117,7 +117,7 @@ test("while the join token is replaced both are accepted, and an answer is signe
   assert.equal((await refusal(both.verifyRequest(signature, parts))).code, "join-token-wrong");
 });
 
-test("a name is used once in its life, and forgotten after it", () => {
+test("accepts an id once within its TTL and forgets it afterwards", () => {
   const use = fc.record({ name: fc.nat(5), passed: fc.nat(40) });
   fc.assert(
     fc.property(fc.array(use), (uses) => {
@@ -135,7 +135,7 @@ test("a name is used once in its life, and forgotten after it", () => {
   );
 });
 
-test("what can't be remembered is not let in", () => {
+test("rejects ids if the replay cache is full", () => {
   const cache = new ReplayCache(2);
   assert.equal(cache.use("a", 10, 0), "first");
   assert.equal(cache.use("b", 10, 0), "first");

@@ -1,16 +1,16 @@
-/** Signs what nodes say to each other, and checks it: JWTs (HS256) that are made from the join token. */
+/** Signs and verifies messages between nodes, using JWTs (HS256) keyed with the join token. */
 import { createHash, createSecretKey, type KeyObject, randomUUID } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { z } from "zod";
 import { ApiProblem } from "../../http/problem.ts";
 
-/** Memory has a bound: more than this many within their life are not remembered, and so not let in. */
+/** Bounds memory use. Requests beyond this many unexpired ids cannot be tracked and are rejected. */
 const defaultSize = 50_000;
 
-/** Remembers what has been used, until it would be refused for its age anyway. */
+/** Tracks used request ids until they would be rejected as expired anyway. */
 export class ReplayCache {
   readonly #size: number;
-  /** In the order of their coming; all live about as long, so the first ones end first. */
+  /** In insertion order. All entries have about the same TTL, so the first ones expire first. */
   readonly #ends = new Map<string, number>();
 
   constructor(size = defaultSize) {
@@ -22,8 +22,8 @@ export class ReplayCache {
   }
 
   /**
-   * Uses a name up. Times are milliseconds since the epoch.
-   * @returns `full` where too many are remembered to tell
+   * Marks an id as used. Times are milliseconds since the epoch.
+   * @returns `full` if the cache has no capacity to track the id
    */
   use(name: string, end: number, now: number): "first" | "used" | "full" {
     for (const [known, knownEnd] of this.#ends) {
@@ -39,13 +39,13 @@ export class ReplayCache {
   }
 }
 
-/** How far the clocks of two nodes may be apart, in milliseconds; the way of a request is in it. */
+/** Allowed clock skew between two nodes, including a request's transit time. */
 export const clockLeewayMilliseconds = 5_000;
 
 const lifeSeconds = 30;
-/** Loaded with the first signature: a node without a join token does without its memory. */
+/** Loaded lazily, which saves memory on nodes without a join token. */
 const loadJose = () => import("jose");
-/** What was signed as a request is no answer, and no token of users is either. */
+/** Distinct JWT types prevent a request, a response and a user token from being used as one another. */
 export const requestType = "quorumkit-request+jwt";
 const types = { request: requestType, answer: "quorumkit-answer+jwt" } as const;
 
@@ -54,7 +54,7 @@ const common = {
   aud: z.string().max(63),
   exp: z.number(),
   jti: z.string().min(1).max(64),
-  /** Milliseconds since the epoch on the clock of the sender. */
+  /** Milliseconds since the epoch on the sender's clock. */
   time: z.number(),
   /** SHA-256 of the body, base64url. */
   body: z.string(),
@@ -62,28 +62,27 @@ const common = {
 const requestClaims = z.object({ ...common, method: z.string(), path: z.string() });
 const answerClaims = z.object({ ...common, status: z.int() });
 
-/** The request that a signature is for. */
+/** The parts of a request that a signature covers. */
 export interface RequestParts {
   method: string;
-  /** With its query. */
+  /** Includes the query string. */
   path: string;
-  /** {@link digestOf} its body. */
+  /** The body's digest (see {@link computeDigest}). */
   bodyDigest: string;
 }
 
-/** Who sent a request that was found to be good. */
+/** The sender of a verified request. */
 export interface VerifiedPeer {
   nodeId: string;
-  /** Of the request; the answer repeats it. */
+  /** The response echoes this id. */
   requestId: string;
-  /** What it was signed with. */
+  /** The key that signed the request. */
   key: KeyObject;
 }
 
-/** What is known of an answer that was found to be good. */
 interface VerifiedAnswer {
   nodeId: string;
-  /** When it was signed, in milliseconds since the epoch on the clock of the node that answered. */
+  /** Signing time, in milliseconds since the epoch on the responder's clock. */
   time: number;
 }
 
@@ -104,7 +103,7 @@ export function digestOf(body: string | Uint8Array): string {
 
 const turnBytes = 256 * 1024;
 
-/** {@link digestOf} a body in parts; while a large one is read, other requests have their turn. */
+/** Like {@link computeDigest} for a body in parts, but yields to the event loop while hashing a large one. */
 export async function digestInTurns(parts: readonly Buffer[]): Promise<string> {
   const hash = createHash("sha256");
   for (const part of parts) {
@@ -119,7 +118,7 @@ export async function digestInTurns(parts: readonly Buffer[]): Promise<string> {
 export class PeerSigner {
   readonly #nodeId: string;
   readonly #cluster: string;
-  /** The one to sign with first; the others are accepted. */
+  /** The first key signs. All keys are accepted. */
   #keys: readonly KeyObject[];
   readonly #now: () => number;
   readonly #used = new ReplayCache();
@@ -136,7 +135,7 @@ export class PeerSigner {
     return this.#now();
   }
 
-  /** Signs with the first of these join tokens from now on, and accepts what was signed with any. */
+  /** Signs with the first of these join tokens from now on, and accepts signatures from any of them. */
   useTokens(tokens: readonly string[]): void {
     this.#keys = keysOf(tokens);
   }
@@ -181,12 +180,12 @@ export class PeerSigner {
     return { nodeId: claims.iss, requestId: claims.jti, key };
   }
 
-  /** @param key of the request: whoever asked may know no other */
+  /** @param key the request's key, because the caller may have no other */
   signAnswer(requestId: string, status: number, body: string | Uint8Array, key?: KeyObject): Promise<string> {
     return this.#sign(types.answer, requestId, { status, body: digestOf(body) }, key);
   }
 
-  /** @returns who answered, and when; undefined where this is not the answer of a node of the cluster to that request */
+  /** @returns the responder and signing time, or undefined unless a node of this cluster signed this response to that request */
   async verifyAnswer(
     signature: string | undefined,
     { requestId, status, body }: { requestId: string; status: number; body: string | Uint8Array },
@@ -212,7 +211,7 @@ export class PeerSigner {
       .sign(key);
   }
 
-  /** The claims of what was signed with an accepted token, and the key of that; time is for the caller to judge. */
+  /** Returns the claims and the key if the signature matches an accepted token. The caller must check the time. */
   async #open<Claims>(
     type: string,
     signature: string,
@@ -233,7 +232,7 @@ export class PeerSigner {
     return undefined;
   }
 
-  /** Told apart from a wrong token, since the signature has been found good before. */
+  /** Runs after the signature was verified, so clock skew is reported separately from a wrong token. */
   #requireTime({ iss, time }: { iss: string; time: number }): void {
     const ahead = time - this.#now();
     if (Math.abs(ahead) <= clockLeewayMilliseconds) return;

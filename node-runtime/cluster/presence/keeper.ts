@@ -1,4 +1,4 @@
-/** Keeps this node's presence record there while the node is up: under a lease, which ends by itself when the node does. */
+/** Publishes this node's presence record under a lease, which expires automatically when the node goes down. */
 import { type NodeConfig, tlsPortOf } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
@@ -10,10 +10,10 @@ import type { PresenceRecord } from "./records.ts";
 interface PresenceKeeperOptions {
   store: Pick<Store, "grantLease" | "keepAliveLease" | "revokeLease" | "txn">;
   nodeId: string;
-  /** What there is to say now. */
+  /** Returns the current record. */
   describe: () => PresenceRecord;
   log: Pick<Logger, "warn" | "info">;
-  /** How long others take the node for up after it has gone silent. Default 10 s. */
+  /** How long other nodes consider this one up after its last heartbeat. Default 10 s. */
   ttlMilliseconds?: number;
 }
 
@@ -46,12 +46,12 @@ export class PresenceKeeper {
     });
   }
 
-  /** Says what has changed now, instead of at the next beat. */
+  /** Publishes changes now instead of at the next heartbeat. */
   refresh(): void {
     this.#loop?.wake();
   }
 
-  /** Says that the node goes on purpose, and takes the record away. `start` brings it back. */
+  /** Marks the shutdown as graceful and deletes the record. `start` publishes it again. */
   async withdraw(): Promise<void> {
     await this.#loop?.close();
     this.#loop = undefined;
@@ -83,17 +83,16 @@ export class PresenceKeeper {
 interface PresenceSources {
   identity: { nodeId: string; version: string; startedAt: Date };
   config: Pick<NodeConfig, "node" | "api">;
-  /** Of etcd, decimal; null for a node without a member of its own. */
+  /** etcd member id in decimal, or null for a node without its own member. */
   memberId: string | null;
-  /** The libp2p host; null where it is off. */
+  /** The libp2p host, or null if it is disabled. */
   peer: { peerId: string; addresses: readonly string[] } | null;
   ready: boolean;
   keys: NonNullable<PresenceRecord["keys"]>;
-  /** Whether it has been told that it will be stopped. */
+  /** Whether the node has been notified of an upcoming stop. */
   stopping: boolean;
 }
 
-/** What a node says of itself. */
 export function presenceOf({
   identity,
   config: { node, api },

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { until } from "../testing/etcd-members.ts";
 import { startTestCluster } from "../testing/in-process-cluster.ts";
 
-test("on etcd: a node that stops leaves, one whose lease ends has failed", async (t) => {
+test("on etcd, a graceful stop is not a failure, but an expired lease is", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const watcher = cluster.node("node-1");
   await until(() => watcher.figures().size === 3);

@@ -33,7 +33,7 @@ const none: NodeTableSources = {
 const statuses = (sources: Partial<NodeTableSources>) =>
   Object.fromEntries(nodeTable({ ...none, ...sources }).map(({ nodeId, status }) => [nodeId, status]));
 
-test("says of each node how it is", () => {
+test("reports the status of each node", () => {
   const members = [
     member("1"),
     member("2"),
@@ -57,17 +57,17 @@ test("says of each node how it is", () => {
   });
 });
 
-test("a member that did not answer is unreachable though its presence has not run out", () => {
+test("a member that did not respond is unreachable even if its presence has not expired", () => {
   const presence = new Map([["node-1", describeNode("node-1", "1")]]);
   assert.deepEqual(statuses({ members: [member("1")], presence, silent: new Set(["1"]) }), { "node-1": "unreachable" });
 });
 
-test("a node of an external etcd has no member, and is up when it says so", () => {
+test("a node on an external etcd has no member and is up according to its presence record", () => {
   const presence = new Map([["node-1", describeNode("node-1", null)]]);
   assert.deepEqual(statuses({ presence }), { "node-1": "ready" });
 });
 
-test("every node is there once", () => {
+test("lists every node exactly once", () => {
   const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }).map(String));
   fc.assert(
     fc.property(ids, ids, ids, (members, present, admitted) => {
@@ -90,7 +90,7 @@ const record = (more: Partial<PresenceRecord> = {}) => ({
 });
 const restarted = record({ started_at: "2026-01-02T00:00:00.000Z" });
 
-test("a node that goes silent or starts anew has failed, unless it said that it leaves or was taken out", () => {
+test("counts a node that disappears or restarts as failed, unless it announced leaving or was removed", () => {
   const countOf = (change: Omit<MirrorChange<PresenceRecord>, "key">, key = "node-2", members = ["1", "2"]) => {
     const failures = new NodeFailures({ nodeId: "node-1", members: () => members.map((id) => ({ id })) });
     failures.note({ key, ...change });

@@ -1,19 +1,18 @@
-/** All nodes with their status: members, who is up, and who was let in. Pure. */
+/** Combines members, presence records and admissions into a list of all nodes with their status. Pure. */
 import type { Member } from "../membership/members.ts";
 import type { MirrorChange } from "../prefix-mirror.ts";
 import type { AdmissionRecord, PresenceRecord } from "./records.ts";
 
 /**
- * `ready` and `not-ready`: it is up and says so. `unreachable`: a member that is not up, or can't be reached. `joining`:
- * let in, or added, and not started. `learner`: follows, and votes when it has caught up. `removed`: it is up, and no
- * member any more.
+ * `ready` and `not-ready`: up, with the readiness that it reports. `unreachable`: a member that is down or unreachable.
+ * `joining`: admitted or added, but not started. `learner`: replicating, and promoted once it has caught up. `removed`: up,
+ * but no longer a member.
  */
 type NodeStatus = "ready" | "not-ready" | "unreachable" | "joining" | "learner" | "removed";
 
 export interface NodeEntry {
   readonly nodeId: string;
   readonly status: NodeStatus;
-  /** Part in the consensus. */
   readonly consensusRole: "leader" | "follower" | "learner" | "gateway" | "none";
   readonly member: Member | null;
   readonly presence: PresenceRecord | null;
@@ -25,11 +24,11 @@ export interface NodeTableSources {
   leaderId: string | null;
   presence: ReadonlyMap<string, PresenceRecord>;
   admitted: ReadonlyMap<string, AdmissionRecord>;
-  /** Member ids that did not answer when last asked; presence says nothing while there is no quorum. */
+  /** Ids of members that did not respond to the last poll. Presence records are unreliable without a quorum. */
   silent: ReadonlySet<string>;
 }
 
-/** Every node once: members by their id, then the others. */
+/** Lists every node once: members by id, then the others. */
 export function nodeTable({ members, leaderId, presence, admitted, silent }: NodeTableSources): NodeEntry[] {
   const named = members.map((member) => ({
     member,
@@ -80,11 +79,11 @@ function memberStatus(member: Member, record: PresenceRecord | null, isSilent: b
 
 interface NodeFailuresOptions {
   nodeId: string;
-  /** Undefined before they are known. */
+  /** Returns undefined until the members are known. */
   members: () => readonly Pick<Member, "id">[] | undefined;
 }
 
-/** Counts other nodes that were gone without having left. */
+/** Counts peers that disappeared without a graceful shutdown. */
 export class NodeFailures {
   readonly #options: NodeFailuresOptions;
   #count = 0;
@@ -100,7 +99,7 @@ export class NodeFailures {
 
   note(change: MirrorChange<PresenceRecord>): void {
     if (change.key === this.#options.nodeId || !isFailure(change)) return;
-    // Whoever was taken out of the cluster goes silent, too.
+    // A removed member also disappears, which is not a failure.
     const memberId = change.before?.value.member_id ?? null;
     const members = this.#options.members();
     if (memberId !== null && members?.some(({ id }) => id === memberId) === false) return;
@@ -108,7 +107,7 @@ export class NodeFailures {
   }
 }
 
-/** Whether a node went silent, or has started anew, and had not said before that it leaves. Pure. */
+/** Returns true if a node disappeared or restarted without announcing that it was leaving. Pure. */
 function isFailure({ before, after }: MirrorChange<PresenceRecord>): boolean {
   if (before === undefined || before.value.leaving === true) return false;
   return after === undefined || after.value.started_at !== before.value.started_at;

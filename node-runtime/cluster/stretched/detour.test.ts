@@ -23,7 +23,7 @@ function scene() {
   return { used, lookAfter };
 }
 
-test("goes through the nearest member after 5 s without a leader, and back as soon as there is one", async () => {
+test("routes through the nearest member after 5 s without a leader, and back as soon as there is one", async () => {
   const { used, lookAfter } = scene();
   await lookAfter(0);
   await lookAfter(leaderlessMilliseconds - 1);
@@ -34,7 +34,7 @@ test("goes through the nearest member after 5 s without a leader, and back as so
   assert.deepEqual(used, ["near", "own"]);
 });
 
-test("stays with a member while that has a leader, and goes nowhere when none has", async () => {
+test("stays with a member while it has a leader, and does not reroute if no member has one", async () => {
   const { used, lookAfter } = scene();
   await lookAfter(0);
   await lookAfter(leaderlessMilliseconds);
@@ -45,7 +45,7 @@ test("stays with a member while that has a leader, and goes nowhere when none ha
   assert.deepEqual(used, ["near", "far", "own"]);
 });
 
-test("a member that is silent, as a removed one is, is not gone around", async () => {
+test("does not reroute around an unresponsive member, such as a removed one", async () => {
   const { used, lookAfter } = scene();
   await lookAfter(0, { leaderId: undefined });
   await lookAfter(leaderlessMilliseconds);

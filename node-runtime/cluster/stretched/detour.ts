@@ -1,21 +1,22 @@
 /**
- * Half a link: the own member has lost a leader that others still have. The store then goes through one of those, as that
- * of a gateway does. It sends nothing again that may have arrived, so no write is done twice.
+ * Handles a partial partition, in which the local member has lost a leader that other members still reach. The store is then
+ * routed through one of them, like a gateway's. Requests that may have arrived are never resent, so no write is applied
+ * twice.
  */
 import type { MemberView } from "../../store/etcd/monitor.ts";
 import type { Member } from "../membership/members.ts";
 import type { RollCall } from "../membership/roll-call.ts";
 
-/** An election is no reason to go elsewhere. */
+/** Long enough that an ordinary election does not trigger rerouting. */
 export const leaderlessMilliseconds = 5_000;
 
 interface DetourOptions {
-  /** What the own member says; undefined while it doesn't answer. */
+  /** Returns the local member's view, or undefined while it is unresponsive. */
   readonly own: () => Pick<MemberView, "leaderId" | "memberId"> | undefined;
   readonly rollCall: () => Promise<RollCall>;
-  /** Leads the store to a member; undefined: to the own one. */
+  /** Routes the store to a member, or to the local one if undefined. */
   readonly use: (member: Member | undefined) => void;
-  /** Milliseconds of a clock that is never set back. */
+  /** Monotonic clock, in milliseconds. */
   readonly elapsed: () => number;
 }
 
@@ -28,7 +29,6 @@ export class Detour {
     this.#options = options;
   }
 
-  /** One look. */
   async look(): Promise<void> {
     const member = await this.#wanted();
     if (member?.id === this.#through?.id) return;

@@ -8,7 +8,7 @@ import { callOf, memberOf } from "./testing/member-status.ts";
 
 const recoveryMilliseconds = 300_000;
 
-/** A ready follower, in the region that its id begins with. */
+/** Creates a ready follower in the region that prefixes its id. */
 function node(id: string, changes: Partial<NodeEntry> = {}, said: Partial<PresenceRecord> = {}): NodeEntry {
   const presence = { region: id.split("-")[0], started_at: "first", ...said } as PresenceRecord;
   const usual = { status: "ready", consensusRole: "follower", admission: null } as const;
@@ -17,7 +17,7 @@ function node(id: string, changes: Partial<NodeEntry> = {}, said: Partial<Presen
 
 const leader = node("west-1", { consensusRole: "leader" });
 
-/** As `west-1` sees it, after its first look. */
+/** Sets up the view of `west-1` after its first check. */
 async function scene(start: { nodes?: NodeEntry[]; region?: string } = {}) {
   const world = {
     time: 0,
@@ -44,7 +44,7 @@ async function scene(start: { nodes?: NodeEntry[]; region?: string } = {}) {
   };
 }
 
-test("hands over when the region has been calm for long enough", async () => {
+test("transfers leadership once the region has been stable for long enough", async () => {
   const after = await scene();
   assert.deepEqual([await after(calm - 1), await after(1)], [undefined, "east-1"]);
 });
@@ -59,32 +59,32 @@ for (const [what, start] of Object.entries({
     nodes: [leader, node("east-1"), node("east-2", {}, { stopping: true })],
   },
 })) {
-  test(`nothing moves for ${what}`, async () => {
+  test(`does not transfer leadership for ${what}`, async () => {
     assert.equal(await (await scene(start))(10 * calm), undefined);
   });
 }
 
-test("each step of a roll in the region begins the wait anew; what happens elsewhere doesn't", async () => {
+test("each rollout step in the region restarts the wait, but changes elsewhere do not", async () => {
   const after = await scene();
   const nodes = [leader, node("east-1"), node("east-2", {}, { started_at: "again" })];
   assert.deepEqual([await after(calm, { nodes }), await after(calm - 1)], [undefined, undefined]);
   assert.equal(await after(1, { nodes: [...nodes, node("eu-1", { status: "unreachable" })] }), "east-1");
 });
 
-test("passes over a member that is behind or has no leader", async () => {
+test("skips a member that lags or has no leader", async () => {
   for (const unfit of [{ appliedIndex: 3_999 }, { healthy: false }]) {
     assert.equal(await (await scene())(calm, { call: callOf({ "east-1": unfit, "east-2": {} }) }), "east-2");
   }
 });
 
-test("a node that gave the leadership away to heal gets it back only after recovery_timeout", async () => {
+test("a node that gave up leadership to self-heal gets it back only after recovery_timeout", async () => {
   const after = await scene({ nodes: [leader, node("east-1")] });
   await after(calm, { disruption: { state: "resting", node: "east-1", target: "leadership", since: "" } });
   await after(0, { disruption: null });
   assert.deepEqual([await after(recoveryMilliseconds - 1), await after(1)], [undefined, "east-1"]);
 });
 
-test("a move that failed is not tried again at once", async () => {
+test("does not retry a failed transfer immediately", async () => {
   const after = await scene();
   await assert.rejects(after(calm, { transfer: () => Promise.reject(new Error("refused")) }), /refused/);
   assert.deepEqual([await after(1, { transfer: () => Promise.resolve() }), await after(calm)], [undefined, "east-1"]);

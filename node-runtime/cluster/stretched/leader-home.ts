@@ -1,45 +1,48 @@
-/** Keeps the leader in the region that the config names: one that leads elsewhere hands over, when all is calm there. */
+/** Keeps the leader in the configured region. A leader elsewhere transfers leadership once that region is stable. */
 import type { DisruptionRecord } from "../disruption-budget.ts";
 import type { RollCall } from "../membership/roll-call.ts";
 import type { NodeEntry } from "../presence/node-table.ts";
 
-/** Longer than the step from one member of a rolling update to the next, so that a roll keeps the leader that it chose. */
+/** Longer than the gap between two members in a rolling update, so that a rollout keeps the leader that it chose. */
 export const calmMilliseconds = 30_000;
 
-/** Entries of the log that a successor may lack: nothing is written while it catches up. */
+/** Maximum log entries by which a successor may lag. Writes are blocked while it catches up. */
 const lagLimit = 1_000;
 
 interface LeaderHomeOptions {
   readonly nodeId: string;
-  /** The leader's region, and how long a node that had to heal is left alone. */
+  /** The leader's region, and how long a node is skipped after self-healing. */
   readonly settings: () => { readonly region: string; readonly recoveryMilliseconds: number };
   readonly nodes: () => readonly NodeEntry[];
   readonly rollCall: () => Promise<RollCall>;
-  /** Who disrupts the cluster, or did a moment ago. */
+  /** Returns the current or recent holder of the disruption budget. */
   readonly disruption: () => Promise<DisruptionRecord | null>;
   readonly transfer: (to: string) => Promise<unknown>;
-  /** Milliseconds of a clock that is never set back. */
+  /** Monotonic clock, in milliseconds. */
   readonly elapsed: () => number;
 }
 
 export class LeaderHome {
   readonly #options: LeaderHomeOptions;
-  /** How the region's members have been since when; undefined while there is nothing to wait for. */
+  /** The state of the region's members and when it last changed. Undefined while no transfer is pending. */
   #calm: { readonly state: string; readonly since: number } | undefined;
-  /** When nodes were last seen healing: one may have given the leadership away because it is unwell. */
+  /** When each node was last seen self-healing. It may have given up leadership because it is unhealthy. */
   readonly #healedAt = new Map<string, number>();
 
   constructor(options: LeaderHomeOptions) {
     this.#options = options;
   }
 
-  /** One look. @returns the node that got the leadership, if one did */
+  /**
+   * Runs one check.
+   * @returns the new leader, if leadership was transferred
+   */
   async look(): Promise<string | undefined> {
     const { nodeId, settings, nodes, disruption, transfer, elapsed } = this.#options;
     const all = nodes();
     const home = all.filter(({ member, presence }) => member !== null && presence?.region === settings().region);
     const leads = all.some((node) => node.nodeId === nodeId && node.consensusRole === "leader");
-    // Whatever ends this look early begins the wait anew, a failure too.
+    // Any early exit, including an error, restarts the wait.
     const before = this.#calm;
     this.#calm = undefined;
     if (!leads || home.length === 0 || home.some((node) => node.nodeId === nodeId)) return undefined;

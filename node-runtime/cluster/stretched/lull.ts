@@ -1,7 +1,7 @@
 /**
- * A lull in writes while the leadership moves. etcd drops what followers pass on to a leader that hands over, and tells
- * nobody: between regions that is a round trip's worth of writes, each with an unknown outcome. So every node holds its
- * writes back when it sees the intent, and whoever moves the leadership waits for those that are under way.
+ * Pauses writes during a leadership transfer. etcd silently drops proposals that followers forward to a leader during a
+ * transfer. Across regions, that is a round trip's worth of writes with unknown outcomes. So every node holds back its
+ * writes when it sees the intent, and the node that starts the transfer waits for in-flight writes.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Store } from "../../store/store.ts";
@@ -10,11 +10,11 @@ import { leadershipIntentKey } from "../keys.ts";
 import type { RollCall } from "../membership/roll-call.ts";
 import { PrefixMirror } from "../prefix-mirror.ts";
 
-/** What nodes and disks take, beside the way. */
+/** Allowance for node and disk latency, on top of the network's. */
 const workMilliseconds = 200;
 const longestMilliseconds = 1_000;
 
-/** Waits until the intent has reached every node, and what those had sent before is answered. */
+/** Waits until the intent has reached every node and their earlier writes have completed. */
 export function untilLull({ reports }: RollCall): Promise<void> {
   const roundTrip = Math.max(0, ...reports.map(({ roundTripMilliseconds }) => roundTripMilliseconds ?? 0));
   return delay(Math.min(longestMilliseconds, workMilliseconds + 2 * roundTrip));
@@ -26,7 +26,7 @@ interface LullOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** Holds the writes of this node whenever somebody is about to move the leadership. */
+/** Holds back this node's writes whenever a leadership transfer is about to start. */
 export function keepLulls({ store, term, onError }: LullOptions): { close(): Promise<void> } {
   return new PrefixMirror({
     store,

@@ -1,4 +1,4 @@
-/** Real etcd members for tests: processes on this machine, which end with the test. */
+/** Real etcd members for tests: local processes that stop when the test ends. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -25,7 +25,7 @@ export class EtcdMembers {
     this.#directory = directory;
   }
 
-  /** Starts `count` members, `node-1` and on, of a new cluster, and waits until they have a leader. */
+  /** Starts a new cluster of `count` members, named from `node-1` up, and waits for a leader. */
   static async start(test: Pick<TestContext, "after">, count: number): Promise<EtcdMembers> {
     const members = new EtcdMembers(await mkdtemp(join(tmpdir(), "quorumkit-etcd-")));
     test.after(async () => {
@@ -48,7 +48,7 @@ export class EtcdMembers {
     return found;
   }
 
-  /** Takes ports and a directory for a member that is started later. */
+  /** Reserves ports and a directory for a member that starts later. */
   async reserve(name: string): Promise<TestMember> {
     const [client = 0, peer = 0] = await freePorts(2);
     const member = {
@@ -61,7 +61,7 @@ export class EtcdMembers {
     return member;
   }
 
-  /** @param cluster all members that it is to start with, itself among them */
+  /** @param cluster the initial members, including this one */
   run(name: string, cluster: readonly TestMember[], state: "new" | "existing"): void {
     const member = this.member(name);
     const child = spawn(
@@ -78,7 +78,7 @@ export class EtcdMembers {
     this.#processes.set(name, child);
   }
 
-  /** Ends a member at once and waits for that. */
+  /** Kills a member and waits for it to exit. */
   async kill(name: string): Promise<void> {
     const child = this.#processes.get(name);
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -87,7 +87,7 @@ export class EtcdMembers {
     await ended;
   }
 
-  /** Resolves when the process of a member has ended by itself. */
+  /** Resolves when a member's process has exited on its own. */
   async ended(name: string): Promise<void> {
     const child = this.#processes.get(name);
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -108,7 +108,7 @@ export class EtcdMembers {
   }
 }
 
-/** Asks again and again until it is so; an error counts as no. */
+/** Polls until the condition is true. An error counts as false. */
 export async function until(holds: () => Promise<boolean> | boolean, limitMilliseconds = 60_000): Promise<void> {
   const end = performance.now() + limitMilliseconds;
   for (;;) {

@@ -1,4 +1,4 @@
-/** The cluster's work of several nodes in one process, each over an etcd member and with a store of its own. */
+/** Runs the cluster components of several nodes in one process, each with its own etcd member and store. */
 import type { TestContext } from "node:test";
 import pino from "pino";
 import { EtcdClient } from "../../store/etcd/client.ts";
@@ -23,7 +23,7 @@ export interface TestClusterNode {
   readonly name: string;
   readonly cluster: EtcdCluster;
   readonly store: Store;
-  /** Ends the node's work; etcd goes on. */
+  /** Stops the node's components. Its etcd keeps running. */
   close: () => Promise<void>;
 }
 
@@ -31,9 +31,9 @@ export interface TestCluster {
   readonly members: EtcdMembers;
   readonly nodes: ReadonlyMap<string, TestClusterNode>;
   node(name: string): EtcdCluster;
-  /** Makes the work of one more node. */
+  /** Starts the components of one more node. */
   join(name: string): Promise<EtcdCluster>;
-  /** Node id of the leader, once all the given nodes agree on it. */
+  /** Returns the leader's node id once all the given nodes agree on it. */
   leader(among?: readonly string[]): Promise<string>;
 }
 
@@ -43,7 +43,7 @@ export async function startTestCluster(
   overrides: Partial<EtcdClusterOptions> = {},
 ): Promise<TestCluster> {
   const nodes = new Map<string, TestClusterNode>();
-  // Hooks run in the order in which they were added: the nodes end before the members do.
+  // Hooks run in registration order, so the nodes stop before the members.
   test.after(() => Promise.all([...nodes.values()].map(({ close }) => close())));
   const members = await EtcdMembers.start(test, count);
   const cluster: TestCluster = {

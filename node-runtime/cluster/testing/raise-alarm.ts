@@ -1,7 +1,7 @@
-/** Raises an alarm for a member, by the call that etcd makes itself when its check finds a difference. */
+/** Raises an alarm for a member, with the same call that etcd uses when its corruption check fails. */
 import { EtcdClient } from "../../store/etcd/client.ts";
 
-/** @param tls authority, key and certificate, where etcd wants them */
+/** @param tls CA, key and certificate, if etcd requires them */
 export async function raiseAlarm(
   engineUrl: string,
   memberId: string,

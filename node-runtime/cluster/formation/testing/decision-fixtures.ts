@@ -1,4 +1,4 @@
-/** What tests of the decision start from: three members, as the first of them sees them. */
+/** Fixtures for the start decision: three members, as seen by the first. */
 import type { PeerAnswer, PeerReport } from "../decide.ts";
 import type { FormationRecord, MemberRecord } from "../records.ts";
 import { formationIdOf, formationProtocol, initialClusterOf, type FormationView } from "../view.ts";

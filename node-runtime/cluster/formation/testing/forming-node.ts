@@ -1,4 +1,4 @@
-/** Nodes of tests that find their cluster: a directory, a config, and the routes on a port of the loopback address. */
+/** Test nodes for cluster formation: a directory, a config, and the routes on a loopback port. */
 import { mkdtemp, mkdir, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { createServer as createSecureServer, type ServerOptions } from "node:https";
@@ -25,7 +25,7 @@ export const testToken = "a-join-token-of-tests-0123456789abcdef";
 
 type Test = Pick<TestContext, "after">;
 
-/** Where a node of a test is reached. */
+/** The id and ports of a test node. */
 export interface Place {
   id: string;
   apiPort: number;
@@ -38,7 +38,7 @@ export async function testDirectory(test: Test): Promise<string> {
   return directory;
 }
 
-/** A config of a node that knows these others. */
+/** Creates the config of a node that has `others` as peers. */
 export function configOf(
   own: Place,
   others: readonly Place[],
@@ -72,13 +72,13 @@ export async function places(...ids: string[]): Promise<Place[]> {
 export interface TestNodeOptions {
   token?: string;
   now?: () => number;
-  /** Of its API. */
+  /** TLS options of the node's API. */
   serverTls?: ServerOptions;
-  /** Of its calls. */
+  /** TLS options of the node's outgoing calls. */
   clientTls?: PeerTls;
 }
 
-/** One life of a node: its API, and what it knows. Its directory outlives it. */
+/** One run of a node: its API and in-memory state. Its directory outlives it. */
 export class FormingNode {
   readonly config: NodeConfig;
   readonly formation = new Formation();
@@ -138,7 +138,7 @@ export class FormingNode {
     });
   }
 
-  /** Resolves when it says in these words what it waits for: on a busy machine it may first say that a node is late. */
+  /** Resolves once the node's wait reasons match. On a busy host it may first report that a peer is late. */
   async untilItSays(words: RegExp): Promise<void> {
     while (!words.test((this.waits.at(-1) ?? []).join("\n"))) {
       await new Promise<void>((resolve) => this.#onWait.push(resolve));
@@ -152,21 +152,24 @@ export class FormingNode {
   }
 }
 
-/** Starts the API of a node; it stops when the test ends. */
+/** Starts a node's API and stops it when the test ends. */
 export async function startNode(test: Test, config: NodeConfig, options: TestNodeOptions = {}): Promise<FormingNode> {
   const node = await new FormingNode(config, options).listen();
   test.after(() => node.stop());
   return node;
 }
 
-/** What etcd leaves behind as soon as it has run. */
+/** Creates the WAL file that etcd leaves after its first run. */
 export async function pretendEtcdRan(dataDirectory: string): Promise<void> {
   const directory = join(dataDirectory, "etcd", "member", "wal");
   await mkdir(directory, { recursive: true });
   await writeFile(join(directory, "0000000000000000-0000000000000000.wal"), "");
 }
 
-/** Asks once to be let in. @returns `joined`, or the code of the refusal */
+/**
+ * Sends one join request.
+ * @returns `joined`, or the rejection code
+ */
 export async function joinOnce({ client, config }: FormingNode, url: string): Promise<string> {
   const { nodeId, cluster, system } = viewOf(config);
   const body = {

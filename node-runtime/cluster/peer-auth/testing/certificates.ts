@@ -1,8 +1,8 @@
-/** Certificates of tests. */
+/** Certificates for tests. */
 import { join } from "node:path";
 import { TestAuthority } from "../../../etcd/testing/managed-etcd.ts";
 
-/** An authority and a certificate of it for the loopback address. */
+/** Creates a CA and issues a certificate for the loopback address. */
 export async function authority(directory: string, name: string) {
   const issuer = await TestAuthority.make(join(directory, name));
   const { ca_file: caFile, cert_file: certFile, key_file: keyFile } = await issuer.issue("node");

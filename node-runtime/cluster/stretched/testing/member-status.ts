@@ -1,14 +1,14 @@
-/** Roll calls for tests. */
+/** Member status polls for tests. */
 import type { Member } from "../../membership/members.ts";
 import { quorumOf } from "../../membership/quorum.ts";
 import { type MemberReport, type RollCall, votersIn } from "../../membership/roll-call.ts";
 
-/** A voter whose member id is that of its node. */
+/** Creates a voter whose member id equals its node id. */
 export function memberOf(id: string): Member {
   return { id, nodeId: id, started: true, learner: false, peerUrls: [], clientUrls: [] };
 }
 
-/** Of members that are well, but for what is said of them. */
+/** Creates a poll of healthy members, with the given overrides. */
 export function callOf(members: Readonly<Record<string, Partial<MemberReport>>>): RollCall {
   const reports = Object.entries(members).map(([id, changes]) => ({
     ...{ member: memberOf(id), reachable: true, healthy: true, leaderId: "leader", term: 1, version: "3.6" },
