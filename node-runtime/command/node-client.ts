@@ -1,31 +1,30 @@
-/** Asks the running node that a config file describes. */
+/** Sends requests to the running node that a config file describes. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { checkConfig } from "../config/load.ts";
 import { detailOf, NodeAsker, type Question } from "../cluster/ask.ts";
 import { CommandError, exitCode, type Output, problemLines } from "./output.ts";
 
-/** An answer of the node. */
 export interface NodeAnswer {
   readonly status: number;
   readonly body: Record<string, unknown>;
 }
 
 export interface NodeRequest extends Question {
-  /** Origin that is asked instead of the node itself, for example that of a Service before several nodes. */
+  /** Origin to query instead of the node itself, for example a Service in front of several nodes. */
   readonly origin?: string | undefined;
 }
 
 const limitMilliseconds = 30_000;
 
-/** The config of a running node, with its environment; what is to be warned of is printed. @throws ConfigError */
+/** Loads a node's config with the environment applied, and prints any warnings. @throws ConfigError */
 export async function configOfNode(files: readonly string[], output: Output): Promise<NodeConfig> {
   const { config, warnings } = await checkConfig({ file: files, environment: process.env });
   if (warnings.length > 0) output.err(problemLines(output, warnings));
   return config;
 }
 
-/** @throws CommandError when the node doesn't answer */
+/** @throws CommandError if the node does not respond */
 export async function askNode(config: NodeConfig, request: NodeRequest): Promise<NodeAnswer> {
   const asker = await NodeAsker.ofNode(config);
   try {
@@ -35,7 +34,7 @@ export async function askNode(config: NodeConfig, request: NodeRequest): Promise
   }
 }
 
-/** @throws CommandError when the node doesn't answer */
+/** @throws CommandError if the node does not respond */
 export async function askSelf(asker: NodeAsker, { origin, ...question }: NodeRequest): Promise<NodeAnswer> {
   const url = origin ?? asker.self.url;
   const outcome = await asker.ask({ url, self: true }, { timeoutMilliseconds: limitMilliseconds, ...question });
@@ -44,14 +43,14 @@ export async function askSelf(asker: NodeAsker, { origin, ...question }: NodeReq
   throw new CommandError(`no node answers at ${url}: ${outcome.detail}${hint}`, exitCode.failure, { url });
 }
 
-/** The body of a 200. @throws CommandError with what the node says instead */
+/** Returns the body of a 200 response. @throws CommandError with the node's error message otherwise */
 export async function requireFromNode(config: NodeConfig, request: NodeRequest): Promise<Record<string, unknown>> {
   const answer = await askNode(config, request);
   if (answer.status === 200) return answer.body;
   throw new CommandError(detailOf(answer), exitCode.failure, { problem: answer.body });
 }
 
-/** The same, in the form that this version knows. @throws CommandError */
+/** Like `requireFromNode`, but validates the body against a schema. @throws CommandError */
 export async function readFromNode<Answer>(
   config: NodeConfig,
   request: NodeRequest,

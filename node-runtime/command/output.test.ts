@@ -9,7 +9,7 @@ import { test } from "node:test";
 
 const program = join(import.meta.dirname, "..", "bin", "quorumkit-node.ts");
 
-test("a reader that has enough is no failure", async (t) => {
+test("does not fail if the reader closes the pipe", async (t) => {
   const node = createServer((_request, response) => response.writeHead(503).end()).listen(0, "127.0.0.1");
   t.after(() => node.close());
   await once(node, "listening");

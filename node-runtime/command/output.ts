@@ -1,9 +1,9 @@
-/** What the command prints: for people, with colours where a terminal shows them, or one JSON document with --json. */
+/** Command output: text, coloured on a terminal, or one JSON document with --json. */
 import { stripVTControlCharacters, styleText } from "node:util";
 import { show } from "@quorumkit/schema";
 import { describeLocated, type LocatedProblem } from "../config/problems.ts";
 
-/** Where a command writes. Results go to standard output, everything else to standard error. */
+/** Results go to stdout, everything else to stderr. */
 export interface Output {
   json: boolean;
   out: (text: string) => void;
@@ -11,10 +11,10 @@ export interface Output {
   style: (format: Parameters<typeof styleText>[0], text: string) => string;
 }
 
-/** The output of a real process. `styleText` looks at the terminal, NO_COLOR and FORCE_COLOR itself. */
+/** Returns the output of this process. `styleText` handles TTY detection, NO_COLOR and FORCE_COLOR. */
 export function processOutput(json: boolean): Output {
   process.stdout.on("error", forgetReader);
-  // There is nobody left to tell: the disk that it goes to may be full, and a node runs on then.
+  // stderr errors cannot be reported anywhere. Its disk may be full, and the node must keep running.
   process.stderr.on("error", () => undefined);
   return {
     json,
@@ -24,7 +24,7 @@ export function processOutput(json: boolean): Output {
   };
 }
 
-/** Whoever read has enough, as in `quorumkit-node … | head`: what the command does goes on all the same. */
+/** The command continues if the reader closes the pipe, as in `quorumkit-node … | head`. */
 function forgetReader(error: NodeJS.ErrnoException): void {
   if (error.code !== "EPIPE") throw error;
 }
@@ -34,7 +34,7 @@ export function printResult(output: Output, document: Readonly<Record<string, un
   output.out(output.json ? JSON.stringify(document) : text);
 }
 
-/** One line a problem. */
+/** Formats one line per problem. */
 export function problemLines(output: Output, problems: readonly LocatedProblem[]): string {
   return problems
     .map((problem) => {
@@ -44,16 +44,14 @@ export function problemLines(output: Output, problems: readonly LocatedProblem[]
     .join("\n");
 }
 
-/** A problem as JSON. */
 export function problemDocumentOf(problem: LocatedProblem): Record<string, unknown> {
   const { severity, where, path, message, want, rule, got } = problem;
   return { severity, where, path, message, want, rule, ...(got === undefined ? {} : { got: show(got) }) };
 }
 
-/** A cell: its text, and its colour where it has one. */
 export type Cell = string | { text: string; colour?: Parameters<typeof styleText>[0] | undefined };
 
-/** A table of which the last column is not padded. Columns of numbers are aligned to the right. */
+/** Formats a table. The last column is not padded, and numeric columns are right-aligned. */
 export function formatTable(
   columns: readonly { title: string; right?: boolean }[],
   rows: readonly (readonly Cell[])[],
@@ -78,7 +76,7 @@ export function formatTable(
     .join("\n");
 }
 
-/** Colours for standard output, where results go: none unless it is a terminal. */
+/** Returns the style function for stdout, which applies colours only on a terminal. */
 export function painter(output: Pick<Output, "style">): Output["style"] {
   return process.stdout.isTTY ? output.style : (_format, text) => text;
 }
@@ -87,14 +85,14 @@ function textOf(cell: Cell): string {
   return plain(typeof cell === "string" ? cell : cell.text);
 }
 
-/** What others say about themselves can't move the cursor then. */
+/** Prevents text from remote nodes from moving the cursor. */
 export function plain(text: string): string {
   return stripVTControlCharacters(text).replaceAll(/\p{Cc}+/gu, " ");
 }
 
-/** `orders-2` before `orders-10`. */
+/** Sorts `orders-2` before `orders-10`. */
 export function byNumber(left: string, right: string): number {
-  // No collator is made beforehand: it would bring 3 MB of ICU into the memory of each node.
+  // A module-level collator would load 3 MB of ICU data into every node.
   return left.localeCompare(right, "en", { numeric: true });
 }
 
@@ -103,18 +101,17 @@ export function count(number: number, what: string): string {
   return `${number} ${what}${number === 1 ? "" : "s"}`;
 }
 
-/** What the command exits with. */
 export const exitCode = {
   ok: 0,
-  /** Something failed: a port in use, a node that doesn't answer, a change that was refused. */
+  /** For example: a port is in use, a node does not respond, or a change was rejected. */
   failure: 1,
-  /** The command line makes no sense. */
+  /** Invalid command line. */
   usage: 2,
-  /** EX_CONFIG of sysexits.h: what the config says can't be used; starting again won't help. */
+  /** EX_CONFIG from sysexits.h: the config is invalid, so a restart does not help. */
   badConfig: 78,
 } as const;
 
-/** Ends a command with a message for people, a code, and (with --json) a document. */
+/** Fails a command with a message, an exit code and, with --json, a document. */
 export class CommandError extends Error {
   override readonly name = "CommandError";
   readonly exitCode: number;
