@@ -1,4 +1,4 @@
-/** What calls of other programs share: why one can't be reached, bodies of limited size, and texts that may be JSON. */
+/** Helpers for calling other services: connection error descriptions, size-limited bodies and lenient JSON parsing. */
 
 const reasons: Readonly<Record<string, string>> = {
   ECONNREFUSED: "nothing listens there",
@@ -12,13 +12,13 @@ const reasons: Readonly<Record<string, string>> = {
   UND_ERR_CONNECT_TIMEOUT: "it did not answer in time",
 };
 
-/** Why a program could not be reached; undefined for an error that says nothing of the connection. */
+/** Describes why a connection failed. Returns undefined if the error is not a known connection error. */
 export function connectionReason(error: unknown): string | undefined {
   const { code } = error as NodeJS.ErrnoException;
   return code === undefined ? undefined : reasons[code];
 }
 
-/** Reads a body that must not be larger than what is expected. @throws what `tooLarge` makes, where there are more bytes */
+/** Reads a body of at most `maximumBytes`. @throws the error created by `tooLarge` if the body is larger */
 export async function readLimited(
   body: AsyncIterable<Buffer>,
   maximumBytes: number,
@@ -34,7 +34,7 @@ export async function readLimited(
   return Buffer.concat(parts).toString("utf8");
 }
 
-/** What a text says as JSON; undefined where it is none. */
+/** Parses JSON. Returns undefined if the text is not valid JSON. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;

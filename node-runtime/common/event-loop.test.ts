@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventLoopMonitor } from "./event-loop.ts";
 
-test("a stall is seen also where the look comes before the histogram has it", (t) => {
+test("detects a stall even if the sample is taken before the histogram records it", (t) => {
   let now = 0;
   t.mock.method(performance, "now", () => now);
   t.mock.timers.enable({ apis: ["setInterval"] });

@@ -1,4 +1,4 @@
-/** How late the event loop is. A node whose loop is stuck answers nothing in time, though its process lives. */
+/** Measures event loop delay. A node with a blocked loop cannot respond in time although its process is alive. */
 import { monitorEventLoopDelay } from "node:perf_hooks";
 
 /** Delay in the latest window, in milliseconds. */
@@ -11,7 +11,7 @@ const resolutionMilliseconds = 20;
 const lookMilliseconds = 1_000;
 const windowMilliseconds = 5_000;
 
-/** From this mean delay over a window on, the loop counts as stuck: probes time out sooner than that. */
+/** The loop counts as stuck if a window's mean delay reaches this value. Probes time out sooner than that. */
 export const stuckMilliseconds = 3_000;
 
 export class EventLoopMonitor {
@@ -21,7 +21,7 @@ export class EventLoopMonitor {
   #late = 0;
   #windowBegan = performance.now();
   #lookedAt = performance.now();
-  /** Turns that the histogram had counted then. */
+  /** The histogram's iteration count at the last sample. */
   #turns = 0;
 
   constructor() {
@@ -62,7 +62,7 @@ export class EventLoopMonitor {
 
   #closeWindow(milliseconds: number): void {
     const { count, mean, max } = this.#histogram;
-    // The histogram has neither the turn that it was reset in nor this one, and either may be the one that stood still.
+    // The histogram omits both the iteration in which it was reset and the current one. Either may have stalled.
     const unseen = milliseconds - (count === 0 ? 0 : (count * mean) / 1e6) - resolutionMilliseconds;
     this.#latest = {
       meanMilliseconds: meanDelay(milliseconds, count + 1),
@@ -72,7 +72,7 @@ export class EventLoopMonitor {
   }
 }
 
-/** Of a turn that took so long. */
+/** Returns the delay of a loop iteration that took this long. */
 function delayOf(milliseconds: number): number {
   return Math.max(0, milliseconds - resolutionMilliseconds);
 }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { howToOwn } from "./files.ts";
 
-test("what can't be used is to be given to this account: itself, or where it would be made", async (t) => {
+test("the chown hint names the path, or its parent directory if the path is missing", async (t) => {
   const directory = await temporaryDirectory(t);
   const account = `${process.getuid?.() ?? ""}:${process.getgid?.() ?? ""}`;
   const wanted = `Give ${directory} to the account of the node (chown -R ${account} ${directory})`;

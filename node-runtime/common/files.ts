@@ -1,4 +1,4 @@
-/** Files: whether one is there, and how one is replaced in one step. */
+/** File helpers: existence check and atomic replacement. */
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { access, open, readFile, rename, rm } from "node:fs/promises";
@@ -6,7 +6,10 @@ import { dirname, join } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
 import { parseJson } from "./calls.ts";
 
-/** Writes beside a file and renames, both synced: readers, and whoever comes after a crash, see the old or the new one whole. */
+/**
+ * Replaces a file atomically (temporary file, fsync, rename, directory fsync). Readers see the complete old or new content,
+ * even after a crash.
+ */
 export async function replaceFile(path: string, text: string, mode: number): Promise<void> {
   const directory = dirname(path);
   const temporary = join(directory, `.${randomBytes(6).toString("hex")}.tmp`);
@@ -48,7 +51,7 @@ export async function tryReadJson(path: string): Promise<unknown> {
   return parseJson((await tryReadText(path)) ?? "");
 }
 
-/** What lets this process use a file or directory, or make one that isn't there yet. */
+/** Returns a `chown` hint that lets this process use a file or directory, or create it if it is missing. */
 export function howToOwn(path: string): string {
   const owned = existsSync(path) ? path : dirname(path);
   const account = `${process.getuid?.() ?? "?"}:${process.getgid?.() ?? "?"}`;

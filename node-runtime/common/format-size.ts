@@ -1,7 +1,7 @@
-/** Sizes for people. */
+/** Human-readable byte sizes. */
 const units = ["B", "KiB", "MiB", "GiB", "TiB"];
 
-/** `1.3 GiB`. */
+/** Formats a size, for example `1.3 GiB`. */
 export function formatSize(bytes: number): string {
   const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), units.length - 1);
   const value = bytes / 1024 ** power;

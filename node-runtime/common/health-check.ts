@@ -1,10 +1,10 @@
-/** One thing that was checked. */
+/** The result of one health check. */
 export interface HealthCheck {
   /** Stable name: `store`, `log`, `queue`, … */
   name: string;
   status: "healthy" | "degraded" | "unhealthy";
-  /** Why, in one sentence, where it is not healthy. */
+  /** A one-sentence explanation if the status is not healthy. */
   reason?: string;
-  /** Figures, snake_case. */
+  /** Stats, with snake_case keys. */
   details?: Record<string, unknown>;
 }

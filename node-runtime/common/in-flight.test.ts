@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { InFlight, type Place } from "./in-flight.ts";
 
-test("whatever comes and goes, what is left is there in the order in which it came", () => {
+test("keeps insertion order under any sequence of additions and removals", () => {
   const steps = fc.array(fc.oneof(fc.constant("add" as const), fc.nat(20)), { maxLength: 60 });
   fc.assert(
     fc.property(steps, (all) => {
@@ -13,7 +13,7 @@ test("whatever comes and goes, what is left is there in the order in which it ca
       for (const [index, step] of all.entries()) {
         if (step === "add") model.push(list.add(index));
         else {
-          // Past the end: one that was removed before.
+          // An index past the end selects an entry that was already removed.
           const place = model[step] ?? removed;
           if (place === undefined) continue;
           list.remove(place);
@@ -31,7 +31,7 @@ test("whatever comes and goes, what is left is there in the order in which it ca
   );
 });
 
-test("what is removed leads to nothing that came later", () => {
+test("a removed entry keeps no links to other entries", () => {
   const list = new InFlight<string>();
   const places = ["a", "b", "c"].map((item) => list.add(item));
   for (const place of places) list.remove(place);

@@ -1,14 +1,13 @@
 /**
- * What is under way, in the order in which it began, where that is much and short-lived. A Map or a Set is the wrong thing
- * there: V8 lets a table that has been replaced point to its successor, so that once the garbage collector has taken a table
- * for old, all that later ones have ever held becomes old with it (measured on reads: 4 KB of each request instead of 0.2,
- * and 60 % of a core that marks them).
+ * A linked list for many short-lived in-flight items, in start order. A Map or Set is unsuitable: V8 links a replaced hash
+ * table to its successor, so once one table is promoted to the old generation, everything that later tables ever held is
+ * promoted too (measured on reads: 4 KB per request instead of 0.2, and 60 % of a core for GC marking).
  */
 
-/** Where an item is in its list. */
+/** A node of the linked list. */
 export interface Place<Item> {
   readonly item: Item;
-  /** @internal Both are empty again once the item is removed, so that nothing is kept through it. */
+  /** @internal Both links are cleared on removal, so that a removed entry retains no other entries. */
   previous: Place<Item> | undefined;
   /** @internal */
   next: Place<Item> | undefined;
@@ -25,12 +24,12 @@ export class InFlight<Item> {
     return this.#size;
   }
 
-  /** The one that has been in here for longest; undefined where there is none. */
+  /** Undefined if the list is empty. */
   get oldest(): Place<Item> | undefined {
     return this.#first;
   }
 
-  /** All of them now, the oldest first. */
+  /** A snapshot of all items, oldest first. */
   get items(): Item[] {
     const items: Item[] = [];
     for (let place = this.#first; place !== undefined; place = place.next) items.push(place.item);
@@ -46,7 +45,7 @@ export class InFlight<Item> {
     return place;
   }
 
-  /** Does nothing for one that was removed. */
+  /** Idempotent. */
   remove(place: Place<Item>): void {
     if (!place.isIn) return;
     const { previous, next } = place;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { compactJson, comparableJson, jsonOf, type JsonText, jsonWith, splitJson } from "./json-text.ts";
 
-test("cuts a member out wherever it stands, and puts it in again", () => {
+test("extracts a member at any position and reinserts it", () => {
   const blanks = fc.constantFrom("", " ", "\n\t");
   fc.assert(
     fc.property(fc.json(), fc.json(), fc.json(), blanks, (before, kept, after, blank) => {
@@ -19,13 +19,13 @@ test("cuts a member out wherever it stands, and puts it in again", () => {
   );
 });
 
-test("reads names as a parser does, and counts levels outside of strings", () => {
+test("decodes keys like a JSON parser and ignores brackets in strings when counting depth", () => {
   const split = splitJson(String.raw`{"kept":1,"s":"[[[\\","k\u0065pt":[{"a":"\"]"}]}`, ["kept"]);
   assert.deepEqual([split.texts, split.depth], [{ kept: String.raw`[{"a":"\"]"}]` }, 3]);
   assert.deepEqual(splitJson('[{"kept":1}]', ["kept"]), { rest: '[{"kept":1}]', texts: {}, depth: 2 });
 });
 
-test("a compact text is what JSON.stringify writes, but for its numbers", () => {
+test("compact output matches JSON.stringify except for numbers", () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       assert.equal(compactJson(JSON.stringify(value, null, 2) as JsonText), jsonOf(value));
@@ -34,7 +34,7 @@ test("a compact text is what JSON.stringify writes, but for its numbers", () => 
   assert.equal(compactJson(String.raw`[ 1e400, "\u00e9 " ]` as JsonText), '[1e400,"é "]');
 });
 
-test("numbers that would be rounded to the same one compare as different, spellings of one as equal", () => {
+test("distinguishes numbers that round to the same double, and equates different spellings of a number", () => {
   const of = (text: string) => JSON.stringify(comparableJson(text as JsonText));
   assert.notEqual(of("9007199254740993"), of("9007199254740992"));
   assert.notEqual(of("[1e400]"), of("[2e400]"));

@@ -1,6 +1,6 @@
 /**
- * JSON that stays the text it came as. `JSON.parse` rounds 9007199254740993, and `JSON.stringify` writes 1e400 as null; so what
- * belongs to clients is cut out of the object around it before that is parsed, and put in again when it is written.
+ * Handles JSON as raw text. `JSON.parse` rounds 9007199254740993 and `JSON.stringify` writes 1e400 as null, so client values
+ * are extracted from the enclosing object before parsing and reinserted on serialization.
  */
 
 /** The text of one valid JSON value. */
@@ -12,7 +12,7 @@ export function jsonOf(value: unknown): JsonText {
 
 export const jsonNull = jsonOf(null);
 
-/** An object: `fields` as `JSON.stringify` writes them, and behind them `texts` as they are. Their names need no escapes. */
+/** Serializes `fields` with `JSON.stringify` and appends `texts` verbatim. The keys of `texts` must need no escaping. */
 export function jsonWith(fields: object, texts: Readonly<Record<string, JsonText>>): JsonText {
   let text = JSON.stringify(fields).slice(0, -1);
   for (const name in texts) text += `${text.length === 1 ? "" : ","}"${name}":${texts[name] ?? jsonNull}`;
@@ -24,25 +24,25 @@ export function jsonList(texts: readonly JsonText[]): JsonText {
 }
 
 interface Split<Name extends string> {
-  /** The text with null in the place of each value that was cut out. */
+  /** The text with each extracted value replaced by null. */
   rest: string;
-  /** Of a name that stands twice the last, as `JSON.parse` has it. */
+  /** If a key is duplicated, the last value wins, as in `JSON.parse`. */
   texts: Partial<Record<Name, JsonText>>;
-  /** Levels of lists and objects in the whole text. */
+  /** Maximum nesting depth of the whole text. */
   depth: number;
 }
 
 const [quote, backslash, colon, comma] = [0x22, 0x5c, 0x3a, 0x2c];
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
 
-/** Cuts the values of some members out of the outermost object, in one pass. @param text valid JSON */
+/** Extracts the values of the named top-level members in one pass. @param text valid JSON */
 export function splitJson<Name extends string>(text: string, names: readonly Name[]): Split<Name> {
   const texts: Split<Name>["texts"] = {};
   let rest = "";
   let restUntil = 0;
   let level = 0;
   let depth = 0;
-  // The quotes of the latest string, and the member that is being cut out.
+  // The quote positions of the latest string, and the member being extracted.
   let open = 0;
   let close = 0;
   let name: Name | undefined;
@@ -72,7 +72,7 @@ export function splitJson<Name extends string>(text: string, names: readonly Nam
   return { rest: rest + text.slice(restUntil), texts, depth };
 }
 
-/** The same value without blanks and needless escapes; numbers stay as they are written. */
+/** Removes whitespace and unnecessary escapes. Numbers stay verbatim. */
 export function compactJson(text: JsonText): JsonText {
   let compact = "";
   let at = 0;
@@ -84,7 +84,7 @@ export function compactJson(text: JsonText): JsonText {
   return (compact + text.slice(at).replace(/\s+/g, "")) as JsonText;
 }
 
-/** The value, for comparing: a number whose neighbours would be rounded to the same one is there as its text. */
+/** Parses a value for comparison. Numbers that could lose precision are represented by their source text. */
 export function comparableJson(text: JsonText): unknown {
   // A reviver makes parsing several times slower.
   if (!/[\d.]{16}|\de\+?\d\d/i.test(text)) return JSON.parse(text);

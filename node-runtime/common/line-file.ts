@@ -1,13 +1,13 @@
-/** A file that lines are appended to, on a disk that has no room at times. */
+/** An append-only file of lines that tolerates a temporarily full disk. */
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 
 export class LineFile {
   readonly #file: number;
-  /** The last line was cut off where the disk was full. */
+  /** Whether the last line was truncated because the disk was full. */
   #cut = false;
   #size: number;
 
-  /** Opens or makes it. @throws what the system says */
+  /** Opens or creates the file. @throws the system error on failure */
   constructor(path: string, mode: number) {
     this.#file = openSync(path, "a", mode);
     this.#size = fstatSync(this.#file).size;
@@ -17,7 +17,10 @@ export class LineFile {
     return this.#size;
   }
 
-  /** @param line with its end @throws when the disk takes none of it, or not all */
+  /**
+   * @param line including its newline
+   * @throws if the line could not be written completely
+   */
   append(line: string): void {
     const bytes = Buffer.from(this.#cut ? `\n${line}` : line);
     const written = writeSync(this.#file, bytes);

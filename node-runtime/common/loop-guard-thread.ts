@@ -1,4 +1,4 @@
-/** The thread that sees whether the event loop of its process still turns. */
+/** The watchdog thread that checks whether the main event loop is still running. */
 import { write } from "node:fs";
 import { workerData } from "node:worker_threads";
 import type { LoopGuardData } from "./loop-guard.ts";
@@ -7,10 +7,10 @@ const { beats, beatMilliseconds, limitMilliseconds } = workerData as LoopGuardDa
 let seen = -1;
 let still = 0;
 
-// This thread makes too little garbage for V8 ever to clear up after its start (measured: 4 MB).
+// This thread allocates too little for V8 ever to collect its startup garbage (measured: 4 MB).
 globalThis.gc?.({ type: "major", execution: "sync", flavor: "last-resort" });
 
-// Beats are counted and not time: while a machine is suspended this thread stands still, too.
+// Counts heartbeats instead of elapsed time, because this thread also pauses while the host is suspended.
 setInterval(() => {
   const now = Atomics.load(beats, 0);
   still = now === seen ? still + 1 : 0;
@@ -24,7 +24,7 @@ setInterval(() => {
 
 function end(): void {
   process.kill(process.pid, "SIGKILL");
-  // The first process of a container ignores what comes from within, but for a trap of the processor.
+  // PID 1 of a container ignores signals sent from inside the container, but not a CPU trap.
   process.getBuiltinModule("node:v8").setFlagsFromString("--allow-natives-syntax");
   // eslint-disable-next-line @typescript-eslint/no-implied-eval, @typescript-eslint/no-unsafe-call
   new Function("%SystemBreak()")();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { attempt } from "../../test/support/command.ts";
 
-test("the first process of a container ends, too, though it can't be killed from within", async () => {
+test("terminates PID 1 of a container although it cannot be killed from inside", async () => {
   const program = `import { guardEventLoop } from ${JSON.stringify(new URL("loop-guard.ts", import.meta.url))};
     guardEventLoop({ beatMilliseconds: 50, limitMilliseconds: 1000 }); setTimeout(() => { for (;;); }, 300);`;
   const own = ["--pid", "--fork", "--kill-child=KILL", "--mount-proc"];

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 
 const guard = fileURLToPath(new URL("loop-guard.ts", import.meta.url));
 
-/** Runs a program that is guarded, with a limit of a second. */
+/** Runs a program under the watchdog with a one-second limit. */
 async function run(program: string): Promise<{ ended: unknown[]; said: string }> {
   const start = `import { guardEventLoop } from ${JSON.stringify(guard)};
     guardEventLoop({ beatMilliseconds: 50, limitMilliseconds: 1000 });`;
@@ -18,12 +18,12 @@ async function run(program: string): Promise<{ ended: unknown[]; said: string }>
   return { ended: await once(child, "close"), said };
 }
 
-test("a process whose event loop stands still ends with an error, and says why", async () => {
+test("kills a process whose event loop stalls, and logs the reason", async () => {
   const { ended, said } = await run("setTimeout(() => { for (;;); }, 300);");
   assert.deepEqual(ended, [null, "SIGKILL"]);
   assert.match(said, /the event loop has stood still for 1 s/);
 });
 
-test("one whose event loop turns is left alone, and ends when it is done", async () => {
+test("lets a process with a responsive event loop exit normally", async () => {
   assert.deepEqual(await run("setTimeout(() => undefined, 2000);"), { ended: [0, null], said: "" });
 });

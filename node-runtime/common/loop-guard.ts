@@ -1,15 +1,14 @@
-/** Ends a process whose event loop stands still: it can't do that itself, and Docker restarts only what ends. */
+/** Kills the process if its event loop stalls. It cannot exit on its own, and Docker only restarts containers that exit. */
 import { url } from "node:inspector";
 import { Worker } from "node:worker_threads";
 import { workerUrl } from "./worker-url.ts";
 
 const beatMilliseconds = 1_000;
-/** As long as the liveness probe of Kubernetes has patience. */
+/** Matches the time that the Kubernetes liveness probe allows. */
 const limitMilliseconds = 60_000;
 
-/** What the thread needs to know. */
 export interface LoopGuardData {
-  /** Grows with each beat of the event loop. */
+  /** Incremented on each heartbeat of the event loop. */
   beats: Int32Array;
   beatMilliseconds: number;
   limitMilliseconds: number;
@@ -17,7 +16,7 @@ export interface LoopGuardData {
 
 const threadFile = workerUrl("./loop-guard-thread", import.meta.url);
 
-/** Watches this process until it ends. Not where somebody debugs it, and may hold it on purpose. */
+/** Starts the watchdog for the lifetime of the process, unless the inspector is active: a debugger may pause the loop. */
 export function guardEventLoop(limits: Partial<Omit<LoopGuardData, "beats">> = {}): void {
   if (url() !== undefined) return;
   const beats = new Int32Array(new SharedArrayBuffer(4));
@@ -29,7 +28,7 @@ export function guardEventLoop(limits: Partial<Omit<LoopGuardData, "beats">> = {
     execArgv: [],
     resourceLimits: { maxYoungGenerationSizeMb: 1, maxOldGenerationSizeMb: 16 },
   })
-    // A node without it is better than none.
+    // Running without the watchdog is better than crashing.
     .on("error", () => undefined)
     .unref();
 }

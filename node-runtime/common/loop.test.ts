@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Loop } from "./loop.ts";
 
-test("rounds come again at the time they name, at once when woken, and not after the close", async () => {
+test("runs rounds after the returned delay, immediately when woken, and never after close", async () => {
   const rounds: PromiseWithResolvers<undefined>[] = [1, 2, 3].map(() => Promise.withResolvers<undefined>());
   let count = 0;
   const loop = new Loop({
@@ -23,7 +23,7 @@ test("rounds come again at the time they name, at once when woken, and not after
   assert.equal(count, 3);
 });
 
-test("a round that fails is told, counted, and done again; the count ends with a good one", async () => {
+test("reports, counts and retries failed rounds, and resets the count on success", async () => {
   const rows: number[] = [];
   const done = Promise.withResolvers<undefined>();
   let count = 0;

@@ -1,17 +1,17 @@
-/** Work that is done again and again until it is closed: at a time that it names itself, and at once when woken. */
+/** A background loop that runs until it is closed. Each round sets the next delay, and `wake` skips that delay. */
 import { setTimeout as delay } from "node:timers/promises";
 import { ExponentialBackoff } from "cockatiel";
 
 export interface LoopOptions {
-  /** One round. @returns milliseconds until the next one; Infinity: only when woken */
+  /** Runs one round. @returns milliseconds until the next round, or Infinity to wait until woken */
   round: (signal: AbortSignal) => Promise<number>;
-  /** Told of each round that failed; `row` counts those since the last good one, from 1. */
+  /** Called for each failed round. `consecutiveFailures` starts at 1. */
   onError: (error: unknown, row: number) => void;
-  /** Waits after failed rounds grow from the first of these to the second, with jitter. Default 100 and 2000. */
+  /** Initial and maximum delay of the jittered backoff after failed rounds. Default 100 and 2000. */
   backoffMilliseconds?: { first: number; most: number };
 }
 
-/** Longer than timers can; a loop that waits for this long is woken by something else. */
+/** The maximum timer delay. A loop that waits this long relies on being woken. */
 const longestMilliseconds = 2_147_483_647;
 
 export class Loop {
@@ -20,18 +20,18 @@ export class Loop {
   readonly #finished: Promise<void>;
   #wake = new AbortController();
 
-  /** Starts with a round. */
+  /** Runs the first round immediately. */
   constructor(options: LoopOptions) {
     this.#options = options;
     this.#finished = this.#run();
   }
 
-  /** The next round comes at once; also after one that is under way. */
+  /** Starts the next round immediately, or as soon as the current one finishes. */
   wake(): void {
     this.#wake.abort();
   }
 
-  /** Resolves when no round is under way any more. */
+  /** Resolves when the current round has finished. */
   async close(): Promise<void> {
     this.#stop.abort();
     await this.#finished;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inNetworks, isLoopbackAddress, isLoopbackHost, listenHost } from "./networks.ts";
 
-test("knows the addresses of networks, mapped ones too", () => {
+test("matches addresses against networks, including IPv4-mapped ones", () => {
   const check = inNetworks(["10.0.0.0/8", "fd00::/8", "192.0.2.7/32"]);
   const inside = ["10.1.2.3", "::ffff:10.1.2.3", "fd00::1", "192.0.2.7"];
   const outside = ["11.0.0.1", "192.0.2.8", "fe80::1", "nonsense", ""];
@@ -16,7 +16,7 @@ test("knows the addresses of networks, mapped ones too", () => {
   );
 });
 
-test("knows what is this machine only", () => {
+test("recognizes loopback addresses and host names", () => {
   for (const address of ["127.0.0.1", "127.9.9.9", "::1", "::ffff:127.0.0.1"]) assert.ok(isLoopbackAddress(address));
   for (const address of ["10.0.0.1", "0.0.0.0", "::", "::ffff:10.0.0.1"]) assert.ok(!isLoopbackAddress(address));
   for (const host of ["localhost", "localhost:8080", "node.localhost", "127.0.0.1:80", "[::1]:80"])
@@ -25,7 +25,7 @@ test("knows what is this machine only", () => {
     assert.ok(!isLoopbackHost(host));
 });
 
-test("every address is one of IPv6 where a machine has no other", () => {
+test("binds the wildcard address as IPv6 on an IPv6-only host", () => {
   const common = { netmask: "", mac: "", cidr: null };
   const four = (address: string, internal = false) => ({ ...common, family: "IPv4" as const, address, internal });
   const six = (address: string, internal = false) => ({

@@ -1,12 +1,12 @@
-/** Addresses and networks. */
+/** IP address and network helpers. */
 import { BlockList, isIPv4, isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
 import { isLoopback } from "@quorumkit/schema";
 
-/** Tells whether an address is in one of the networks; undefined stands for "no networks given". */
+/** Returns whether an address is in one of the networks. An undefined check means that no networks are configured. */
 export type NetworkCheck = (address: string) => boolean;
 
-/** A check for a list of CIDR networks. */
+/** Creates a membership check for a list of CIDR networks. */
 export function inNetworks(networks: readonly string[]): NetworkCheck {
   const list = new BlockList();
   for (const network of networks) {
@@ -21,19 +21,18 @@ export function inNetworks(networks: readonly string[]): NetworkCheck {
   };
 }
 
-/** `::ffff:127.0.0.1` -> `127.0.0.1`, as sockets that take both families have it. */
+/** Converts the IPv4-mapped address of a dual-stack socket: `::ffff:127.0.0.1` -> `127.0.0.1`. */
 function unmapped(address: string): string {
   const match = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address);
   return match?.[1] ?? address;
 }
 
-/** Whether an address is one of this machine only. */
 export function isLoopbackAddress(address: string): boolean {
   const plain = unmapped(address);
   return plain === "::1" || (isIPv4(plain) && plain.startsWith("127."));
 }
 
-/** Whether a host name, as in a URL or a Host header, means this machine only. Ports are cut off. */
+/** Returns whether the host of a URL or Host header refers to loopback. Ignores the port. */
 export function isLoopbackHost(host: string): boolean {
   const name = host
     .replace(/:\d+$/, "")
@@ -42,14 +41,14 @@ export function isLoopbackHost(host: string): boolean {
   return name === "localhost" || name.endsWith(".localhost") || isLoopbackAddress(name);
 }
 
-/** Whether what listens on a host of the config is reached from this machine only. */
+/** Returns whether a listener on the configured host is reachable only from localhost. */
 export function listensOnLoopback(host: string): boolean {
   return isLoopback(host) || isLoopbackHost(host);
 }
 
 /**
- * What to listen on for a host of the config. `0.0.0.0` means every address of this machine: where others have IPv6 alone to
- * reach it by, as pods of some clusters, that is `::`, which takes IPv4 on the loopback too.
+ * Returns the bind address for a configured host. `0.0.0.0` means all addresses, so on IPv6-only hosts (such as the pods of
+ * some clusters) it becomes `::`, which also accepts IPv4 on loopback.
  */
 export function listenHost(host: string, interfaces = networkInterfaces()): string {
   if (host !== "0.0.0.0") return host;

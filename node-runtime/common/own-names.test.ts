@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { readNodeConfig } from "@quorumkit/schema";
 import { ownNamesOf } from "./own-names.ts";
 
-test("a node on any loopback address answers to its own names alone", () => {
+test("a node on any loopback address accepts only its own host names", () => {
   for (const host of ["127.0.0.1", "localhost", "::1"]) {
     const { value: config } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, api: { host } });
     assert.ok(config);

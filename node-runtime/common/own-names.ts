@@ -1,6 +1,6 @@
 /**
- * The names that a node on loopback is called by. Any web site can have a name of its own lead to 127.0.0.1, and its page in a
- * browser of this machine may then read whatever answers there: only the Host header tells.
+ * DNS rebinding protection for a node on loopback. Any website can point its own name at 127.0.0.1 and then read responses
+ * through a local browser. Only the Host header reveals this.
  */
 import { hostname } from "node:os";
 import type { NodeConfig } from "@quorumkit/schema";
@@ -8,15 +8,15 @@ import { isLoopbackAddress, listensOnLoopback } from "./networks.ts";
 
 export class OwnNames {
   readonly #names: ReadonlySet<string>;
-  /** The last header that was right: nearly every client sends the same. */
+  /** Caches the last allowed header, because nearly all clients send the same one. */
   #latest: string | undefined;
 
-  /** @param names beside those that every machine has for itself */
+  /** @param names allowed in addition to the standard localhost names */
   constructor(names: readonly string[]) {
     this.#names = new Set(names.map(plain));
   }
 
-  /** @param header `Host` with or without a port; programs that speak HTTP/1.0 send none, browsers always do */
+  /** @param header `Host`, with or without a port. HTTP/1.0 clients send none; browsers always do. */
   has(header: string | undefined): boolean {
     if (header === undefined || header === this.#latest || header === "") return true;
     const name = plain(header.replace(/:\d*$/, ""));
@@ -25,7 +25,7 @@ export class OwnNames {
     return true;
   }
 
-  /** Whether a page is of this machine. Programs with pages of their own (`app://…`) are no web sites. */
+  /** Returns whether the origin is local. App origins (`app://…`) are allowed because they are not websites. */
   hasOrigin(origin: string): boolean {
     const host = /^https?:\/\/(.+)$/i.exec(origin)?.[1];
     return host === undefined ? origin !== "null" : this.has(host);
@@ -37,7 +37,7 @@ export class OwnNames {
   }
 }
 
-/** Names that lead to the machine that uses them, whichever it is: no web site can have one. `127.1` is one, too. */
+/** Matches names that always resolve to the local host, including `127.1`. No website can own them. */
 function isEverywhere(name: string): boolean {
   return (
     name === "localhost" ||
@@ -56,8 +56,8 @@ function plain(host: string): string {
 }
 
 /**
- * The names that a listener answers to which asks for no credential: on loopback, and where the config names some. Undefined
- * elsewhere: others reach it anyway.
+ * Creates the allowlist for an unauthenticated listener if it is on loopback or `api.allowed_hosts` is set. Otherwise
+ * returns undefined, because other hosts can reach the listener anyway.
  */
 export function ownNamesOf({ node, api, monitoring }: NodeConfig, listens: string): OwnNames | undefined {
   if (!listensOnLoopback(listens) && api.allowedHosts.length === 0) return undefined;
@@ -65,5 +65,5 @@ export function ownNamesOf({ node, api, monitoring }: NodeConfig, listens: strin
   return new OwnNames([...machineNames, ...named.filter((name) => name !== undefined)]);
 }
 
-/** What the machine calls itself, and what containers on it call it: no web site has these, either. */
+/** The host's own name and the name that its containers use for it. No website can own these either. */
 const machineNames = [hostname(), "host.docker.internal"];

@@ -36,7 +36,7 @@ test("starts in order and stops in reverse, once", async () => {
   assert.deepEqual(events, ["start a", "start b", "start c", "stop c", "stop b", "stop a"]);
 });
 
-test("a phase that fails names itself and undoes the earlier ones", async () => {
+test("reports the failed phase and stops the earlier ones", async () => {
   const { events, phase } = recorder();
   const failing = phase("b", { start: () => Promise.reject(new Error("no disk")) });
   await assert.rejects(startPhases([phase("a"), failing, phase("c")], silent), (error: unknown) => {
@@ -48,7 +48,7 @@ test("a phase that fails names itself and undoes the earlier ones", async () => 
   assert.deepEqual(events, ["start a", "stop a"]);
 });
 
-test("a failure with a code of this project shows it, one of the system doesn't", async () => {
+test("includes project error codes but not system error codes", async () => {
   const { phase } = recorder();
   for (const [code, shown] of [
     ["etcd-port-in-use", "etcd-port-in-use"],
@@ -62,7 +62,7 @@ test("a failure with a code of this project shows it, one of the system doesn't"
   }
 });
 
-test("a phase that takes too long fails, and is undone when it comes to its end after all", async () => {
+test("fails a phase that times out, and stops it if it completes later", async () => {
   const { events, phase } = recorder();
   const late = Promise.withResolvers<undefined>();
   const stopped = Promise.withResolvers<undefined>();
@@ -80,7 +80,7 @@ test("a phase that takes too long fails, and is undone when it comes to its end 
   await stopped.promise;
 });
 
-test("a stop that fails or hangs does not keep the others from stopping", async () => {
+test("stops the remaining phases if one stop fails or hangs", async () => {
   const { events, phase } = recorder();
   const failed: string[] = [];
   const hanging = phase("b", { stopLimitMilliseconds: 5, stop: () => new Promise<never>(() => undefined) });
@@ -94,7 +94,7 @@ test("a stop that fails or hangs does not keep the others from stopping", async 
   assert.equal(events.at(-1), "stop a");
 });
 
-test("a time limit lets fast work through", async () => {
+test("withTimeout returns the result of fast work and rejects slow work", async () => {
   assert.equal(await within(Promise.resolve(7), 1_000), 7);
   await assert.rejects(within(new Promise<never>(() => undefined), 1), TimeLimitError);
 });

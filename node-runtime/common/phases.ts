@@ -1,30 +1,29 @@
-/** Starts things in order and stops them in reverse, each within a time limit. */
+/** Starts phases in order and stops them in reverse order, each with a timeout. */
 
-/** One step of the start and of the stop. */
+/** One step of startup and shutdown. */
 export interface StartPhase {
   name: string;
-  /** Infinity for a start that waits for others. */
+  /** Infinity if the start waits for others. */
   startLimitMilliseconds: number;
   stopLimitMilliseconds: number;
-  /** A start that fails cleans up after itself; `stop` is not called for it. */
+  /** A failed start must clean up after itself; `stop` is not called for it. */
   start: () => Promise<void>;
   stop: () => Promise<void>;
 }
 
-/** Told about each step. */
 interface PhaseListener {
   starting: (phase: string) => void;
   started: (phase: string, milliseconds: number) => void;
   stopped: (phase: string, milliseconds: number) => void;
-  /** Stopping goes on with the next phase. */
+  /** Shutdown continues with the next phase. */
   stopFailed: (phase: string, error: unknown) => void;
 }
 
-/** The start failed in one phase; the phases before it have been stopped again. */
+/** A phase failed to start. The earlier phases have been stopped. */
 export class StartError extends Error {
   override readonly name = "StartError";
   readonly phase: string;
-  /** The stable code of what went wrong, where it has one: `etcd-port-in-use`, `foreign-data`. */
+  /** The stable error code, if any: `etcd-port-in-use`, `foreign-data`. */
   readonly code: string | undefined;
 
   constructor(phase: string, cause: unknown) {
@@ -36,13 +35,17 @@ export class StartError extends Error {
   }
 }
 
-/** Codes of this project are words with hyphens; those of the system, EACCES for example, say less than the message. */
+/** Returns only this project's hyphenated codes. System codes such as EACCES are less informative than the message. */
 function codeOf(cause: unknown): string | undefined {
   const code: unknown = cause instanceof Error && "code" in cause ? cause.code : undefined;
   return typeof code === "string" && /^[a-z]+(?:-[a-z]+)+$/.test(code) ? code : undefined;
 }
 
-/** Runs the phases. @returns what stops those that were started, in reverse; @throws StartError */
+/**
+ * Starts the phases.
+ * @returns a function that stops the started phases in reverse order
+ * @throws StartError
+ */
 export async function startPhases(
   phases: readonly StartPhase[],
   listener: PhaseListener,
@@ -58,7 +61,7 @@ export async function startPhases(
     try {
       await within(starting, phase.startLimitMilliseconds);
     } catch (error) {
-      // A start that took too long may still come to its end; then it is undone.
+      // A start that timed out may still complete. If it does, stop the phase.
       if (error instanceof TimeLimitError) starting.then(() => stopOne(phase, listener)).catch(() => undefined);
       await stopAll();
       throw new StartError(phase.name, error);
@@ -79,7 +82,6 @@ async function stopOne(phase: StartPhase, listener: PhaseListener): Promise<void
   }
 }
 
-/** Something took longer than it may. */
 export class TimeLimitError extends Error {
   override readonly name = "TimeLimitError";
 
@@ -88,7 +90,7 @@ export class TimeLimitError extends Error {
   }
 }
 
-/** Waits for work, but not longer than the limit. The work itself goes on. @throws TimeLimitError */
+/** Waits for `work` up to the limit. The work is not cancelled. @throws TimeLimitError */
 export async function within<Result>(work: Promise<Result>, limitMilliseconds: number): Promise<Result> {
   if (limitMilliseconds === Number.POSITIVE_INFINITY) return work;
   const { promise, reject } = Promise.withResolvers<never>();
@@ -102,7 +104,7 @@ export async function within<Result>(work: Promise<Result>, limitMilliseconds: n
   }
 }
 
-/** Work that undoes, the latest first. */
+/** Cleanup functions that run in reverse order of registration. */
 export class Closers {
   readonly #work: (() => Promise<void> | void)[] = [];
 

@@ -1,4 +1,4 @@
-/** Finds the programs that a node starts, and what has them end with it. */
+/** Locates the programs that a node starts, and the launcher that makes them exit with the node. */
 import { execFile } from "node:child_process";
 import { constants } from "node:fs";
 import { access } from "node:fs/promises";
@@ -8,17 +8,16 @@ import { promisify } from "node:util";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 interface ProgramSearch {
-  /** What the config names, and the option that does. */
+  /** The path from the config. `option` is the name of that config option. */
   configured: string | undefined;
   option: string;
-  /** The variable that names one where the config doesn't. */
+  /** The environment variable to use if the config has no path. */
   variable: string;
   environment: Environment;
-  /** Makes the error of what is wrong. */
   refuse: (problem: string) => Error;
 }
 
-/** The program that the config names, else the environment, else the one on the PATH. @throws what `refuse` makes */
+/** Locates a program through the config, then the environment, then the PATH. @throws the error from `createError` */
 export async function locateProgram(name: string, search: ProgramSearch): Promise<string> {
   const { configured, option, variable, environment, refuse } = search;
   const named = environment[variable] === "" ? undefined : environment[variable];
@@ -28,7 +27,7 @@ export async function locateProgram(name: string, search: ProgramSearch): Promis
   throw refuse(`${configured === undefined ? variable : option}: ${path} is no program that can be run`);
 }
 
-/** Where the PATH of an environment has a program; undefined where it has none. */
+/** Returns the program's path, or undefined if it is not on the environment's PATH. */
 export async function findOnPath(name: string, environment: Environment): Promise<string | undefined> {
   for (const directory of (environment["PATH"] ?? "").split(delimiter)) {
     const path = join(directory, name);
@@ -37,7 +36,6 @@ export async function findOnPath(name: string, environment: Environment): Promis
   return undefined;
 }
 
-/** Whether a file can be run. */
 export function isProgram(path: string): Promise<boolean> {
   return access(path, constants.X_OK).then(
     () => true,
@@ -46,14 +44,14 @@ export function isProgram(path: string): Promise<boolean> {
 }
 
 /**
- * What stands before a program on the command line, so that it ends when this process does, however that ends: `setpriv`
- * of util-linux, where there is one that can do it. Empty elsewhere.
+ * Returns a command prefix that makes a program exit whenever this process does: util-linux's `setpriv --pdeathsig`. Empty
+ * if that is unavailable.
  */
 export async function launcherFor(program: string, environment: Environment): Promise<readonly string[]> {
   const setpriv = process.platform === "linux" ? await findOnPath("setpriv", environment) : undefined;
   if (setpriv === undefined) return [];
   const words = ["--pdeathsig", "TERM"];
-  // The one of busybox has no such option.
+  // BusyBox's `setpriv` lacks this option.
   return promisify(execFile)(setpriv, [...words, program, "--version"], { timeout: 10_000 }).then(
     () => [setpriv, ...words],
     () => [],

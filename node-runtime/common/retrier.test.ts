@@ -26,25 +26,25 @@ const failing = (times: number) => {
   };
 };
 
-test("what passes is done again until it succeeds, and counted", async () => {
+test("retries transient errors until the call succeeds, and reports each retry", async () => {
   const { retrier, told } = retrierOf();
   assert.equal(await retrier.run(call, failing(2)), 3);
   assert.deepEqual(told, ["ask failed", "ask succeeded"]);
 });
 
-test("it gives up with the last error after retry_attempts", async () => {
+test("gives up with the last error after retry_attempts", async () => {
   const { retrier, told } = retrierOf();
   await assert.rejects(retrier.run(call, failing(9)), /failure 4/);
   assert.deepEqual(told, ["ask failed", "ask failed", "ask failed"]);
 });
 
-test("what doesn't pass, and anything where fault tolerance is off, is done once", async () => {
+test("does not retry permanent errors, or any error if fault tolerance is disabled", async () => {
   const { retrier } = retrierOf();
   await assert.rejects(retrier.run({ ...call, passes: () => false }, failing(9)), /failure 1/);
   await assert.rejects(retrierOf(0).retrier.run(call, failing(9)), /failure 1/);
 });
 
-test("an outage costs a fifth of the calls and ten more, over ten seconds; each kind has its own budget", async () => {
+test("limits retries to 20 % of the calls plus ten per 10 s, with a separate budget for each kind", async () => {
   const { retrier, told, pass } = retrierOf(1);
   for (let count = 0; count < 50; count += 1) await assert.rejects(retrier.run(call, failing(9)));
   const retried = () => told.filter((line) => line === "ask failed").length;
@@ -59,7 +59,7 @@ test("an outage costs a fifth of the calls and ten more, over ten seconds; each 
   await retrier.run(call, failing(1));
 });
 
-test("a signal ends it with its reason", async () => {
+test("rejects with the abort reason if the signal is aborted", async () => {
   const controller = new AbortController();
   const { retrier } = retrierOf();
   const running = retrier.run({ ...call, signal: controller.signal }, () => {
@@ -69,7 +69,7 @@ test("a signal ends it with its reason", async () => {
   await assert.rejects(running, /enough|failure/);
 });
 
-test("a budget is a share of the calls of the last 10 s, and what is free; it can be nothing", () => {
+test("the budget is a fraction of the calls in the last 10 s plus the free retries, and can be zero", () => {
   let now = 1_700_000_000_000;
   const budget = new RetryBudget(
     () => ({ share: 0.2, free: 10 }),

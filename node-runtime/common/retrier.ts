@@ -1,7 +1,6 @@
 /**
- * Does work again that failed: with growing waits and jitter, a limited number of times, inside a budget. Only for work
- * that may be done twice. `foreground` is work that somebody waits for (retry_attempts, retry_delay), `background` is
- * not (max_retries, retry_backoff).
+ * Retries with exponential backoff, jitter, an attempt limit and a retry budget. Only for idempotent work. `foreground` work
+ * has a waiting caller (retry_attempts, retry_delay); `background` work does not (max_retries, retry_backoff).
  */
 import { ExponentialBackoff, handleWhen, retry, TaskCancelledError } from "cockatiel";
 import { SlidingCount } from "./sliding-count.ts";
@@ -12,31 +11,34 @@ export const freeRetries = 10;
 const ownLimits = { share: 0.2, free: freeRetries };
 
 interface BudgetLimits {
-  /** Retries among the calls of the window, beyond those that are always allowed. */
+  /** Allowed ratio of retries to calls in the window, in addition to `free`. */
   readonly share: number;
-  /** Retries of the window that are allowed however few calls there are. */
+  /** Retries per window that are allowed regardless of the number of calls. */
   readonly free: number;
 }
 
-/** How many retries there may be: a share of the latest calls and a few more, so that an outage isn't made worse. */
+/** Limits retries to a fraction of recent calls plus a fixed allowance, so that they do not worsen an outage. */
 export class RetryBudget {
   readonly #limits: () => BudgetLimits;
   readonly #now: () => number;
   readonly #calls = new SlidingCount(windowSeconds);
   readonly #retries = new SlidingCount(windowSeconds);
 
-  /** @param limits may differ at the next call @param now milliseconds */
+  /**
+   * @param limits may change between calls
+   * @param now returns milliseconds
+   */
   constructor(limits: () => BudgetLimits, now: () => number) {
     this.#limits = limits;
     this.#now = now;
   }
 
-  /** A call is made for the first time. */
+  /** Records a first attempt. */
   called(): void {
     this.#calls.add(this.#now());
   }
 
-  /** Whether there may be one more retry; counts it if so. */
+  /** Returns whether another retry is allowed, and counts it if so. */
   take(): boolean {
     const now = this.#now();
     const { share, free } = this.#limits();
@@ -45,7 +47,7 @@ export class RetryBudget {
     return true;
   }
 
-  /** Calls and retries of the window. */
+  /** Calls and retries in the current window. */
   get counts(): { calls: number; retries: number } {
     const now = this.#now();
     return { calls: this.#calls.sum(now), retries: this.#retries.sum(now) };
@@ -57,18 +59,18 @@ export const retryOutcomes = ["succeeded", "failed", "over-budget"] as const;
 export type RetryOutcome = (typeof retryOutcomes)[number];
 
 interface RetryLimits {
-  /** After the first attempt; 0 where fault tolerance is off. */
+  /** Retries after the first attempt; 0 if fault tolerance is disabled. */
   readonly retries: number;
-  /** Before the first retry, in milliseconds. */
+  /** Delay before the first retry, in milliseconds. */
   readonly delay: number;
 }
 
 interface RetrierOptions {
-  /** Asked for each call: the limits are hot. */
+  /** Evaluated on each call, because the limits are hot-reloadable. */
   readonly limits: (kind: RetryKind) => RetryLimits;
-  /** Told of each retry by what came of it, and of each that the budget forbade. */
+  /** Called with the outcome of each retry, including retries that the budget denied. */
   readonly onRetry: (operation: string, outcome: RetryOutcome) => void;
-  /** Default: a clock that is never set back. */
+  /** Default: a monotonic clock. */
   readonly now?: () => number;
 }
 
@@ -76,12 +78,11 @@ export interface RetryCall {
   /** A stable name, for metrics. */
   readonly operation: string;
   readonly kind: RetryKind;
-  /** Whether an error may pass by itself. */
   readonly passes: (error: unknown) => boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Waits grow to this much of the first one. */
+/** The maximum delay, as a multiple of the initial delay. */
 const longestFactor = 16;
 
 export class Retrier {
@@ -102,7 +103,7 @@ export class Retrier {
     return { foreground: this.#budgets.foreground.counts, background: this.#budgets.background.counts };
   }
 
-  /** @throws the error of the last attempt; whatever the signal aborts with */
+  /** @throws the error of the last attempt, or the signal's abort reason */
   async run<Result>(call: RetryCall, work: (attempt: number) => Promise<Result>): Promise<Result> {
     const { limits, onRetry } = this.#options;
     const { retries, delay } = limits(call.kind);
@@ -110,7 +111,7 @@ export class Retrier {
     const budget = this.#budgets[call.kind];
     budget.called();
     const policy = retry(
-      // Cockatiel asks this after the last attempt too; then nothing is taken from the budget.
+      // Cockatiel also calls this after the last attempt, which must not consume the budget.
       handleWhen((error) => attempt <= retries && call.passes(error) && this.#mayRetry(call, budget)),
       {
         maxAttempts: retries,

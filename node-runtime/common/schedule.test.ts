@@ -4,7 +4,7 @@ import { isDue, lastSlot, nextSlot, scheduleProblem } from "./schedule.ts";
 
 const at = (text: string): Date => new Date(`2026-11-${text}Z`);
 
-test("slots are in UTC, and one at this very moment has come", () => {
+test("evaluates schedules in UTC and counts the current instant as reached", () => {
   const daily = "0 2 * * *";
   assert.deepEqual(lastSlot(daily, at("21T02:00:00")), at("21T02:00:00"));
   assert.deepEqual(lastSlot(daily, at("21T01:59:59.999")), at("20T02:00:00"));
@@ -12,7 +12,7 @@ test("slots are in UTC, and one at this very moment has come", () => {
   assert.deepEqual(nextSlot("@hourly", at("21T02:10:00")), at("21T03:00:00"));
 });
 
-test("a slot is due once, also when several were missed", () => {
+test("is due only once even if several runs were missed", () => {
   const daily = "0 2 * * *";
   assert.equal(isDue(daily, null, at("21T01:00:00")), true, "never made: at once");
   assert.equal(isDue(daily, at("20T02:00:05"), at("21T01:59:59")), false);
@@ -22,7 +22,7 @@ test("a slot is due once, also when several were missed", () => {
   assert.equal(isDue(daily, at("21T13:00:00"), at("21T13:00:01")), false, "that was made up for");
 });
 
-test("where clocks change, a slot still comes once a day", (t) => {
+test("runs once a day across daylight saving time changes", (t) => {
   const { TZ } = process.env;
   t.after(() => {
     if (TZ === undefined) delete process.env["TZ"];
@@ -36,13 +36,13 @@ test("where clocks change, a slot still comes once a day", (t) => {
   }
 });
 
-test("a schedule that can't be used names no time", () => {
+test("an invalid schedule has no run times", () => {
   assert.equal(nextSlot("99 2 * * *", at("21T02:00:00")), null);
   assert.equal(isDue("99 2 * * *", null, at("21T02:00:00")), true, "the first one is made in any case");
   assert.equal(isDue("99 2 * * *", at("20T02:00:00"), at("21T02:00:00")), false);
 });
 
-test("says why a schedule can't be used", () => {
+test("explains why a schedule is invalid", () => {
   assert.equal(scheduleProblem("0 2 * * *"), undefined);
   assert.equal(scheduleProblem("0 4 30 2 *"), "it never comes");
   assert.match(scheduleProblem("99 2 * * *") ?? "", /99|range|invalid/i);

@@ -1,20 +1,20 @@
-/** When something is due by a cron expression, in UTC. Pure. */
+/** Pure functions that evaluate cron expressions in UTC. */
 import { Cron } from "croner";
 
-/** The last time that an expression named, up to now; undefined where it never did, or can't be used. */
+/** Returns the latest scheduled time at or before `now`, or undefined if there is none or the expression is invalid. */
 export function lastSlot(schedule: string, now: Date): Date | undefined {
-  // Those before a reference are what croner gives: the one at this moment counts as well.
+  // croner returns times strictly before the reference, so add 1 ms to include `now`.
   return usable(schedule)?.previousRuns(1, new Date(now.getTime() + 1))[0];
 }
 
-/** The next time that it names, after now; null where there is none, or it can't be used. */
+/** Returns the next scheduled time after `now`, or null if there is none or the expression is invalid. */
 export function nextSlot(schedule: string, now: Date): Date | null {
   return usable(schedule)?.nextRun(now) ?? null;
 }
 
 /**
- * Whether a slot has come since the last time that it was done. Those missed while nobody was there are made up for once.
- * @param last null: never yet
+ * Returns whether a scheduled time has passed since the last run. Several missed runs are caught up with one run. @param
+ * last null if it has never run
  */
 export function isDue(schedule: string, last: Date | null, now: Date): boolean {
   if (last === null) return true;
@@ -22,7 +22,7 @@ export function isDue(schedule: string, last: Date | null, now: Date): boolean {
   return slot !== undefined && slot > last;
 }
 
-/** Why an expression can't be used; undefined where it can. */
+/** Returns the reason why an expression is invalid, or undefined if it is valid. */
 export function scheduleProblem(schedule: string): string | undefined {
   try {
     return cronOf(schedule).nextRun(new Date(0)) === null ? "it never comes" : undefined;
@@ -31,7 +31,7 @@ export function scheduleProblem(schedule: string): string | undefined {
   }
 }
 
-/** Undefined for what only has the form of an expression. */
+/** Returns undefined if the expression is invalid. */
 function usable(schedule: string): Cron | undefined {
   try {
     return cronOf(schedule);
@@ -40,7 +40,7 @@ function usable(schedule: string): Cron | undefined {
   }
 }
 
-/** By offset: the name of a zone would have its data loaded, and formatters made for each look at the time. */
+/** Uses an offset, because a time zone name would load zone data and create formatters on every evaluation. */
 function cronOf(schedule: string): Cron {
   return new Cron(schedule, { utcOffset: 0, paused: true });
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { LatencyHistogram, Ring } from "./series.ts";
 
-test("a ring holds the latest items, oldest first", () => {
+test("a ring buffer holds the latest items, oldest first", () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 20 }), fc.array(fc.integer(), { maxLength: 100 }), (capacity, items) => {
       const ring = new Ring<number>(capacity);
@@ -14,7 +14,7 @@ test("a ring holds the latest items, oldest first", () => {
   );
 });
 
-test("a ring refuses a capacity that is none", () => {
+test("a ring buffer rejects an invalid capacity", () => {
   for (const capacity of [0, -1, 1.5, Number.NaN]) {
     assert.throws(() => new Ring(capacity), { message: `capacity must be a whole number from 1, got ${capacity}` });
   }
@@ -34,7 +34,7 @@ test("a percentile is within 2.2 % of the exact one", () => {
   );
 });
 
-test("nothing recorded has no percentile, and clearing forgets", () => {
+test("an empty or cleared histogram has no percentiles", () => {
   const histogram = new LatencyHistogram();
   assert.equal(histogram.percentile(0.5), null);
   histogram.record(3);
@@ -44,7 +44,7 @@ test("nothing recorded has no percentile, and clearing forgets", () => {
   assert.equal(histogram.percentile(0.5), null);
 });
 
-test("durations beyond the bins go into the outermost ones", () => {
+test("clamps out-of-range durations to the first or last bin", () => {
   const histogram = new LatencyHistogram();
   histogram.record(0);
   assert.ok((histogram.percentile(1) ?? 1) < 0.002);

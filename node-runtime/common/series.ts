@@ -1,13 +1,13 @@
-/** Series of figures in fixed memory: the latest of them, and percentiles of all. */
+/** Fixed-memory series: a ring buffer of recent values and a latency histogram for percentiles. */
 
-/** The latest values, in a fixed number of places. */
+/** Holds the most recent `capacity` items. */
 export class Ring<Item> {
   readonly capacity: number;
   readonly #items: Item[] = [];
-  /** Place of the oldest item, once every place is taken. */
+  /** Index of the oldest item once the buffer is full. */
   #oldest = 0;
 
-  /** @throws RangeError unless `capacity` is a whole number from 1 */
+  /** @throws RangeError unless `capacity` is a positive integer */
   constructor(capacity: number) {
     if (!Number.isInteger(capacity) || capacity < 1) {
       throw new RangeError(`capacity must be a whole number from 1, got ${capacity}`);
@@ -15,7 +15,7 @@ export class Ring<Item> {
     this.capacity = capacity;
   }
 
-  /** Adds an item; the oldest one gives way when every place is taken. */
+  /** Adds an item, evicting the oldest if the buffer is full. */
   push(item: Item): void {
     if (this.#items.length < this.capacity) {
       this.#items.push(item);
@@ -25,33 +25,33 @@ export class Ring<Item> {
     this.#oldest = (this.#oldest + 1) % this.capacity;
   }
 
-  /** The item that gives way to the next one; undefined while there is room. */
+  /** The item that the next push evicts; undefined until the buffer is full. */
   get leaving(): Item | undefined {
     return this.#items.length < this.capacity ? undefined : this.#items[this.#oldest];
   }
 
-  /** A copy, oldest first. */
+  /** Returns a copy, oldest first. */
   items(): Item[] {
     return [...this.#items.slice(this.#oldest), ...this.#items.slice(0, this.#oldest)];
   }
 }
 
 const binsPerOctave = 16;
-/** From 1 µs; the last bin takes what is longer than about 18 minutes. */
+/** Bins start at 1 µs. The last bin counts everything above about 18 minutes. */
 const smallestMilliseconds = 0.001;
 const binCount = 30 * binsPerOctave;
 
-/** Counts durations in bins that widen with them: any percentile within 2.2 %, in fixed memory, without sorting. */
+/** A histogram with logarithmic bins. Percentiles are accurate to 2.2 %, in fixed memory and without sorting. */
 export class LatencyHistogram {
   readonly #bins = new Uint32Array(binCount);
   #count = 0;
 
-  /** Durations that were recorded since the start or the latest {@link clear}. */
+  /** Number of durations recorded since creation or the last {@link clear}. */
   get count(): number {
     return this.#count;
   }
 
-  /** Adds a duration. On the hot path: it allocates nothing. */
+  /** Records a duration without allocating, because this is on the hot path. */
   record(milliseconds: number): void {
     const bin = Math.floor(
       Math.log2(Math.max(milliseconds, smallestMilliseconds) / smallestMilliseconds) * binsPerOctave,
@@ -62,9 +62,9 @@ export class LatencyHistogram {
   }
 
   /**
-   * The smallest duration that at least this share of all were not longer than, in milliseconds.
+   * Returns the duration at the given quantile (nearest rank), in milliseconds.
    * @param share above 0, at most 1
-   * @returns null where nothing was recorded
+   * @returns null if nothing was recorded
    */
   percentile(share: number): number | null {
     if (this.#count === 0) return null;
@@ -74,7 +74,7 @@ export class LatencyHistogram {
       seen += count;
       return seen >= wanted;
     });
-    // The geometric middle of the bin: no duration in it is further from it than 2.2 %.
+    // The geometric midpoint of the bin is within 2.2 % of every duration in it.
     return smallestMilliseconds * 2 ** ((bin + 0.5) / binsPerOctave);
   }
 

@@ -1,4 +1,4 @@
-/** Counts events of the last seconds. */
+/** Counts events in a sliding time window. */
 
 export class SlidingCount {
   readonly #seconds: number;
@@ -6,7 +6,7 @@ export class SlidingCount {
   #sum = 0;
   #second = 0;
 
-  /** @param seconds that an event counts */
+  /** @param seconds the window length */
   constructor(seconds: number) {
     this.#seconds = seconds;
     this.#counts = Array.from({ length: seconds }, () => 0);
@@ -24,7 +24,7 @@ export class SlidingCount {
     return this.#sum;
   }
 
-  /** Empties the places of the seconds that have passed. */
+  /** Clears the buckets that have left the window. */
   #advance(now: number): void {
     const second = Math.floor(now / 1_000);
     const passed = Math.min(second - this.#second, this.#seconds);
@@ -33,7 +33,7 @@ export class SlidingCount {
       this.#sum -= this.#counts[place] ?? 0;
       this.#counts[place] = 0;
     }
-    // A clock that goes back doesn't bring anything back.
+    // Ignore a clock that jumps backwards.
     if (second > this.#second) this.#second = second;
   }
 }

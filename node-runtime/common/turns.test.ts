@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setImmediate as nextRound } from "node:timers/promises";
 import { Turns } from "./turns.ts";
 
-test("work waits for that before it, also where that fails", async () => {
+test("waits for the previous work, even if it fails", async () => {
   const turns = new Turns();
   const held = Promise.withResolvers<undefined>();
   let begun = false;

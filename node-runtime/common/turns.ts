@@ -1,4 +1,4 @@
-/** Work that is done one at a time, in the order of its coming. What fails fails its caller alone. */
+/** Runs async work one at a time in FIFO order. A failure affects only its own caller. */
 export class Turns {
   #latest: Promise<unknown> = Promise.resolve();
 
