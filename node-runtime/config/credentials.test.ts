@@ -8,7 +8,7 @@ import { readJoinToken } from "./credentials.ts";
 
 const token = "a-join-token-of-tests-0123456789abcdef";
 
-test("the token is the one of the config, or alone in its file", async (t) => {
+test("reads the join token from the config or from its file", async (t) => {
   const file = join(await testDirectory(t), "token");
   await writeFile(file, `  ${token}\n`, { mode: 0o600 });
   assert.equal(await readJoinToken({ joinToken: token }), token);
@@ -16,7 +16,7 @@ test("the token is the one of the config, or alone in its file", async (t) => {
   assert.equal(await readJoinToken({}), undefined);
 });
 
-test("a file without a token is refused with its name and the fix, and not with what is in it", async (t) => {
+test("rejects a file without a token, naming the file and the fix but not the content", async (t) => {
   const file = join(await testDirectory(t), "token");
   for (const text of ["", "too-short", `${token} ${token}`, "x".repeat(513)]) {
     await writeFile(file, text);

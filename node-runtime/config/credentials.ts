@@ -1,27 +1,23 @@
-/** The credentials of the API: those in the config, and those in the files that it names. */
+/** Loads API credentials from the config and from the files that it references. */
 import { createPublicKey, type KeyObject } from "node:crypto";
 import { type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import { readConfigFile, readText } from "./file.ts";
 import { ConfigError, fileProblem, type LocatedProblem } from "./problems.ts";
 
-/** One API key of the config. */
 export type ApiKey = NodeConfig["security"]["apiKeys"][number];
 
-/** Everything that may open the API. */
+/** All credentials that grant access to the API. */
 export interface Credentials {
-  /** Bearer token with every permission; undefined where there is none. */
+  /** Bearer token with all permissions, if configured. */
   adminToken: string | undefined;
-  /** Those before, as long as other nodes have no newer one. */
+  /** Previous admin tokens, accepted until the other nodes have the new one. */
   formerAdminTokens?: readonly string[];
   apiKeys: readonly ApiKey[];
-  /** Keys of the `public_key_file` of jwt providers, by path; absent where there are none. */
+  /** Keys from the `public_key_file` of JWT providers, by path. Absent if there are none. */
   publicKeys?: ReadonlyMap<string, KeyObject>;
 }
 
-/**
- * Reads the files that the config names and puts them beside what stands in the config itself.
- * @throws ConfigError
- */
+/** Reads the referenced credential files and merges them with the inline credentials. @throws ConfigError */
 export async function readCredentials(security: NodeConfig["security"]): Promise<Credentials> {
   const keyFiles = security.auth.providers.flatMap((provider) =>
     provider.type === "jwt" && provider.publicKeyFile !== undefined ? [provider.publicKeyFile] : [],
@@ -38,13 +34,13 @@ export async function readCredentials(security: NodeConfig["security"]): Promise
   };
 }
 
-/** Shorter keys of RSA can be broken (RFC 7518, section 3.3). */
+/** Shorter RSA keys are insecure (RFC 7518, section 3.3). */
 const leastBits = 2048;
 
-/** Reads the public key of RS256 signatures. @throws ConfigError */
+/** Reads a public key for RS256 signatures. @throws ConfigError */
 async function readPublicKey(path: string): Promise<KeyObject> {
   const text = await readText(path, 64 * 1024);
-  // A private key would do, since it holds the public one; but it doesn't belong on a node that only checks.
+  // A private key would work because it contains the public key, but it does not belong on a node that only verifies.
   if (text.includes("PRIVATE KEY-----")) throw refusal(path, "holds a private key");
   let key: KeyObject;
   try {
@@ -63,16 +59,16 @@ function refusal(path: string, message: string): ConfigError {
   return new ConfigError([{ ...problem, path: "security.auth.providers", rule: "format" }]);
 }
 
-/** A list of keys, or a map with the list under `api_keys`. */
+/** Reads either a list of keys or a map with the list under `api_keys`. */
 async function readApiKeys(path: string, rbac: NodeConfig["security"]["rbac"]): Promise<readonly ApiKey[]> {
   const file = await readConfigFile(path);
   const nested = typeof file.value === "object" && file.value !== null && "api_keys" in file.value;
   const list = nested ? (file.value as { api_keys: unknown }).api_keys : file.value;
-  // The smallest config around the keys, so that they are checked as those of the config are.
+  // Wrap the keys in a minimal config, so that they are validated like inline keys.
   const read = (security: object) =>
     readNodeConfig({ system: "coordinator", node: { id: "node" }, security: { api_keys: list, ...security } });
   const { value, errors } = read({ rbac });
-  // Files that name the usual roles are taken even where the config has others instead: it has always been so.
+  // For backward compatibility, accept the default roles even if the config replaces them.
   const keys = (value ?? read({}).value)?.security.apiKeys;
   if (keys !== undefined) return keys;
   throw new ConfigError(
@@ -85,9 +81,8 @@ async function readApiKeys(path: string, rbac: NodeConfig["security"]["rbac"]): 
 }
 
 /**
- * The secret that the nodes of a cluster share and sign with: the join token of the config, or of the file that it names;
- * undefined for a node that shares none.
- * @throws ConfigError
+ * Returns the join token (the cluster's shared signing secret) from the config or the referenced file, or undefined if there
+ * is none. @throws ConfigError
  */
 export async function readJoinToken({
   joinToken,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { environmentTargets, readEnvironment } from "./environment.ts";
 
-test("lays variables over the options that they set", () => {
+test("maps variables to their options", () => {
   const { value, problems } = readEnvironment({
     NODE_ID: "node-7",
     HOST: "127.0.0.1",
@@ -29,13 +29,13 @@ test("lays variables over the options that they set", () => {
   });
 });
 
-test("takes the first variable of an option, and none that is empty", () => {
+test("uses the first non-empty variable of an option", () => {
   assert.deepEqual(readEnvironment({ NODE_ID: "", GRAPE_NODE_ID: "grape-1", MAIF_NODE_ID: "maif-1" }).value, {
     node: { id: "grape-1" },
   });
 });
 
-test("names the variable that is no list of peers, with one that is", () => {
+test("reports a malformed peer list with the variable name and a valid example", () => {
   for (const text of ["a b", "shop_node_2:8080"]) {
     const [problem, ...others] = readEnvironment({ PEERS: text }).problems;
     assert.deepEqual(
@@ -46,7 +46,7 @@ test("names the variable that is no list of peers, with one that is", () => {
   }
 });
 
-test("rust-log: its level for all modules counts, and what else it says is for other programs", () => {
+test("rust-log: uses the global level and ignores module directives", () => {
   const levels = {
     "info,hyper=warn": "info",
     "hyper=debug, WARN": "warn",
@@ -65,7 +65,7 @@ test("rust-log: its level for all modules counts, and what else it says is for o
   });
 });
 
-test("a collector that other programs reach in another way is not the node's", () => {
+test("ignores a collector endpoint that the node does not support", () => {
   assert.deepEqual(readEnvironment({ OTEL_EXPORTER_OTLP_ENDPOINT: "unix:///run/otel.sock" }).value, {});
   assert.deepEqual(readEnvironment({ OTEL_EXPORTER_OTLP_ENDPOINT: "http://otel_collector:4318" }).value, {
     monitoring: { tracing: { endpoint: "http://otel_collector:4318" } },

@@ -1,25 +1,23 @@
-/** Environment variables over the file: which ones is said by the `env` of each option; their type by its schema. */
+/** Environment variable overrides for the config file. Each option's `env` names its variables and its schema gives the type. */
 import { listOptions, nodeConfigSchema, type OptionNode, show, snakeCase, typeOf, wirePath } from "@quorumkit/schema";
 import { z } from "zod";
 import type { LocatedProblem } from "./problems.ts";
 
-/** What the environment says. */
 export interface Overlay {
-  /** Options to lay over the file, in the names of files. */
+  /** Overrides for the file, keyed by the option names used in config files. */
   value: Record<string, unknown>;
   problems: LocatedProblem[];
   /** The variable that set an option, by the option's path. */
   variableOf: ReadonlyMap<string, string>;
 }
 
-/** An option that variables can set. */
 interface EnvironmentTarget {
   path: readonly string[];
   schema: OptionNode["schema"];
   variables: readonly string[];
 }
 
-/** Every option that a variable can set, in the order of the model; none can name a position or a key. */
+/** All options that a variable can set, in schema order. Options inside lists or maps are excluded. */
 export const environmentTargets: readonly EnvironmentTarget[] = listOptions(nodeConfigSchema).flatMap(
   ({ path, schema, details }) =>
     details.env === undefined || path.some((part) => part === "[]" || part === "*")
@@ -27,7 +25,7 @@ export const environmentTargets: readonly EnvironmentTarget[] = listOptions(node
       : [{ path, schema, variables: details.env }],
 );
 
-/** Reads the variables that are set. An empty variable counts as absent, as in compose files with `VAR=${VAR}`. */
+/** Reads the variables that are set. An empty variable counts as unset, as in Compose files with `VAR=${VAR}`. */
 export function readEnvironment(environment: Readonly<Record<string, string | undefined>>): Overlay {
   const value: Record<string, unknown> = {};
   const problems: LocatedProblem[] = [];
@@ -52,7 +50,7 @@ export function readEnvironment(environment: Readonly<Record<string, string | un
   return { value, problems, variableOf };
 }
 
-/** What other programs call the levels of a log. */
+/** Log level names used by other programs. */
 const levels = new Map([
   ["trace", "debug"],
   ["warning", "warn"],
@@ -62,14 +60,14 @@ const levels = new Map([
 ]);
 
 /**
- * What a variable says to the node. RUST_LOG and OpenTelemetry's are there for other programs too, and have forms of their
- * own: what the option doesn't take isn't meant for the node.
+ * Returns the part of a variable's value that applies to the node. RUST_LOG and the OpenTelemetry variables are shared with
+ * other programs and have their own formats, so values that the option does not accept are ignored.
  */
 function meant({ schema }: EnvironmentTarget, variable: string, text = ""): string {
   const level = (name: string) => levels.get(name.trim().toLowerCase()) ?? name.trim().toLowerCase();
   const taken = (part: string) => z.safeParse(schema, part).success;
   if (variable === "LOG_LEVEL") return level(text);
-  // `info,hyper=warn/pattern`: the last level that names no module is that of all.
+  // `info,hyper=warn/pattern`: the last level without a module name is the global level.
   if (variable === "RUST_LOG") return text.replace(/\/.*/s, "").split(",").map(level).findLast(taken) ?? "";
   return variable.startsWith("OTEL_") && !taken(text) ? "" : text;
 }
@@ -84,7 +82,7 @@ function setAt(root: Record<string, unknown>, path: readonly string[], value: un
   if (last !== undefined) map[last] = value;
 }
 
-/** The value that a variable gives to its option. What is of another type stays text, for the schema to refuse. */
+/** Converts a variable to its option's type. A value of the wrong type stays a string, so that the schema rejects it. */
 function valueOf(target: EnvironmentTarget, text: string): unknown {
   const type = typeOf(target.schema);
   if ((type === "integer" || type === "number") && /^-?\d+(?:\.\d+)?$/.test(text)) return Number(text);
@@ -96,8 +94,8 @@ function valueOf(target: EnvironmentTarget, text: string): unknown {
 }
 
 /**
- * `coordinator-node2:8080,coordinator-node3:8080`; undefined for what is no such list. The host's first label is the id
- * unless `id@host` says so, which a label with an underscore has to, since no id has one.
+ * Parses `coordinator-node2:8080,coordinator-node3:8080`, or returns undefined if malformed. The ID defaults to the host's
+ * first label. A label with an underscore requires `id@host`, because IDs cannot contain underscores.
  */
 function peersOf(text: string): unknown {
   const peers = splitList(text).map((item) => {

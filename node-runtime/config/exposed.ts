@@ -1,11 +1,11 @@
-/** Finds config files whose secrets everybody on the machine may read. */
+/** Finds world-readable config files that contain secrets. */
 import { constants } from "node:fs";
 import { stat } from "node:fs/promises";
 import { canonicalJson, fromWire, nodeConfigSchema, shellQuote, withoutSecrets } from "@quorumkit/schema";
 import type { ConfigFile } from "./file.ts";
 import { fileProblem, type LocatedProblem } from "./problems.ts";
 
-/** A warning for each. Where nothing can be told of a file, nothing is said. */
+/** Returns a warning for each such file. Skips files that cannot be inspected. */
 export async function exposedFiles(files: readonly ConfigFile[]): Promise<LocatedProblem[]> {
   const found = await Promise.all(
     files.map(async ({ path, value }) => hasSecrets(value) && (await isOpenToAll(path).catch(() => false))),
@@ -29,8 +29,8 @@ function hasSecrets(wire: unknown): boolean {
 }
 
 /**
- * In a container the file is mounted, and often of an account that only the host knows: what closes it is the folder that it
- * lies in there, which can't be seen from inside.
+ * Ignores files of other users: in a container, a mounted file often belongs to a host user and is protected by its
+ * directory on the host, which is not visible from inside.
  */
 async function isOpenToAll(path: string): Promise<boolean> {
   const [file, root] = await Promise.all([stat(path), stat("/")]);

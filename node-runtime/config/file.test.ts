@@ -15,7 +15,7 @@ async function refusal(path: string): Promise<string[]> {
   return error.problems.map(describeLocated);
 }
 
-test("reads YAML and says where an option stands", async (t) => {
+test("reads YAML and reports the location of an option", async (t) => {
   const path = join(await temporaryDirectory(t), "node.yaml");
   await writeFile(path, "system: coordinator\nnode:\n  id: node-1\n");
   const file = await readConfigFile(path);
@@ -29,7 +29,7 @@ test("reads JSON", async (t) => {
   assert.deepEqual((await readConfigFile(path)).value, { system: "grape" });
 });
 
-test("refuses what is no config file, each with its reason", async (t) => {
+test("rejects invalid config files, each with its reason", async (t) => {
   const directory = await temporaryDirectory(t);
   const path = join(directory, "node.yaml");
   assert.deepEqual(await refusal(path), [`${path}: can't be read: there is no such file; want a readable file`]);
@@ -49,7 +49,7 @@ test("refuses what is no config file, each with its reason", async (t) => {
   assert.match((await refusal(json))[0] ?? "", /not JSON/);
 });
 
-test("refuses duplicate keys and unfolding aliases", async (t) => {
+test("rejects duplicate keys and excessive alias expansion", async (t) => {
   const directory = await temporaryDirectory(t);
   const path = join(directory, "node.yaml");
   await writeFile(path, "system: grape\napi:\n  port: 1\n  port: 2\n");
@@ -67,7 +67,7 @@ test("refuses duplicate keys and unfolding aliases", async (t) => {
   assert.match((await refusal(bomb))[0] ?? "", /aliases can't be resolved/);
 });
 
-test("json-byte-order-mark: JSON as Notepad and PowerShell save it is read", async (t) => {
+test("json-byte-order-mark: reads JSON as saved by Notepad and PowerShell", async (t) => {
   const path = join(await temporaryDirectory(t), "node.json");
   for (const encoding of ["utf8", "utf16le"] as const) {
     await writeFile(path, '\ufeff{"system": "grape"}\r\n', encoding);
@@ -75,13 +75,13 @@ test("json-byte-order-mark: JSON as Notepad and PowerShell save it is read", asy
   }
 });
 
-test("json-error-shows-secret: a comma too many is told by line and column, and by nothing else", async (t) => {
+test("json-error-shows-secret: reports a trailing comma by line and column without quoting the content", async (t) => {
   const path = join(await temporaryDirectory(t), "node.json");
   await writeFile(path, '{"system": "grape",\n "security": {"api_keys": [{"key": "k7Qx2mVt9LpR4sWz"},]\n}}\n');
   assert.deepEqual(await refusal(path), [`${path}:2:56: not JSON: value is expected; want well-formed YAML or JSON`]);
 });
 
-test("merge-key: a node's config may have one", async (t) => {
+test("merge-key: supports YAML merge keys", async (t) => {
   const path = join(await temporaryDirectory(t), "node.yaml");
   await writeFile(path, 'resources: { requests: &small { cpu: "1", memory: 1Gi }, limits: { <<: *small, cpu: "2" } }');
   assert.deepEqual((await readConfigFile(path)).value, {

@@ -1,26 +1,25 @@
-/** Reads a config file: YAML, or JSON, which YAML includes. */
+/** Reads a config file in YAML or JSON (a subset of YAML). */
 import { constants } from "node:fs";
 import { open } from "node:fs/promises";
 import { decodeText, dialectOf, readLocated, type LocatedDocument } from "@quorumkit/schema";
 import { ConfigError, fileProblem } from "./problems.ts";
 
-/** Larger files are refused before they are parsed. */
+/** Larger files are rejected before parsing. */
 export const maximumFileBytes = 1024 * 1024;
 
-/** A config file that was read and parsed. */
 export interface ConfigFile {
   path: string;
   text: string;
   value: unknown;
-  /** With its comments, for those who change it. */
+  /** The syntax tree, including comments, for callers that edit the file. */
   tree: LocatedDocument["tree"];
-  /** `node.yaml:12:3` for the path of an option. */
+  /** Returns an option's location, such as `node.yaml:12:3`. */
   where: (path: string) => string;
 }
 
 /**
- * Reads and parses a file.
- * @throws ConfigError when it can't be read, is too large, isn't text, or has syntax errors (duplicate keys among them)
+ * Reads and parses a file. @throws ConfigError if it is unreadable, too large, not text, or has syntax errors (including
+ * duplicate keys)
  */
 export async function readConfigFile(path: string): Promise<ConfigFile> {
   const text = await readText(path, maximumFileBytes);
@@ -41,7 +40,7 @@ export async function readConfigFile(path: string): Promise<ConfigFile> {
 export async function readText(path: string, limitBytes: number): Promise<string> {
   let bytes: Buffer;
   try {
-    // Non-blocking, so that a named pipe in the file's place is an error and not a wait without end.
+    // Non-blocking, so that a named pipe at this path causes an error instead of a hang.
     const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
     try {
       const { size, mode } = await file.stat();
@@ -62,7 +61,7 @@ export async function readText(path: string, limitBytes: number): Promise<string
 }
 
 function parse(path: string, text: string): LocatedDocument {
-  // YAML takes more than JSON does; a file named `.json` must be JSON for everyone else who reads it.
+  // YAML is more permissive than JSON. A `.json` file must be valid JSON, because other tools may read it.
   const located = readLocated(text, [], dialectOf(path));
   if (located.syntaxErrors.length > 0) {
     throw new ConfigError(
@@ -89,7 +88,7 @@ const reasons: Readonly<Record<string, string>> = {
   ENOTDIR: "a part of its path is not a directory",
 };
 
-/** Why something failed, in one line. */
+/** Describes an error in one line. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { code } = error as NodeJS.ErrnoException;

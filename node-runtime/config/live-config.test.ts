@@ -20,7 +20,7 @@ async function live(t: TestContext) {
   return { config, records, write: (text: string) => writeFile(file, text) };
 }
 
-test("takes over hot options, tells subscribers and the log", async (t) => {
+test("applies hot options, notifies subscribers and logs the reload", async (t) => {
   const { config, records, write } = await live(t);
   const before = config.checksum;
   const seen: string[] = [];
@@ -46,7 +46,7 @@ test("takes over hot options, tells subscribers and the log", async (t) => {
   assert.equal(config.generation, 3);
 });
 
-test("takes over all or nothing: a cold option refuses the hot one beside it", async (t) => {
+test("rejects the whole reload if a cold option changes together with a hot one", async (t) => {
   const { config, write } = await live(t);
   const before = config.current;
   await write(`${base}monitoring: { log_level: debug }\napi: { port: 8099 }\n`);
@@ -78,7 +78,7 @@ test("a bad file leaves the config untouched", async (t) => {
   assert.deepEqual(config.lastReload, { ok: true, at: new Date(1_000) });
 });
 
-test("reloads at the same time read the file one after another", async (t) => {
+test("serializes concurrent reloads", async (t) => {
   const { config, write } = await live(t);
   await write(`${base}monitoring: { log_level: warn }\n`);
   const results = await Promise.all([config.reload(), config.reload(), config.reload()]);
@@ -98,7 +98,7 @@ test("never logs a secret", async (t) => {
   assert.equal(config.credentials.adminToken, "very-secret-admin-token");
 });
 
-test("three-to-one: a reload takes what only writes down what holds, and changes nothing", async (t) => {
+test("three-to-one: accepts a reload that only makes effective values explicit, and changes nothing", async (t) => {
   const { config, write } = await live(t);
   await write(`${base}consensus: { engine: embedded }\nmonitoring: { metrics_host: ${config.current.api.host} }\n`);
   assert.deepEqual(await config.reload(), { outcome: "unchanged", generation: 1 });

@@ -1,4 +1,4 @@
-/** The config of now: what is hot can be replaced while the node runs, all of it or nothing. */
+/** The node's current config. Hot options can be reloaded at runtime; a reload is all-or-nothing. */
 import { listChanges, nodeConfigSchema, type Change, type NodeConfig } from "@quorumkit/schema";
 import { Turns } from "../common/turns.ts";
 import type { Credentials } from "./credentials.ts";
@@ -7,34 +7,31 @@ import { ConfigError, describeLocated, fileProblem } from "./problems.ts";
 import { reasonOf } from "./file.ts";
 import type { Steady } from "./watch.ts";
 
-/** How the latest reload went. */
 interface LastReload {
   ok: boolean;
   at: Date;
-  /** Why it was refused; absent where it was not. */
+  /** The reason, if the reload was rejected. */
   error?: string;
 }
 
-/** What a reload did. */
 export type ReloadResult =
   | { outcome: "applied"; changes: readonly Change[]; generation: number }
   | { outcome: "unchanged"; generation: number }
-  /** `changes` are those that a reload can't make. */
+  /** `changes` lists the changes that cannot be hot-reloaded. */
   | { outcome: "not-hot"; changes: readonly Change[]; message: string }
   | { outcome: "invalid"; error: ConfigError; message: string };
 
-/** Told after each reload that was not refused, in the order of subscription; `changes` may be empty. */
+/** Called in subscription order after each accepted reload. `changes` may be empty. */
 type ConfigListener = (config: NodeConfig, changes: readonly Change[]) => void;
 
-/** Values that lie over what was loaded, in memory alone: overrides and what config adaptation has tuned. */
+/** In-memory values on top of the loaded config: overrides and values tuned by config adaptation. */
 export interface ConfigOverlay {
-  /** @returns the same object for the same config, as long as the overlay doesn't change */
+  /** @returns the same object for the same config until the overlay changes */
   lay: (config: NodeConfig) => NodeConfig;
-  /** A reload was taken over; comes before anybody else is told. */
+  /** Called when a reload has been applied, before any listener. */
   reloaded: (config: NodeConfig, changes: readonly Change[]) => void;
 }
 
-/** Where reloads are written down. */
 interface ReloadLog {
   info: (fields: Record<string, unknown>, message: string) => void;
   error: (fields: Record<string, unknown>, message: string) => void;
@@ -62,12 +59,12 @@ export class LiveConfig {
     this.#now = options.now ?? Date.now;
   }
 
-  /** What is in effect: what was loaded, with the overlay over it. */
+  /** The effective config: the loaded config with the overlay applied. */
   get current(): NodeConfig {
     return this.#overlay?.lay(this.#loaded.config) ?? this.#loaded.config;
   }
 
-  /** What the source says; the checksum is of this. */
+  /** The config as loaded, without the overlay. The checksum covers this. */
   get configured(): NodeConfig {
     return this.#loaded.config;
   }
@@ -76,7 +73,7 @@ export class LiveConfig {
     return this.#loaded.credentials;
   }
 
-  /** The secret that the nodes of the cluster share. */
+  /** The cluster's shared secret. */
   get joinToken(): string | undefined {
     return this.#loaded.joinToken;
   }
@@ -85,7 +82,7 @@ export class LiveConfig {
     return this.#loaded.checksum;
   }
 
-  /** 1 at start, one more with each reload that changed something. */
+  /** Starts at 1 and increases with each reload that changes something. */
   get generation(): number {
     return this.#generation;
   }
@@ -94,37 +91,39 @@ export class LiveConfig {
     return this.#lastReload;
   }
 
-  /** @returns what ends the subscription */
+  /** @returns a function that unsubscribes */
   subscribe(listener: ConfigListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Lays values over the config, also over that of later reloads. There is one overlay. */
+  /** Sets the single overlay, which also applies after later reloads. */
   useOverlay(overlay: ConfigOverlay): void {
     this.#overlay = overlay;
   }
 
-  /** The overlay has changed: tells everybody who follows the config. */
   overlayChanged(): void {
     for (const listener of this.#listeners) listener(this.current, []);
   }
 
-  /** Told at each reload, before the source is read: also where it is then refused. @returns what ends the subscription */
+  /**
+   * Calls the listener before each reload reads the source, even if the reload is then rejected. @returns a function that
+   * unsubscribes
+   */
   onReload(listener: () => void): () => void {
     this.#reloadListeners.add(listener);
     return () => this.#reloadListeners.delete(listener);
   }
 
   /**
-   * Reads the source again and takes it over if only hot options differ. Calls that come during a reload wait for it
-   * and then read again, since the file may have changed in between. Never throws for a bad config.
+   * Rereads the source and applies it if only hot options differ. Concurrent calls are serialized and each rereads the
+   * source, because the file may have changed. Never throws for an invalid config.
    */
   reload(): Promise<ReloadResult> {
     return this.#reloads.take(async () => this.#take(await this.#read()));
   }
 
-  /** As {@link reload}, but what was read while it was written is neither taken over nor refused. */
+  /** Like {@link reload}, but discards the result, without recording a rejection, if the files changed during the read. */
   reloadIf(steady: Steady): Promise<void> {
     return this.#reloads.take(async () => {
       const read = await this.#read();
@@ -146,7 +145,7 @@ export class LiveConfig {
     if (loaded instanceof ConfigError) {
       const problems = loaded.problems.map(describeLocated);
       const message = `the config is not valid: ${problems.join("; ")}`;
-      // People search logs for these words.
+      // Operators search logs for this exact message.
       this.#log.error({ problems }, "configuration validation failed");
       this.#refused(message, {});
       return { outcome: "invalid", error: loaded, message };
@@ -162,7 +161,7 @@ export class LiveConfig {
   }
 
   #apply(loaded: LoadedConfig, changes: readonly Change[]): ReloadResult {
-    // Listeners are told even where the config is the same: the credential files may have changed.
+    // Listeners are notified even if the config is unchanged, because the credential files may have changed.
     this.#loaded = loaded;
     this.#lastReload = { ok: true, at: new Date(this.#now()) };
     if (changes.length > 0) this.#generation += 1;
@@ -182,7 +181,7 @@ export class LiveConfig {
   }
 }
 
-/** Why the latest reload was refused, for those who don't administer the node: a text about credentials names them. */
+/** Returns the last reload error for non-admins. Errors about credentials are redacted because they name them. */
 export function refusalForReaders({
   lastReload,
   configured,

@@ -39,7 +39,7 @@ test("loads a file over the defaults of its system", async (t) => {
   assert.deepEqual(loaded.credentials, { adminToken: undefined, apiKeys: [] });
 });
 
-test("says every problem at once, each with its place", async (t) => {
+test("reports all problems at once, each with its location", async (t) => {
   const file = await fileOf(
     t,
     "system: coordinator\nnode: { id: Node_1 }\napi:\n  prot: 8080\n  body_limit: 5TB\nmonitoring:\n  log_level: loud\n",
@@ -80,7 +80,7 @@ test("reads the credential files", async (t) => {
   );
 });
 
-test("keys of a file may have roles of the config, and the usual ones", async (t) => {
+test("keys in a key file may use configured roles and default roles", async (t) => {
   const directory = await temporaryDirectory(t);
   const keys = join(directory, "keys.yaml");
   const file = join(directory, "node.yaml");
@@ -94,7 +94,7 @@ test("keys of a file may have roles of the config, and the usual ones", async (t
   assert.match((await problemsOf(loadConfig({ file }))).join(), /there is no role "other".* want one of writer/);
 });
 
-test("refuses credential files that hold no credential, and prints none", async (t) => {
+test("rejects invalid credential files without printing their content", async (t) => {
   const directory = await temporaryDirectory(t);
   const token = join(directory, "token");
   const keys = join(directory, "keys.yaml");
@@ -111,7 +111,7 @@ test("refuses credential files that hold no credential, and prints none", async 
   assert.doesNotMatch(problems.join(), /tiny-secret/);
 });
 
-test("refuses what it can't do, and warns of what is left out", async (t) => {
+test("rejects unsupported settings and warns about ignored ones", async (t) => {
   const refused = await fileOf(
     t,
     `${smallest}security: { users: [{ username: ada, password_hash: "$2b$31$${"a".repeat(53)}" }] }\n`,
@@ -127,7 +127,7 @@ test("refuses what it can't do, and warns of what is left out", async (t) => {
   );
 });
 
-test("later files are laid over earlier ones: maps merged, everything else replaced", async (t) => {
+test("later files override earlier ones: maps are merged, other values replaced", async (t) => {
   const [cold = "", secret = "", hot = "", environment = ""] = await files(
     t,
     `${smallest}api: { port: 8085, host: 127.0.0.1 }\nsecurity: { client_networks: [10.0.0.0/8, 127.0.0.1/32] }\n`,
@@ -147,7 +147,7 @@ test("later files are laid over earlier ones: maps merged, everything else repla
   assert.equal(configChecksum(config), configChecksum((await checkConfig({ file: whole })).config));
 });
 
-test("each problem stands in the last file that sets the option", async (t) => {
+test("locates each problem in the last file that sets the option", async (t) => {
   const [first = "", second = "", third = ""] = await files(
     t,
     `${smallest}api: { port: 1, prot: 2 }\ncluster: { peers: [{ id: a, host: 127.0.0.1, role: none }, { id: b }] }\n`,
@@ -159,17 +159,17 @@ test("each problem stands in the last file that sets the option", async (t) => {
   assert.equal(placeOf("monitoring.log_level"), `${third}:3:3`);
   assert.equal(placeOf("api.prot"), `${first}:3:17`);
   assert.equal(placeOf("api.body_limit"), `${second}:3:8`);
-  // The list of the second file has replaced that of the first, where the peer had a host.
+  // The second file's list replaced that of the first file, in which the peer had a host.
   assert.equal(placeOf("cluster.peers[0].host"), `${second}:6:7`);
 });
 
-test("what no file says is missing from the first that has what it belongs to", async (t) => {
+test("locates a missing option in the first file that contains its parent", async (t) => {
   const [first = "", second = ""] = await files(t, "system: coordinator\n", "{}");
   const [problem] = await problemsOf(checkConfig({ file: [first, second] }));
   assert.match(problem ?? "", /1\.yaml:1:1: node/);
 });
 
-test("a file that can't be read or is no map is named, with those of the others", async (t) => {
+test("reports every file that is unreadable or not a map", async (t) => {
   const [first = "", second = "", third = ""] = await files(t, smallest, "[1, 2]", "a: {");
   const problems = await problemsOf(checkConfig({ file: [first, second, `${second}.gone`, third] }));
   assert.ok(problems.some((problem) => problem.startsWith(`${second}: is not a map of options`)));
@@ -177,7 +177,7 @@ test("a file that can't be read or is no map is named, with those of the others"
   assert.ok(problems.some((problem) => problem.startsWith(`${third}:`)));
 });
 
-test("warns of a file with secrets that everybody may read, and of no other", async (t) => {
+test("warns only about world-readable files that contain secrets", async (t) => {
   const secret = `${smallest}security: { admin_token: the-admin-token-of-this-test }\n`;
   const warningsOf = async (text: string, mode: number) => {
     const file = await fileOf(t, text);

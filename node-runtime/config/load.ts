@@ -1,4 +1,4 @@
-/** Loads the config of a node: files, environment over them, defaults under them, credential files beside them. */
+/** Loads a node's config (environment overrides files, files override defaults) and its credential files. */
 import { configChecksum, isMap, layer, type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import { type Credentials, readCredentials, readJoinToken } from "./credentials.ts";
 import { type Overlay, readEnvironment } from "./environment.ts";
@@ -8,43 +8,39 @@ import { ConfigError, fileProblem, type LocatedProblem } from "./problems.ts";
 import { applyOverlay } from "./token-overrides.ts";
 import { unsupportedProblems } from "./unsupported.ts";
 
-/** A config that can be run. */
+/** A validated config with its credentials. */
 export interface LoadedConfig {
   config: NodeConfig;
   credentials: Credentials;
-  /** The secret that the nodes of the cluster share; undefined for a node that shares none. */
+  /** The cluster's shared secret, if any. */
   joinToken?: string | undefined;
   /** {@link configChecksum} of the config. */
   checksum: string;
   warnings: readonly LocatedProblem[];
 }
 
-/** Where a config comes from. */
 export interface ConfigSource {
   file: ConfigFiles;
-  /** Variables that are laid over the files; none where left out. */
+  /** Environment variables that override the files. Default: none. */
   environment?: Readonly<Record<string, string | undefined>>;
 }
 
-/**
- * Loads and checks everything.
- * @throws ConfigError with every problem at once
- */
+/** Loads and validates the config and credentials. @throws ConfigError listing all problems */
 export async function loadConfig(source: ConfigSource): Promise<LoadedConfig> {
   const { config, warnings, files } = await checkLayers(source);
   const [loaded, exposed] = await Promise.all([withCredentials(config), exposedFiles(files)]);
   return { ...loaded, warnings: [...warnings, ...exposed] };
 }
 
-/** Reads the credential files of a config that was checked. @throws ConfigError */
+/** Reads the credential files of a validated config. @throws ConfigError */
 export async function withCredentials(config: NodeConfig): Promise<LoadedConfig> {
   const [credentials, joinToken] = await Promise.all([readCredentials(config.security), readJoinToken(config.cluster)]);
   return { config, credentials, joinToken, checksum: configChecksum(config), warnings: [] };
 }
 
 /**
- * Checks the files alone (and the environment, if given), without the credential files, which may be on another host.
- * @throws ConfigError with every problem at once
+ * Validates the files (and the environment, if given) but not the credential files, which may be on another host. @throws
+ * ConfigError listing all problems
  */
 export async function checkConfig(
   source: ConfigSource,
@@ -74,31 +70,30 @@ function locator(layers: ConfigLayers, overlay: Overlay) {
   };
 }
 
-/** One config file, or several of which each is laid over those before it. */
+/** One config file, or several where later files override earlier ones. */
 export type ConfigFiles = string | readonly string[];
 
-/** Config files that were read and laid over each other. */
+/** The merged config files. */
 interface ConfigLayers {
   value: unknown;
   files: readonly ConfigFile[];
-  /** `node.yaml:12:3` for the path of an option, in the last file that says something about it. */
+  /** Returns an option's location (`node.yaml:12:3`) in the last file that sets it. */
   where: (path: string) => string;
 }
 
-/** The files as a list. */
 export function listOf(files: ConfigFiles): readonly string[] {
   return typeof files === "string" ? [files] : files;
 }
 
-/** The files as answers name them: a list only where there are several. */
+/** Formats the files for responses: a string for one file, a list for several. */
 export function namedFiles(files: ConfigFiles): string | string[] {
   const [first, ...further] = listOf(files);
   return first === undefined || further.length > 0 ? [...listOf(files)] : first;
 }
 
 /**
- * Reads the files, in their order.
- * @throws ConfigError with the problems of every file that can't be read or, where there are several, is no map
+ * Reads and merges the files in order. @throws ConfigError listing every file that is unreadable or, if there are several,
+ * is not a map
  */
 export async function readConfigLayers(files: ConfigFiles): Promise<ConfigLayers> {
   const paths = listOf(files);
@@ -116,7 +111,7 @@ export async function readConfigLayers(files: ConfigFiles): Promise<ConfigLayers
   };
 }
 
-/** Maps are merged key by key; anything else of what lies above replaces what is below. */
+/** Merges maps key by key. Any other value in `above` replaces the value in `below`. */
 export function layOver(below: unknown, above: Readonly<Record<string, unknown>>): unknown {
   return isMap(below) ? layer(below, above) : below;
 }
@@ -130,7 +125,7 @@ function noMap({ path }: ConfigFile) {
   return fileProblem(path, "is not a map of options", "a map of options, `{}` where it has none");
 }
 
-/** The last file that sets an option; where none does, the first one that has its nearest parent. */
+/** Finds the last file that sets an option, or else the first file that contains its nearest parent. */
 function fileWith(first: ConfigFile, layers: readonly ConfigFile[], path: string): ConfigFile {
   let having = layers.map((file) => ({ file, value: file.value }));
   for (const key of path.replace(/\[(\d+)\]/g, ".$1").split(".")) {
@@ -141,7 +136,7 @@ function fileWith(first: ConfigFile, layers: readonly ConfigFile[], path: string
     );
     const last = further.at(-1);
     if (last === undefined) return having[0]?.file ?? first;
-    // What is no map has replaced everything below it, and nothing but the maps after it is merged.
+    // A non-map value replaces all earlier layers, so only the maps after it are merged.
     const replaced = further.findLastIndex(({ value }) => !isMap(value));
     having = isMap(last.value) ? further.slice(replaced + 1) : [last];
   }

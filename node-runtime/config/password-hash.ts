@@ -1,15 +1,15 @@
-/** Hashes of passwords as a config has them: bcrypt (`$2b$…`) and scrypt (`$scrypt$ln=…`). */
+/** Password hashes in the config: bcrypt (`$2b$…`) and scrypt (`$scrypt$ln=…`). */
 import { scryptSync, timingSafeEqual } from "node:crypto";
 import { compareSync, truncates } from "bcryptjs";
 
 const scryptForm = /^\$scrypt\$ln=(\d+),r=(\d+),p=(\d+)\$([A-Za-z0-9+/=]+)\$([A-Za-z0-9+/=]+)$/;
 
-/** Memory that one check may take: enough for `ln=18,r=8`. */
+/** Memory limit for one verification, enough for `ln=18,r=8`. */
 const memoryLimit = 256 * 1024 * 1024;
-/** A check with a higher cost takes more than ten seconds. */
+/** Verification at a higher cost takes more than ten seconds. */
 const highestBcryptCost = 15;
 
-/** Why a hash can't be checked here; undefined where it can. */
+/** Returns the reason why a hash cannot be verified, or undefined if it can. */
 export function hashProblem(hash: string): string | undefined {
   const scrypt = scryptForm.exec(hash);
   if (scrypt === null) {
@@ -25,11 +25,11 @@ export function hashProblem(hash: string): string | undefined {
   return parallel > 16 ? `its scrypt parallelism is ${parallel}; 16 is the most` : undefined;
 }
 
-/** Whether a password has this hash. Takes a good part of a second and blocks: for a thread of its own. */
+/** Verifies a password. Blocks for a large fraction of a second, so call it from a worker thread. */
 export function checkPassword(password: string, hash: string): boolean {
   if (hashProblem(hash) !== undefined) return false;
   const scrypt = scryptForm.exec(hash);
-  // bcrypt reads 72 bytes, and would take anything behind them. Compared first, so that the time tells nothing.
+  // bcrypt ignores everything after 72 bytes. Compare first, so that timing leaks nothing.
   if (scrypt === null) return compareSync(password, hash) && !truncates(password);
   const [logarithm = 0, r = 0, p = 0] = scrypt.slice(1, 4).map(Number);
   const salt = Buffer.from(scrypt[4] ?? "", "base64");

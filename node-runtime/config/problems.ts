@@ -1,14 +1,14 @@
-/** Problems of a config with the place where each stands, and the error that carries all of them. */
+/** Config problems with their source locations, and the error that carries them. */
 import { describeProblem, type NodeConfig, type Problem, readNodeConfig } from "@quorumkit/schema";
 
-/** A problem and where it is: `node.yaml:12:3`, `environment variable PORT`, or the file alone. */
+/** A problem with its location: `node.yaml:12:3`, `environment variable PORT`, or just the file. */
 export interface LocatedProblem extends Problem {
   where: string;
-  /** True of what may come right by itself: a file that isn't there yet, since its disk or who writes it is late. */
+  /** True if the problem may be transient, such as a file that is missing because its volume or writer is late. */
   passing?: boolean;
 }
 
-/** The config can't be used. Carries every problem, so that one run shows them all. */
+/** The config is invalid. Carries all problems, so that one run reports them all. */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
   readonly problems: readonly LocatedProblem[];
@@ -19,18 +19,22 @@ export class ConfigError extends Error {
   }
 }
 
-/** One line: place, option, what is wrong, what was got and what is wanted. */
+/** Formats one line with the location, option, message, and actual and expected values. */
 export function describeLocated(problem: LocatedProblem): string {
   const option = problem.path === "" ? "" : `${problem.path}: `;
   return `${problem.where}: ${option}${describeProblem(problem)}`;
 }
 
-/** A problem of the file as a whole. */
+/** Creates a problem that concerns the whole file. */
 export function fileProblem(where: string, message: string, want: string): LocatedProblem {
   return { severity: "error", path: "", message, want, rule: "file", where };
 }
 
-/** The config that a value is. @param where each option stands. @throws ConfigError with every problem */
+/**
+ * Validates a value as a node config.
+ * @param where returns an option's location
+ * @throws ConfigError listing all problems
+ */
 export function requireConfig(wire: unknown, where: (path: string) => string): NodeConfig {
   const { value, errors } = readNodeConfig(wire);
   if (value !== undefined) return value;

@@ -24,7 +24,7 @@ async function fileOf(t: TestContext, content = text, name = "node.yaml"): Promi
   return path;
 }
 
-test("sets a section back and keeps comments, other sections, mode and nothing beside the file", async (t) => {
+test("resets a section, preserves comments, other sections and the mode, and leaves no extra files", async (t) => {
   const path = await fileOf(t);
   await chmod(path, 0o600);
   const reset = await resetComponent(path, "fault-tolerance", { onlyHot: true });
@@ -41,7 +41,7 @@ test("sets a section back and keeps comments, other sections, mode and nothing b
   assert.deepEqual(await resetComponent(path, "fault_tolerance", { onlyHot: true }), { outcome: "unchanged" });
 });
 
-test("refuses what would need a restart, unless that is allowed", async (t) => {
+test("rejects a reset that needs a restart unless that is allowed", async (t) => {
   const path = await fileOf(t);
   const refused = await resetComponent(path, "consensus", { onlyHot: true });
   assert.equal(refused.outcome, "not-hot");
@@ -50,7 +50,7 @@ test("refuses what would need a restart, unless that is allowed", async (t) => {
   assert.match(await readFile(path, "utf8"), /snapshot_threshold: 1000/);
 });
 
-test("names the component that was meant", async (t) => {
+test("suggests the closest name for an unknown component", async (t) => {
   const path = await fileOf(t);
   const unknown = await resetComponent(path, "fault-tolerence", { onlyHot: true });
   assert.equal(
@@ -61,7 +61,7 @@ test("names the component that was meant", async (t) => {
   assert.ok(components.includes("consensus"));
 });
 
-test("takes out what has no default, keeps JSON as JSON, and follows a link", async (t) => {
+test("removes options without a default, keeps JSON as JSON, and follows symlinks", async (t) => {
   const content = JSON.stringify({
     system: "coordinator",
     node: { id: "node-1" },

@@ -1,4 +1,4 @@
-/** Sets a section of a config file back to its defaults, keeping comments and everything else as it is. */
+/** Resets a section of a config file to its defaults, preserving comments and all other content. */
 import { realpath, stat } from "node:fs/promises";
 import {
   configChecksum,
@@ -19,16 +19,16 @@ import { replaceFile } from "../common/files.ts";
 import { readConfigFile } from "./file.ts";
 import { type LocatedProblem, requireConfig } from "./problems.ts";
 
-/** Sections that say who the node is; they have no defaults to go back to. */
+/** These sections identify the node and have no defaults. */
 const fixedSections: ReadonlySet<string> = new Set(["system", "node", "cluster"]);
 
-/** Names that `reset-config --component` takes. */
+/** Valid values of `reset-config --component`. */
 export const components: readonly string[] = Object.keys(nodeConfigSchema.shape)
   .map(snakeCase)
   .filter((name) => !fixedSections.has(name))
   .map((name) => name.replaceAll("_", "-"));
 
-/** What a reset did; the file was written only for `written`. */
+/** The file is written only if the outcome is `written`. */
 type ResetResult =
   | { outcome: "written"; changes: readonly Change[] }
   | { outcome: "unchanged" }
@@ -37,9 +37,9 @@ type ResetResult =
   | { outcome: "not-hot"; changes: readonly Change[]; message: string };
 
 /**
- * Resets a component in a file, in one step: readers see the old file or the new one.
- * @param onlyHot refuse a reset that a running node couldn't take over without a restart
- * @throws ConfigError when the file can't be read, isn't valid before, or can't be written
+ * Resets a component and replaces the file atomically.
+ * @param onlyHot reject a reset that would require a restart
+ * @throws ConfigError if the file is unreadable, already invalid, or cannot be written
  */
 export async function resetComponent(
   file: string,
@@ -52,7 +52,7 @@ export async function resetComponent(
     const message = `there is no component ${JSON.stringify(component)}${near === undefined ? "" : `; did you mean ${near}?`}`;
     return { outcome: "unknown", message, known: components };
   }
-  // A link (as in mounted Kubernetes volumes) stays a link: what it points to is replaced.
+  // Preserve symlinks (as in Kubernetes volume mounts) by replacing their target.
   const path = await realpath(file).catch(() => file);
   const { tree: document, value, where } = await readConfigFile(path);
   const before = requireConfig(value, where);
@@ -75,14 +75,14 @@ export async function resetComponent(
   return { outcome: "written", changes };
 }
 
-/** The defaults of the node's own system. */
+/** Returns the defaults for the node's system. */
 function defaultsOf(config: NodeConfig): NodeConfig {
   const { value } = readNodeConfig({ system: config.system, node: { id: config.node.id } });
   if (value === undefined) throw new Error(`the defaults of system ${config.system} are not valid`);
   return value;
 }
 
-/** What the file says is set to its default, and taken out where there is none; what it leaves out stays out. */
+/** Resets each key in the file to its default, or removes it if it has none. Adds no keys. */
 function resetMap(document: Document, path: readonly string[], defaults: unknown): void {
   const map = document.getIn(path, true);
   if (!isMap(map)) return;
@@ -93,7 +93,7 @@ function resetMap(document: Document, path: readonly string[], defaults: unknown
     const node = document.getIn(here, true);
     if (standard === undefined) document.deleteIn(here);
     else if (isMap(node) && isPlainMap(standard)) resetMap(document, here, standard);
-    // Setting the value of a scalar in place keeps the comment beside it.
+    // Updating a scalar in place preserves its comment.
     else if (isScalar(node) && !isPlainMap(standard) && !Array.isArray(standard)) node.value = standard;
     else document.setIn(here, document.createNode(standard));
   }
@@ -103,7 +103,7 @@ function valueIn(map: unknown, name: string): unknown {
   return isPlainMap(map) && Object.hasOwn(map, name) ? map[name] : undefined;
 }
 
-/** Replaces a file by a document, as the file holds it: JSON stays JSON. */
+/** Replaces a file with the document, in the file's format: JSON stays JSON. */
 export async function writeDocument(path: string, document: Document, replace = replaceFile): Promise<void> {
   const text =
     dialectOf(path) === "json"

@@ -12,7 +12,7 @@ const tokens = [
   { section: "cluster", inline: "join_token", file: "join_token_file" },
 ] as const;
 
-/** Lays the environment over the value of the config files. */
+/** Merges the environment overrides into the value of the config files. */
 export async function applyOverlay(
   files: unknown,
   overlay: Overlay,

@@ -13,11 +13,11 @@ function problemsOf(wire: Record<string, unknown>) {
 
 const key = { key: "0123456789abcdef", name: "service", permissions: ["*"] };
 
-test("a config that this release does whole has no problems", () => {
+test("reports no problems for a fully supported config", () => {
   assert.deepEqual(problemsOf({ security: { api_keys: [key] } }), { errors: [], warnings: [] });
 });
 
-test("what protects is done: tokens, users, quotas and an audit file", () => {
+test("supports the security settings: tokens, users, quotas and an audit file", () => {
   const jwt = { type: "jwt", secret: "0123456789abcdef0123456789abcdef" };
   const oauth2 = { type: "oauth2", client_id: "us", provider_url: "https://login.example.com" };
   const users = [{ username: "ada", password_hash: `$2b$12$${"a".repeat(53)}`, roles: ["admin"] }];
@@ -30,7 +30,7 @@ test("what protects is done: tokens, users, quotas and an audit file", () => {
   assert.deepEqual(problemsOf({ security }), { errors: [], warnings: [] });
 });
 
-test("a hash that takes too much to check keeps the node from starting", () => {
+test("a password hash that is too expensive to verify prevents startup", () => {
   const jwt = { type: "jwt", secret: "0123456789abcdef0123456789abcdef" };
   const scrypt = (cost: string) => `$scrypt$${cost}$c2FsdHNhbHRzYWx0c2E$${"a".repeat(43)}`;
   const hashes = [
@@ -46,7 +46,7 @@ test("a hash that takes too much to check keeps the node from starting", () => {
   );
 });
 
-test("backups without a password to encrypt them with, and schedules that never come, are said, and the node starts", () => {
+test("only warns about encrypted backups without a password and about schedules that never run", () => {
   const said = (...warnings: string[]) => ({ errors: [], warnings });
   assert.deepEqual(problemsOf({ backup: { enabled: true } }), said("backup.storage.password_file"));
   assert.deepEqual(problemsOf({ backup: { enabled: true, storage: { encryption: false } } }), said());

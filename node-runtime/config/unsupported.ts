@@ -1,9 +1,9 @@
-/** What the schema lets through and a node can't do. What protects is refused; the rest is said at start. */
+/** Settings that the schema accepts but the node cannot honour. Security settings cause errors, others startup warnings. */
 import type { NodeConfig, Problem } from "@quorumkit/schema";
 import { scheduleProblem } from "../common/schedule.ts";
 import { hashProblem } from "./password-hash.ts";
 
-/** Errors keep the node from starting; warnings are logged. */
+/** Errors prevent startup; warnings are logged. */
 export function unsupportedProblems(config: NodeConfig): { errors: Problem[]; warnings: Problem[] } {
   return { errors: [...refused(config)], warnings: [...backupProblems(config)] };
 }
@@ -17,7 +17,10 @@ function* refused(config: NodeConfig): Generator<Problem> {
   }
 }
 
-/** What would keep backups from being made is told before the first one is due. The node runs: it did so before it made any. */
+/**
+ * Warns about settings that would break backups, before the first is due. Not errors, because such configs ran before
+ * backups existed.
+ */
 function* backupProblems({ backup }: NodeConfig): Generator<Problem> {
   if (!backup.enabled) return;
   const { encryption, passwordFile } = backup.storage;

@@ -8,7 +8,7 @@ import { LiveConfig } from "./live-config.ts";
 import { loadConfig } from "./load.ts";
 import { ConfigWatch, contentOf, filesNamedIn } from "./watch.ts";
 
-/** A directory as kubelet mounts a ConfigMap: files are links into `..data`, which is led to another directory at once. */
+/** Mimics a kubelet ConfigMap mount: files are symlinks into `..data`, which is retargeted atomically. */
 class MountedVolume {
   readonly directory: string;
   #version = 0;
@@ -68,7 +68,7 @@ async function watched(t: TestContext) {
   return { cold, hot, live, token, said, reloads: () => reloads };
 }
 
-test("a volume that is swapped is taken over; the same content again is not", async (t) => {
+test("reloads after a volume swap, but not if the content is unchanged", async (t) => {
   const { hot, live, reloads } = await watched(t);
   await hot.swap({ "node-1.yaml": "monitoring: { log_level: debug }\n" });
   await until(() => live.generation === 2);
@@ -79,7 +79,7 @@ test("a volume that is swapped is taken over; the same content again is not", as
   assert.equal(reloads(), 2);
 });
 
-test("a change that can't be taken over is refused once, and the next good one is taken over", async (t) => {
+test("rejects an inapplicable change once and applies the next valid one", async (t) => {
   const { hot, live, said, reloads } = await watched(t);
   await hot.swap({ "node-1.yaml": "api: { port: 8099 }\n" });
   await until(() => live.lastReload?.ok === false);
@@ -94,7 +94,7 @@ test("a change that can't be taken over is refused once, and the next good one i
   assert.equal(live.generation, 1);
 });
 
-test("files that the config names are read again, too", async (t) => {
+test("also reloads the files that the config references", async (t) => {
   const { cold, live, token } = await watched(t);
   assert.equal(live.credentials.adminToken, "the-first-token-of-this-test");
   await cold.swap({
@@ -105,7 +105,7 @@ test("files that the config names are read again, too", async (t) => {
   assert.equal(live.generation, 1);
 });
 
-test("a change while the files are being read is read, too", async (t) => {
+test("picks up a change that happens during a read", async (t) => {
   const volume = new MountedVolume(await temporaryDirectory(t));
   const path = join(volume.directory, "node.yaml");
   await volume.swap({ "node.yaml": base });
@@ -135,11 +135,11 @@ test("a change while the files are being read is read, too", async (t) => {
   assert.equal(live.generation, 2, "what was replaced meanwhile is never taken over");
 });
 
-/** What a reload finds in a file that is written in place just then. */
+/** Partial contents that a reload may see during an in-place write. */
 const halfWritten = { "can't be run": "", "could be run": base };
 
 for (const [kind, half] of Object.entries(halfWritten)) {
-  test(`a file that is written while it is read, and ${kind} then, counts when it is whole`, async (t) => {
+  test(`applies a file only once it is complete, if the partial content read during the write ${kind}`, async (t) => {
     const path = join(await temporaryDirectory(t), "node.yaml");
     const withLevel = (level: string) => `${base}monitoring: { log_level: ${level} }\n`;
     await writeFile(path, withLevel("warn"));
@@ -153,7 +153,7 @@ for (const [kind, half] of Object.entries(halfWritten)) {
     };
     const live = new LiveConfig(await loadConfig({ file: path }), { log, load });
     const content = await contentOf([path]);
-    // The same as is written in the end: content that was never taken over is still a change.
+    // Same as the final content: content that was never applied still counts as a change.
     await writeFile(path, withLevel("debug"));
     const watch = new ConfigWatch({
       files: () => [path],

@@ -1,10 +1,10 @@
-/** Notices changed config files: what they hold counts, not when they were written. */
+/** Detects config file changes by content, not by modification time. */
 import { createHash } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 import type { NodeConfig } from "@quorumkit/schema";
 import { Loop } from "../common/loop.ts";
 
-/** Files beside the config files that a reload reads: credentials and certificates that the config names. */
+/** Returns the other files that a reload reads: the credentials and certificates that the config references. */
 export function filesNamedIn({ security, backup, api, p2p, consensus }: NodeConfig): string[] {
   const groups = [api.tls, p2p.tls, consensus.tls].flatMap(({ certFile, keyFile, caFile }) => [
     certFile,
@@ -18,7 +18,7 @@ export function filesNamedIn({ security, backup, api, p2p, consensus }: NodeConf
   return [...new Set(all.filter((path) => path !== undefined))];
 }
 
-/** Equal exactly where the files hold the same, or can't be read for the same reason. */
+/** Returns a fingerprint that is equal only if each file has the same content or the same read error. */
 export async function contentOf(paths: readonly string[]): Promise<string> {
   const digests = await Promise.all(
     paths.map(async (path) => {
@@ -29,7 +29,10 @@ export async function contentOf(paths: readonly string[]): Promise<string> {
   return JSON.stringify(paths.map((path, position) => [path, digests[position]]));
 }
 
-/** As {@link contentOf}, without reading: also different where a file was replaced by an equal one. Links are followed. */
+/**
+ * Like {@link fingerprintContents}, but uses only `stat`, so it also changes if a file is replaced by a copy. Follows
+ * symlinks.
+ */
 async function stampsOf(paths: readonly string[]): Promise<string> {
   const stamps = await Promise.all(
     paths.map(async (path) => {
@@ -46,35 +49,34 @@ function codeOf(error: NodeJS.ErrnoException): string {
   return error.code ?? error.message;
 }
 
-/** Whether the files were left alone since they had settled. Where not, what was read of them may be half of a write. */
+/** Resolves to whether the files are unchanged since they settled. If not, the read may have seen a partial write. */
 export type Steady = () => Promise<boolean>;
 
 interface ConfigWatchOptions {
-  /** The files of now; a reload may name others. */
+  /** The files to watch. A reload may change the list. */
   files: () => readonly string[];
-  /** {@link contentOf} the files when they were read last; what they hold after that is a change. */
+  /** The {@link fingerprintContents} of the files when they were last loaded. */
   content: string;
-  /** Reads them again, and says itself what came of it; nothing comes of it where they aren't steady after the reading. */
+  /** Reloads the files and reports the outcome itself. Must have no effect if `isStable` is false after the read. */
   reload: (steady: Steady) => Promise<unknown>;
-  /** Told once in a row of looks that fail. */
+  /** Called once per run of consecutive failed polls. */
   onError: (error: unknown) => void;
-  /** Between looks. Default 1 s. */
+  /** Poll interval. Default 1 s. */
   intervalMilliseconds?: number;
-  /** How long files have to be left alone, since those that belong together don't change at once. Default 250 ms. */
+  /** How long the files must stay unchanged, because related files are not updated atomically. Default 250 ms. */
   settleMilliseconds?: number;
 }
 
 /**
- * Looks at files again and again: also where the file system tells of no changes, and where a file is a link that is
- * led elsewhere, as Kubernetes does with a whole volume at once.
+ * Polls the files. This also works without file system events, and for retargeted symlinks, which Kubernetes uses to swap a
+ * whole volume.
  */
 export class ConfigWatch {
   readonly #options: ConfigWatchOptions;
   readonly #loop: Loop;
   #content: string;
-  /** Of the latest look. */
   #stamps = "";
-  /** Of the latest look that was followed up. */
+  /** The metadata fingerprint of the last poll that was fully handled. */
   #done = "";
 
   constructor(options: ConfigWatchOptions) {
@@ -88,12 +90,12 @@ export class ConfigWatch {
     });
   }
 
-  /** Resolves when no reload of it is under way any more. */
+  /** Resolves when any reload that the watcher started has finished. */
   close(): Promise<void> {
     return this.#loop.close();
   }
 
-  /** @returns milliseconds until the next look */
+  /** @returns milliseconds until the next poll */
   async #look(): Promise<number> {
     const { reload, intervalMilliseconds = 1_000, settleMilliseconds = 250 } = this.#options;
     const files = this.#options.files();
@@ -111,7 +113,7 @@ export class ConfigWatch {
         return steady;
       });
     }
-    // What changes from the look on is seen by the next one: then the stamps differ from these.
+    // The next poll detects any change since this poll's `stat`, because the metadata will differ.
     this.#done = stamps;
     return intervalMilliseconds;
   }
