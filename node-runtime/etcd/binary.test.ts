@@ -12,7 +12,7 @@ async function script(directory: string, name: string, body: string): Promise<st
   return path;
 }
 
-test("takes the config's program before the environment's, and that before the one on the PATH", async (t) => {
+test("prefers the configured binary, then the environment variable, then the PATH", async (t) => {
   const directory = await testDirectory(t);
   const named = await script(directory, "named", "echo etcd Version: 3.6.1");
   const variable = await script(directory, "variable", "echo etcd Version: 3.6.2");
@@ -22,18 +22,18 @@ test("takes the config's program before the environment's, and that before the o
   assert.equal((await locateEtcd(named, environment)).version, "3.6.1");
   assert.equal((await locateEtcd(undefined, environment)).version, "3.6.2");
   assert.equal((await locateEtcd(undefined, { PATH: onPath })).version, "3.6.3-rc.1");
-  // Without setpriv etcd is started by itself.
+  // Without setpriv, etcd is started directly.
   assert.deepEqual((await locateEtcd(named, environment)).launcher, []);
 });
 
-test("a setpriv that can't do it is not used", async (t) => {
+test("ignores a setpriv that lacks the required option", async (t) => {
   const directory = await testDirectory(t);
   const etcd = await script(directory, "etcd", "echo etcd Version: 3.6.5");
   await script(directory, "setpriv", "echo unrecognized option >&2; exit 1");
   assert.deepEqual((await locateEtcd(etcd, { PATH: directory })).launcher, []);
 });
 
-test("says which program is missing, and what to do", async (t) => {
+test("names the missing binary and the fix", async (t) => {
   const directory = await testDirectory(t);
   const gone = join(directory, "gone");
   await assert.rejects(locateEtcd(gone, {}), { code: "etcd-missing", message: /^consensus\.binary: .*gone.*Install/ });
@@ -44,7 +44,7 @@ test("says which program is missing, and what to do", async (t) => {
   await assert.rejects(locateEtcd(undefined, { PATH: directory }), { code: "etcd-missing", message: /on the PATH/ });
 });
 
-test("refuses another version, and what is no etcd", async (t) => {
+test("rejects an unsupported version and a binary that is not etcd", async (t) => {
   const directory = await testDirectory(t);
   const old = await script(directory, "old", "echo etcd Version: 3.5.9");
   await assert.rejects(locateEtcd(old, {}), { code: "etcd-wrong-version", message: /is etcd 3\.5\.9, not 3\.6/ });

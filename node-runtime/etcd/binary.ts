@@ -1,24 +1,21 @@
-/** Finds the etcd program and checks that it is one that this node can manage. */
+/** Locates the etcd binary and checks that its version is supported. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { type Environment, launcherFor, locateProgram } from "../common/programs.ts";
 import { EtcdError } from "./errors.ts";
 
-/** A program that was tried. */
+/** A verified etcd binary. */
 export interface EtcdBinary {
   path: string;
   version: string;
-  /** As {@link launcherFor} has it. Where it is empty, the next start stops an etcd that was left. */
+  /** The launcher command prefix. If it is empty, etcd can outlive the node, and the next start stops it. */
   launcher: readonly string[];
 }
 
 const wantedVersion = "3.6";
 const howToGet = `Install etcd ${wantedVersion}, and name it in consensus.binary or QUORUMKIT_ETCD or put it on the PATH`;
 
-/**
- * The program that `consensus.binary` names, else QUORUMKIT_ETCD, else `etcd` on the PATH.
- * @throws EtcdError etcd-missing, etcd-wrong-version
- */
+/** Tries `consensus.binary`, then QUORUMKIT_ETCD, then `etcd` on the PATH. @throws EtcdError etcd-missing, etcd-wrong-version */
 export async function locateEtcd(configured?: string, environment: Environment = process.env): Promise<EtcdBinary> {
   const path = await locateProgram("etcd", {
     ...{ configured, option: "consensus.binary", variable: "QUORUMKIT_ETCD", environment },

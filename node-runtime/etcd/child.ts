@@ -1,4 +1,4 @@
-/** One process of etcd, from its start until it answers clients. */
+/** Spawns an etcd process and waits until it serves clients. */
 import { connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
@@ -12,9 +12,8 @@ import type { EtcdPlan } from "./plan.ts";
 import { withTimerSlack } from "./timer-slack.ts";
 
 /**
- * Starts it with nothing of the node's environment but the path, in a group of its own: a terminal's Ctrl+C is for the node,
- * which needs etcd to the end.
- * @throws EtcdError etcd-missing
+ * Spawns etcd with only PATH in its environment. It gets its own process group, because Ctrl+C in a terminal is meant for
+ * the node, which needs etcd until its shutdown completes. @throws EtcdError etcd-missing
  */
 export async function spawnEtcd(
   plan: EtcdPlan,
@@ -30,7 +29,7 @@ export async function spawnEtcd(
   }
 }
 
-/** Waits until the member takes part in raft, with or without a majority. Given up when the signal says so. */
+/** Waits until the member participates in Raft, with or without a quorum, or until the signal aborts. */
 export async function untilTakingPart(plan: EtcdPlan, pid: number, signal: AbortSignal): Promise<void> {
   while (!(await canConnect(metricsSocket(plan, pid)))) await delay(25, undefined, { signal });
 }
@@ -50,17 +49,17 @@ function canConnect(path: string): Promise<boolean> {
 
 const askMilliseconds = 1_000;
 const pauseMilliseconds = 50;
-/** A majority is there sooner than that where nothing is wrong. */
+/** A healthy cluster reaches a quorum sooner than this. */
 const patienceMilliseconds = 10_000;
 
-/** The certificates that a client of this etcd shows; undefined without TLS. @throws Error that names the file */
+/** Returns the client certificates for this etcd, or undefined without TLS. @throws Error that names the file */
 export async function readEtcdTls({ tls }: Pick<EtcdPlan, "tls">): Promise<EtcdTls | undefined> {
   if (tls === undefined) return undefined;
   const { cert, key, ca } = await readMaterial("p2p.tls", tls);
   return { cert, key, ...(ca === undefined ? {} : { ca }) };
 }
 
-/** Asks until the member answers, with or without a leader. Rejects only when the signal says so. */
+/** Polls until the member responds, with or without a leader. Rejects only if the signal aborts. */
 export async function untilServing(plan: EtcdPlan, log: Logger, signal: AbortSignal): Promise<void> {
   const begin = performance.now();
   let told = false;
@@ -76,7 +75,7 @@ export async function untilServing(plan: EtcdPlan, log: Logger, signal: AbortSig
   }
 }
 
-/** A new client each time, since certificates may have changed. @returns the reason where there is no answer */
+/** Uses a new client each time, because certificates may have changed. @returns the error message, if any */
 async function ask(plan: EtcdPlan, signal: AbortSignal): Promise<string | undefined> {
   try {
     const tls = await readEtcdTls(plan);

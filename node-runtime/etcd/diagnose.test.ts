@@ -1,4 +1,4 @@
-/** Which of etcd's words are its last, and what reaches the node's log. */
+/** Tests the diagnosis of etcd exits and the relay of its output. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { recordingLog } from "../node/testing/in-process-node.ts";
@@ -12,7 +12,7 @@ function codeOf(...lastLines: string[]): string {
   return diagnose({ code: 1, signal: null, lastLines }, plan).code;
 }
 
-test("the last words count, not what was complained of before", () => {
+test("diagnoses the fatal line, not earlier warnings", () => {
   const full = "fatal: failed to commit tx: write /data/etcd/member/snap/db: no space left on device";
   const refused = "warn: rejected connection on client endpoint: tls: client didn't provide a certificate";
   assert.equal(codeOf(refused, full), "etcd-disk-full");
@@ -27,12 +27,12 @@ test("the last words count, not what was complained of before", () => {
   assert.equal(codeOf("warn: failed to verify flags: unknown"), "etcd-config-refused");
 });
 
-test("an end that says nothing names its signal", () => {
+test("names the signal if etcd exits without output", () => {
   const { code, message } = diagnose({ code: null, signal: "SIGKILL", lastLines: [] }, plan);
   assert.deepEqual([code, message], ["etcd-failed", "etcd was ended by SIGKILL"]);
 });
 
-test("relays lines in any pieces, levels mapped, stacks left out of what is kept", () => {
+test("relays chunked output with mapped levels and does not retain stack traces", () => {
   const { log, records } = recordingLog();
   const relay = new LogRelay(log);
   const output = new ProcessOutput(relay.take);
@@ -61,7 +61,7 @@ test("relays lines in any pieces, levels mapped, stacks left out of what is kept
   assert.deepEqual(records[2]?.["etcd"], { error: "no space left on device" });
 });
 
-test("keeps no more than the last lines", () => {
+test("retains only the last lines", () => {
   const output = new ProcessOutput(new LogRelay(recordingLog().log).take);
   for (let number = 0; number < 100; number += 1) output.write(`line ${number} ${"x".repeat(2_000)}\n`);
   assert.equal(output.lastLines.length, 20);

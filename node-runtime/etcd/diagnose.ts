@@ -1,4 +1,4 @@
-/** What etcd writes: it goes into the node's own log, and says why etcd ended. */
+/** Relays etcd's output to the node's log and uses it to diagnose why etcd exited. */
 import type { Logger } from "pino";
 import { z } from "zod";
 import { parseJson } from "../common/calls.ts";
@@ -13,24 +13,24 @@ const record = z.looseObject({
   "local-member-id": z.string().optional(),
 });
 
-/** etcd's levels, of which some end the process. */
+/** Maps etcd's log levels, some of which are fatal, to the node's. */
 const levels: Readonly<Record<string, "debug" | "info" | "warn" | "error">> = {
   ...{ debug: "debug", info: "info", warn: "warn" },
   ...{ error: "error", dpanic: "error", panic: "error", fatal: "error" },
 };
 
-/** Said at every start, the last by a member that has committed nothing for four seconds; they ask for nothing. */
+/** Logged at every start (the last by a member that has committed nothing for four seconds). No action needed. */
 const expected = [
   /simple token is not cryptographically signed/,
   /--snapshot-count is deprecated/,
   /failed to update storage version: .*missing term information/,
 ];
 
-/** Takes the lines of one process of etcd into the node's log. */
+/** Relays the output of one etcd process to the node's log. */
 export class LogRelay {
   readonly #log: Logger;
   #inStack = false;
-  /** The member's id in hexadecimal, once etcd has named it. */
+  /** The member ID in hexadecimal, once etcd has logged it. */
   memberId: string | undefined;
 
   constructor(log: Logger) {
@@ -38,8 +38,8 @@ export class LogRelay {
   }
 
   /**
-   * @param ending a process that is being stopped complains of its closed listeners
-   * @returns what says something about an end, without stacks
+   * @param ending etcd is being stopped and logs errors about its closed listeners @returns the line if it may explain an
+   * exit; never a stack trace
    */
   readonly take = (line: string, ending = false): string | undefined => {
     const parsed = record.safeParse(parseJson(line));
@@ -47,7 +47,7 @@ export class LogRelay {
       this.#inStack = false;
       return this.#takeRecord(parsed.data, ending);
     }
-    // After a panic comes the stack of each goroutine, which says nothing to whoever runs a node.
+    // A panic is followed by the stack of every goroutine, which is of no use to an operator.
     if (/^goroutine \d+ /.test(line)) this.#inStack = true;
     if (this.#inStack) {
       this.#log.debug({ line }, "etcd: stack");
@@ -76,7 +76,7 @@ interface Sign {
   say: (match: RegExpExecArray, plan: EtcdPlan) => string;
 }
 
-/** The first that fits counts. */
+/** The first match wins. */
 const signs: readonly Sign[] = [
   {
     code: "etcd-member-removed",
@@ -155,7 +155,7 @@ const signs: readonly Sign[] = [
   },
 ];
 
-/** @param detail what is damaged, where that is known */
+/** @param detail describes the corruption, if known */
 export function damagedData({ etcdDirectory }: EtcdPlan, detail?: string): string {
   return (
     `the data in ${etcdDirectory} is damaged or differs from that of the other members` +
@@ -163,7 +163,7 @@ export function damagedData({ etcdDirectory }: EtcdPlan, detail?: string): strin
   );
 }
 
-/** What a member of another cluster means, which etcd only warns of. */
+/** Indicates a member of a different cluster. etcd only logs a warning for it. */
 export const foreignMemberPattern = /ignored by remote peer due to cluster ID mismatch/;
 
 export function foreignMember({ name, clusterName, etcdDirectory }: EtcdPlan): string {
@@ -173,14 +173,14 @@ export function foreignMember({ name, clusterName, etcdDirectory }: EtcdPlan): s
   );
 }
 
-/** What etcd writes as it ends by itself; lines of Go's runtime have no level. */
+/** Matches the lines that etcd logs on a fatal exit. Lines from the Go runtime have no level. */
 const endsProcess =
   /^(?:fatal|panic|dpanic): |^warn: (?:server error|failed to verify flags)|^(?!(?:debug|info|warn|error): )/;
 
-/** The reason of an end that nobody asked for. */
+/** Determines the cause of an unexpected exit. */
 export function diagnose({ code, signal, lastLines }: ProcessEnd, plan: EtcdPlan): EtcdError {
   const newest = [...lastLines].reverse();
-  // The last words count: what etcd complained of before may have passed.
+  // Prefer the fatal lines, because earlier errors may have been transient.
   const lastWords = newest.filter((line) => endsProcess.test(line));
   for (const sign of signs) {
     for (const line of lastWords.length > 0 ? lastWords : newest.filter((line) => line.startsWith("error: "))) {

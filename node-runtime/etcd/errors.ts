@@ -1,4 +1,4 @@
-/** What can go wrong with a managed etcd, each with its own code and a sentence that says what to do. */
+/** Errors of a managed etcd. Each has a code and a message that explains the fix. */
 import { howToOwn } from "../common/files.ts";
 
 export type EtcdErrorCode =
@@ -20,11 +20,11 @@ export type EtcdErrorCode =
   | "etcd-failed"
   | "foreign-data";
 
-/** A managed etcd that can't be started, or that ended. `code` is stable and may be shown to API clients. */
+/** A managed etcd failed to start or exited. `code` is stable and may be shown to API clients. */
 export class EtcdError extends Error {
   override readonly name = "EtcdError";
   readonly code: EtcdErrorCode;
-  /** The last lines that etcd wrote, oldest first; none where it had no part in the failure. */
+  /** The last lines of etcd's output, oldest first. Empty if etcd was not involved in the failure. */
   readonly lastLines: readonly string[];
 
   constructor(code: EtcdErrorCode, message: string, options: ErrorOptions & { lastLines?: readonly string[] } = {}) {
@@ -34,7 +34,7 @@ export class EtcdError extends Error {
   }
 }
 
-/** What went wrong with a file or directory of the node. */
+/** Converts a file system error into an EtcdError. */
 export function fileError(error: unknown, path: string, option: string): EtcdError {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === "ENOSPC" || code === "EDQUOT") {

@@ -1,4 +1,4 @@
-/** What goes wrong around etcd, with the real one: each has its own code, and what can recover does. */
+/** Failure modes with a real etcd: each has its own error code, and etcd recovers if it can. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdir, readdir, readFile, rm, statfs, writeFile } from "node:fs/promises";
@@ -25,7 +25,7 @@ import {
 const run = promisify(execFile);
 const quick = { backoff: { first: 20, most: 200 } };
 
-/** @returns how many writes, of half a MiB each, were acknowledged */
+/** @returns the number of acknowledged writes, of 512 KiB each */
 async function writeUntilRefused(client: EtcdClient): Promise<number> {
   const value = Buffer.alloc(512 * 1024, "x");
   for (let number = 1; ; number += 1) {
@@ -37,14 +37,14 @@ async function writeUntilRefused(client: EtcdClient): Promise<number> {
   }
 }
 
-/** etcd notes the version in its data some time after it has begun to serve. */
+/** etcd records its storage version some time after it starts serving. */
 async function untilVersionIsNoted(plan: EtcdPlan): Promise<void> {
   const client = new EtcdClient({ endpoints: [plan.localUrl], timeoutMilliseconds: 5_000 });
   while ((await client.status()).storageVersion !== "3.6.0") await delay(20);
   client.close();
 }
 
-/** A file system of its own, in memory. These tests run as root, which is why permissions are tested by it too. */
+/** Mounts a tmpfs. These tests run as root, so they also use mounts to provoke permission errors. */
 async function mount(t: TestContext, options: string, directory?: string): Promise<string> {
   const target = directory ?? (await testDirectory(t));
   await mkdir(target, { recursive: true });
@@ -57,7 +57,7 @@ function failedStart(plan: EtcdPlan) {
   return startManagedEtcd({ plan, log: recordingLog().log, ...quick });
 }
 
-test("a port in use: which, and by what option it is set", async (t) => {
+test("names the port and its option if the port is in use", async (t) => {
   const [free = 0] = await freePorts(1);
   const taken = await occupyPort(t);
   const asClient = testPlan(await testDirectory(t), { ports: [taken, free] });
@@ -67,13 +67,13 @@ test("a port in use: which, and by what option it is set", async (t) => {
   });
   const asPeer = testPlan(await testDirectory(t), { ports: [free, taken] });
   await assert.rejects(failedStart(asPeer), { code: "etcd-port-in-use", message: /^consensus\.peer_port: / });
-  // Nothing was begun, and the directory is free again.
+  // Nothing was started, and the directory is unlocked.
   assert.ok(!(await readdir(asPeer.dataDirectory)).includes("etcd"));
   const { etcd } = await startTestEtcd(t, testPlan(asPeer.dataDirectory, { ports: await freePorts(2) }));
   await etcd.whenServing();
 });
 
-test("a port that was taken while etcd was away is waited for", async (t) => {
+test("waits for a port that was taken while etcd was down", async (t) => {
   const ports = await freePorts(2);
   const plan = testPlan(await testDirectory(t), { ports });
   const { etcd } = await startTestEtcd(t, plan, quick);
@@ -93,19 +93,19 @@ test("a port that was taken while etcd was away is waited for", async (t) => {
   await etcd.whenServing();
 });
 
-test("a directory that can't be written", async (t) => {
+test("reports a read-only data directory", async (t) => {
   const directory = await mount(t, "ro,size=1m");
   const plan = testPlan(directory, { ports: await freePorts(2) });
   await assert.rejects(failedStart(plan), { code: "etcd-permission", message: /storage\.data_dir/ });
 });
 
-test("a directory of etcd's own that can't be written", async (t) => {
+test("reports a read-only etcd directory", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   await mount(t, "ro,size=1m", plan.etcdDirectory);
   await assert.rejects(failedStart(plan), { code: "etcd-permission", message: /read-only file system/ });
 });
 
-test("data of a newer etcd is left alone", async (t) => {
+test("does not touch data written by a newer etcd", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const { etcd } = await startTestEtcd(t, plan);
   await etcd.whenServing();
@@ -118,7 +118,7 @@ test("data of a newer etcd is left alone", async (t) => {
   await assert.rejects(failedStart(plan), { code: "etcd-data-newer", message: /newer etcd \(3\.7\.0\)/ });
 });
 
-test("a member of another cluster is noticed", async (t) => {
+test("detects a member of a different cluster", async (t) => {
   const directory = await testDirectory(t);
   const ports = await freePorts(4);
   const initialCluster = [1, 2].map((number) => ({
@@ -141,13 +141,13 @@ test("a member of another cluster is noticed", async (t) => {
   assert.ok(first !== undefined);
   const { phase, serving } = await untilState(first, ({ reason }) => reason?.code === "foreign-data");
   assert.deepEqual({ phase, serving }, { phase: "running", serving: false });
-  // It waits for a majority that never comes; to stop it works all the same.
+  // The member never reaches a quorum, but it can still be stopped.
   const waiting = assert.rejects(first.whenServing());
   await first.stop();
   await waiting;
 });
 
-test("certificates that can't be used", async (t) => {
+test("reports unusable certificates", async (t) => {
   const directory = await testDirectory(t);
   const authority = await TestAuthority.make(join(directory, "certificates"));
   const [one, other] = [await authority.issue("one"), await authority.issue("other")];
@@ -156,7 +156,7 @@ test("certificates that can't be used", async (t) => {
   await assert.rejects(failedStart(plan), { code: "etcd-certificates", message: /p2p\.tls/ });
 });
 
-test("a start that waits for others can be given up", async (t) => {
+test("can abort a startup that waits for other members", async (t) => {
   const [client = 0, peer = 0, nobody = 0] = await freePorts(3);
   const plan = testPlan(await testDirectory(t), {
     ports: [client, peer],
@@ -176,7 +176,7 @@ test("a start that waits for others can be given up", async (t) => {
   await assert.rejects(startManagedEtcd({ plan, log, ...quick, signal: giveUp.signal }), /enough/);
 });
 
-test("a disk too small for the log: a code at the start, and a start once there is room", async (t) => {
+test("reports a disk that is too small for the WAL, and starts once there is space", async (t) => {
   const directory = await mount(t, "size=24m");
   const plan = testPlan(directory, { ports: await freePorts(2) });
   await assert.rejects(failedStart(plan), { code: "etcd-disk-full", message: /Make space/ });
@@ -185,7 +185,7 @@ test("a disk too small for the log: a code at the start, and a start once there 
   await etcd.whenServing();
 });
 
-test("a disk that becomes full: a code, and back by itself with all that was acknowledged", async (t) => {
+test("reports a full disk and recovers automatically with all acknowledged writes", async (t) => {
   const directory = await mount(t, "size=200m");
   const plan = testPlan(directory, { ports: await freePorts(2) });
   const { etcd } = await startTestEtcd(t, plan, quick);

@@ -1,6 +1,6 @@
 /**
- * An etcd that outlived its node. It is stopped and started anew, not adopted: what it writes goes nowhere, it may run
- * with another config, and nobody would be told of its end. A file in the data directory says which process it is.
+ * Handles an etcd that outlived its node, found through a PID file in the data directory. It is restarted rather than
+ * adopted: its output is lost, its config may differ, and its exit would go unnoticed.
  */
 import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,12 +12,11 @@ import type { EtcdPlan } from "./plan.ts";
 
 type Place = Pick<EtcdPlan, "dataDirectory" | "configFile">;
 
-/** Says which process runs on the data of a directory. */
 export function processFile(dataDirectory: string): string {
   return join(dataDirectory, "etcd.pid");
 }
 
-/** Notes the process that runs on this data now. @throws EtcdError where it can't be noted */
+/** Writes the PID file. @throws EtcdError if the write fails */
 export async function recordProcess({ dataDirectory }: Place, pid: number): Promise<void> {
   const file = processFile(dataDirectory);
   await noteProcess(file, pid).catch((error: unknown) => {
@@ -30,11 +29,9 @@ export async function forgetProcess({ dataDirectory }: Place): Promise<void> {
 }
 
 /**
- * Stops an etcd that still runs on this data: only a process with the noted number and start that was started with this
- * config file is signalled.
- * @param limitMilliseconds until SIGKILL follows SIGTERM
- * @returns whether there was one
- * @throws EtcdError etcd-data-in-use where it does not end
+ * Stops an etcd that is still running on this data. Signals the process only if its PID and start time match the PID file
+ * and it was started with this config file. @param limitMilliseconds delay between SIGTERM and SIGKILL @returns whether
+ * there was such a process @throws EtcdError etcd-data-in-use if it does not exit
  */
 export async function stopLeftover(plan: Place, log: Logger, limitMilliseconds: number): Promise<boolean> {
   const found = (await notedProcess(processFile(plan.dataDirectory)))?.running;
@@ -50,15 +47,14 @@ export async function stopLeftover(plan: Place, log: Logger, limitMilliseconds: 
   return leftover !== undefined;
 }
 
-/** A process that is ending has no command line any more, and may still hold ports. */
+/** An exiting process has an empty command line but may still hold ports. */
 function isOurs({ command }: ProcessIdentity, { configFile }: Place): boolean {
   return command.length === 0 || command[command.indexOf("--config-file") + 1] === configFile;
 }
 
 /**
- * Moves the data of a member that was removed out of the way, since etcd would refuse it for ever and a person may still
- * want it: `<data_dir>/etcd` to `<data_dir>/etcd-removed-<member id>-<n>`, and a log directory of its own likewise.
- * @returns where the data is now
+ * Moves a removed member's data from `<data_dir>/etcd` to `<data_dir>/etcd-removed-<member id>-<n>`, and a separate WAL
+ * directory likewise. etcd would never accept the data again, but an operator may still need it. @returns the new path
  * @throws EtcdError etcd-data-not-moved
  */
 export async function moveAside(

@@ -1,4 +1,4 @@
-/** The supervisor with the real etcd, through the whole life of a member: start, stop, restart, leftovers and removal. */
+/** Tests the supervisor with a real etcd across a member's lifecycle: start, stop, restart, leftovers, removal. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -51,7 +51,7 @@ async function get(plan: EtcdPlan, key: string): Promise<string | undefined> {
   return kvs[0]?.value.toString();
 }
 
-test("starts, serves, restarts what was killed with its data, and stops", async (t) => {
+test("starts, serves, restarts a killed etcd with its data, and stops", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const { etcd, records } = await startTestEtcd(t, plan, quick);
   await etcd.whenServing();
@@ -78,7 +78,7 @@ test("starts, serves, restarts what was killed with its data, and stops", async 
   await etcd.stop();
   assert.equal(etcd.state.phase, "stopped");
   await assert.rejects(readFile(join(plan.dataDirectory, "etcd.pid")));
-  // A stop that was asked for is no failure.
+  // A requested stop is not a failure.
   assert.deepEqual(
     records.filter(({ level, msg }) => level === 50 && String(msg).startsWith("etcd: ")),
     [],
@@ -88,7 +88,7 @@ test("starts, serves, restarts what was killed with its data, and stops", async 
   assert.equal(await get(plan, "kv/a"), "1");
 });
 
-test("is restarted without a pause when asked to, by force where it hangs, and says meanwhile why", async (t) => {
+test("restarts immediately on request, kills a hung etcd, and reports the reason meanwhile", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const { etcd } = await startTestEtcd(t, plan, quick);
   await etcd.whenServing();
@@ -109,7 +109,7 @@ test("is restarted without a pause when asked to, by force where it hangs, and s
   assert.equal(await get(plan, "kv/a"), "1");
 });
 
-test("stops while it waits for a restart, and kills what does not end", async (t) => {
+test("stops during the restart backoff, and kills an etcd that does not exit", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const slow = { backoff: { first: 600_000, most: 600_000 }, stopLimitMilliseconds: 100 };
   const { etcd } = await startTestEtcd(t, plan, slow);
@@ -126,7 +126,7 @@ test("stops while it waits for a restart, and kills what does not end", async (t
   assert.equal(await identify(pid), undefined);
 });
 
-test("shows its metrics, and says that it is down when it is", async (t) => {
+test("exposes etcd's metrics and reports when it is down", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const { etcd } = await startTestEtcd(t, plan);
   await etcd.whenServing();
@@ -142,7 +142,7 @@ test("shows its metrics, and says that it is down when it is", async (t) => {
   assert.match(await etcd.etcdMetricsText(), /^etcd_up 0$/m);
 });
 
-test("one data directory, one etcd", async (t) => {
+test("allows only one etcd per data directory", async (t) => {
   const directory = await testDirectory(t);
   const { etcd } = await startTestEtcd(t, testPlan(directory, { ports: await freePorts(2) }));
   const second = testPlan(directory, { ports: await freePorts(2) });
@@ -154,7 +154,7 @@ test("one data directory, one etcd", async (t) => {
 test("an etcd that outlived its node is stopped at the next start", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const binary = await locateEtcd();
-  // The node of before: killed, without what ends etcd with it.
+  // The previous node runs without the launcher, so etcd survives when the node is killed.
   const node = await startNodeProcess(plan, { ...binary, launcher: [] });
   atEnd(t, () => node.kill("SIGKILL"));
   const etcdPid = await pidOf(plan);
@@ -168,7 +168,7 @@ test("an etcd that outlived its node is stopped at the next start", async (t) =>
   assert.equal(await get(plan, "kv/a"), "1");
 });
 
-test("etcd ends with its node, however that ends", async (t) => {
+test("etcd exits with its node, however the node exits", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const binary = await locateEtcd();
   assert.notDeepEqual(binary.launcher, [], "this machine has setpriv of util-linux");
@@ -180,19 +180,19 @@ test("etcd ends with its node, however that ends", async (t) => {
   assert.ok(await waitUntilGone(identity, 10_000));
 });
 
-test("signals no process but the one that was noted", async (t) => {
+test("signals only the process in the PID file", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const bystander = spawn("cat", { stdio: ["pipe", "pipe", "ignore"] });
   atEnd(t, () => bystander.kill("SIGKILL"));
-  // Until a program runs, its process has no command line.
+  // A process has no command line until its program is running.
   bystander.stdin.write("it runs");
   await once(bystander.stdout, "data");
   assert.ok(bystander.pid !== undefined);
   const { log } = recordingLog();
-  // Number and start are right, but it was not started with our config file.
+  // The PID and start time match, but the process was not started with our config file.
   await recordProcess(plan, bystander.pid);
   assert.equal(await stopLeftover(plan, log, 1_000), false);
-  // The number is right, the start is another's.
+  // The PID matches, but the start time does not.
   const file = join(plan.dataDirectory, "etcd.pid");
   await writeFile(file, JSON.stringify({ pid: bystander.pid, started_at: "boot:1" }));
   assert.equal(await stopLeftover(plan, log, 1_000), false);
@@ -202,7 +202,7 @@ test("signals no process but the one that was noted", async (t) => {
   assert.ok((await identify(bystander.pid)) !== undefined);
 });
 
-test("three members with certificates form a cluster; whoever shows none is refused; a removed one leaves", async (t) => {
+test("three TLS members form a cluster, reject clients without a certificate, and leave when removed", async (t) => {
   const directory = await testDirectory(t);
   const authority = await TestAuthority.make(join(directory, "certificates"));
   const members = await startMembers(t, directory, authority);
@@ -212,7 +212,7 @@ test("three members with certificates form a cluster; whoever shows none is refu
   await put(first.plan, "kv/a", "1");
   assert.equal(await get(third.plan, "kv/a"), "1");
 
-  // With the authority alone, and in the clear.
+  // With only the CA, and in plaintext.
   const { ca } = (await readEtcdTls(first.plan)) ?? {};
   assert.ok(ca !== undefined);
   for (const options of [
@@ -224,7 +224,7 @@ test("three members with certificates form a cluster; whoever shows none is refu
     stranger.close();
   }
 
-  // All but the leader are removed while they run, one after the other.
+  // Remove all running members except the leader, one at a time.
   const { leader, header } = await withClient(first.plan, (client) => client.status());
   const leads = leader === header.member_id ? first : members.find(({ etcd }) => decimal(etcd.memberId) === leader);
   assert.ok(leads !== undefined);
@@ -243,7 +243,7 @@ test("three members with certificates form a cluster; whoever shows none is refu
   assert.equal(await get(leads.plan, "kv/a"), "1");
 });
 
-test("members are known by a name that their certificates have, wherever they call from, and nobody else is", async (t) => {
+test("accepts peers by a shared certificate name from any address, and rejects all others", async (t) => {
   const directory = await testDirectory(t);
   const authority = await TestAuthority.make(join(directory, "certificates"));
   const common = commonHostOf("127.0.0.1");
@@ -275,7 +275,7 @@ test("members are known by a name that their certificates have, wherever they ca
   ]);
 });
 
-test("a member that was removed while it was stopped finds out when it starts", async (t) => {
+test("a member that was removed while stopped detects this at startup", async (t) => {
   const directory = await testDirectory(t);
   const members = await startMembers(t, directory);
   const [first, , third] = members;
@@ -294,7 +294,7 @@ function decimal(memberId = ""): string {
   return BigInt(`0x${memberId}`).toString();
 }
 
-/** etcd refuses changes (`unhealthy cluster`) until its members have been connected for five seconds. */
+/** etcd rejects changes (`unhealthy cluster`) until its members have been connected for five seconds. */
 async function removeMember(client: EtcdClient, etcd: ManagedEtcd): Promise<void> {
   for (;;) {
     try {
@@ -328,7 +328,7 @@ async function startMembers(t: Parameters<typeof startTestEtcd>[0], directory: s
   );
 }
 
-/** A process that starts an etcd as a node does, and says when it serves. */
+/** Starts a process that runs etcd like a node does and reports when it is serving. */
 async function startNodeProcess(plan: EtcdPlan, binary: object) {
   const script = `
     import pino from "pino";

@@ -1,4 +1,4 @@
-/** The node's own etcd: started, watched, started again when it ends, and stopped last. */
+/** Starts the node's managed etcd, which is supervised, restarted if it exits, and stopped last. */
 import { X509Certificate } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { constants } from "node:fs";
@@ -20,13 +20,13 @@ import { EtcdSupervisor, type ManagedEtcd } from "./supervisor.ts";
 export interface ManagedEtcdOptions {
   plan: EtcdPlan;
   log: Logger;
-  /** Found as `locateEtcd` says where none is given. */
+  /** Defaults to the result of `locateEtcd`. */
   binary?: EtcdBinary;
-  /** How long an etcd that is told to end may take before it is killed. Default 15 000 ms. */
+  /** How long etcd may take to stop before it is killed. Default 15,000 ms. */
   stopLimitMilliseconds?: number;
-  /** Waits between restarts; default 100 ms to 10 s, with jitter. */
+  /** Delay between restarts. Default 100 ms to 10 s, with jitter. */
   backoff?: PauseLimits;
-  /** Ends a start that still waits for other members. */
+  /** Aborts a startup that is still waiting for other members. */
   signal?: AbortSignal;
 }
 
@@ -34,12 +34,10 @@ const stopLimit = 15_000;
 const backoffLimits: PauseLimits = { first: 100, most: 10_000 };
 
 /**
- * Starts etcd on the data directory of the plan and keeps it running until `stop`.
- *
- * Resolves as soon as the member takes part in raft. It answers clients only once a majority of the members is there
- * (etcd 3.6 opens its client port no sooner): `whenServing` waits for that. A member that was removed meanwhile gives an
- * etcd in the phase `removed`. A start that fails leaves nothing running and the directory as it was, config file apart.
- * @throws EtcdError with the reason
+ * Starts etcd on the plan's data directory and keeps it running until `stop`. Resolves once the member participates in Raft.
+ * etcd 3.6 opens its client port only after it has a quorum; `whenServing` waits for that. If the member has been removed,
+ * the result is in the phase `removed`. A failed start leaves nothing running and the directory unchanged except for the
+ * config file. @throws EtcdError
  */
 export async function startManagedEtcd(options: ManagedEtcdOptions): Promise<ManagedEtcd> {
   const { plan, log, stopLimitMilliseconds = stopLimit, backoff = backoffLimits, signal } = options;
@@ -62,9 +60,8 @@ export async function startManagedEtcd(options: ManagedEtcdOptions): Promise<Man
 }
 
 /**
- * Sees whether etcd could start now, and starts nothing: what is wrong with this machine is said before the cluster has
- * taken in a member that can't come.
- * @throws EtcdError with the reason
+ * Checks that etcd could start, without starting it. This reports host problems before the cluster adds a member that cannot
+ * run. @throws EtcdError
  */
 export async function requireStartable(plan: EtcdPlan, log: Logger): Promise<void> {
   const lock = await lockData(plan.dataDirectory);
@@ -85,7 +82,7 @@ async function clearTheWay(plan: EtcdPlan, log: Logger, limitMilliseconds: numbe
 
 async function lockData(directory: string): Promise<DirectoryLock> {
   await access(directory, constants.R_OK | constants.W_OK | constants.X_OK).catch((error: unknown) => {
-    // The lock makes what isn't there.
+    // The lock creates a missing directory.
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw fileError(error, directory, "storage.data_dir");
   });
   try {
@@ -97,13 +94,13 @@ async function lockData(directory: string): Promise<DirectoryLock> {
   }
 }
 
-/** etcd's own words for what is wrong with them name no option. @returns the name that those of all nodes have */
+/** etcd's own certificate errors do not name the option. @returns the host name shared by all nodes' certificates */
 async function checkCertificates({ tls, clientUrl }: EtcdPlan): Promise<string | undefined> {
   if (tls === undefined) return undefined;
   const { cert } = await readMaterial("p2p.tls", tls).catch((error: unknown) => {
     throw new EtcdError("etcd-certificates", error instanceof Error ? error.message : String(error), { cause: error });
   });
-  // A wildcard says nothing of the certificates of others.
+  // A wildcard match implies nothing about the other nodes' certificates.
   return new X509Certificate(cert).checkHost(commonHostOf(new URL(clientUrl).hostname), {
     subject: "never",
     wildcards: false,
@@ -119,11 +116,11 @@ async function writeConfig({ configFile, walDirectory }: EtcdPlan, text: string)
   }
 }
 
-// The address that etcd listens on, and whether its ports are free: etcd's own words for it name no option.
+// The listen address and ports are checked here because etcd's own errors do not name the option.
 
 type Listener = Pick<EtcdPlan, "listenHost" | "clientPort" | "peerPort">;
 
-/** etcd binds addresses, not names. @throws EtcdError etcd-address-unavailable */
+/** etcd binds IP addresses, not host names. @throws EtcdError etcd-address-unavailable */
 async function resolveListenHost({ listenHost }: Listener): Promise<string> {
   if (isIP(listenHost) !== 0) return listenHost;
   try {

@@ -1,14 +1,14 @@
-/** The metrics of the node's etcd that matter to whoever runs a cluster, out of the six hundred that it has. */
+/** Selects the metrics that matter to operators from the roughly 600 that etcd exposes. */
 import { request } from "node:http";
 import { join } from "node:path";
 import { engineMetrics, type MetricDefinition } from "@quorumkit/schema";
 import { selectFamilies, type Family } from "../metrics/metrics.ts";
 import { type EtcdPlan, sockets } from "./plan.ts";
 
-/** Those that the node gives itself, in etcd's place. */
+/** Metrics that the node reports on etcd's behalf. */
 const own: ReadonlySet<string> = new Set([engineMetrics.up.name, engineMetrics.restarts.name]);
 
-/** Kept under etcd's own names, of which some have `process_` in front: in the registry those are `etcd_process_`. */
+/** Keyed by etcd's own names. Its `process_` metrics are registered as `etcd_process_`. */
 const families: ReadonlyMap<string, Family> = new Map(
   Object.values(engineMetrics)
     .filter(({ name }) => !own.has(name))
@@ -16,26 +16,24 @@ const families: ReadonlyMap<string, Family> = new Map(
 );
 
 const answerMilliseconds = 2_000;
-/** Longest path of a socket, on any system. */
+/** Longest socket path that works on every OS. */
 const longestSocketPath = 100;
 
-/** What the supervisor knows about the process. */
 interface EtcdProcessFacts {
-  /** Whether it answers clients. */
+  /** Whether etcd serves clients. */
   serving: boolean;
-  /** Starts after the first. */
   restarts: number;
-  /** Absent while there is none. */
+  /** Absent while no process is running. */
   pid?: number | undefined;
 }
 
-/** The socket of the metrics, by a way that is short enough for a socket. */
+/** Returns the path of the metrics socket, via /proc if the direct path is too long. */
 export function metricsSocket({ dataDirectory }: EtcdPlan, pid: number): string {
   const path = join(dataDirectory, sockets.metrics);
   return Buffer.byteLength(path) <= longestSocketPath ? path : `/proc/${pid}/cwd/${sockets.metrics}`;
 }
 
-/** All of etcd's metrics, as it gives them. Rejects where it doesn't answer. */
+/** Fetches etcd's unfiltered metrics. Rejects if etcd does not respond. */
 export function fetchEtcdMetrics(plan: EtcdPlan, pid: number): Promise<string> {
   return new Promise((resolve, reject) => {
     const call = request(
@@ -56,7 +54,7 @@ export function fetchEtcdMetrics(plan: EtcdPlan, pid: number): Promise<string> {
   });
 }
 
-/** What the node's /metrics shows: two metrics of the supervisor, and the chosen ones where etcd answers. */
+/** Returns the text for the node's /metrics: two supervisor metrics, plus the selected ones if etcd responds. */
 export async function etcdMetricsText(plan: EtcdPlan, { serving, restarts, pid }: EtcdProcessFacts): Promise<string> {
   const ours = line(engineMetrics.up, serving ? 1 : 0) + line(engineMetrics.restarts, restarts);
   const text = pid === undefined ? undefined : await fetchEtcdMetrics(plan, pid).catch(() => undefined);
@@ -67,7 +65,7 @@ function line({ name, type, help }: MetricDefinition, value: number): string {
   return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${value}\n`;
 }
 
-/** The member's id as etcd writes it, in hexadecimal. */
+/** Returns the member ID in hexadecimal. */
 export function memberIdIn(text: string): string | undefined {
   return /^etcd_server_id\{server_id="([0-9a-f]+)"\} 1$/m.exec(text)?.[1];
 }

@@ -1,4 +1,4 @@
-/** That etcd knows every key of its config file, since it takes unknown ones in silence, and reads what was meant. */
+/** etcd silently ignores unknown keys, so these tests check that it recognises and parses every key. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { writeFile } from "node:fs/promises";
@@ -13,7 +13,7 @@ import { locateEtcd } from "./binary.ts";
 import { etcdConfigYaml, planEtcd } from "./plan.ts";
 import { TestAuthority, testDirectory, testPlan } from "./testing/managed-etcd.ts";
 
-test("etcd knows every key of the file", async () => {
+test("etcd recognises every key in the config file", async () => {
   const { path } = await locateEtcd();
   const { stdout } = await promisify(execFile)(path, ["--help"]);
   const known = new Set([...stdout.matchAll(/^\s+--([a-z0-9-]+)/gm)].map(([, name]) => name));
@@ -35,7 +35,7 @@ test("etcd knows every key of the file", async () => {
   );
 });
 
-test("etcd reads from the file what was meant", async (t) => {
+test("etcd parses the config file as intended", async (t) => {
   const directory = await testDirectory(t);
   const authority = await TestAuthority.make(join(directory, "certificates"));
   const plan = testPlan(directory, {
@@ -85,7 +85,7 @@ test("etcd reads from the file what was meant", async (t) => {
     "auto-compaction-retention": "5.678µs",
   };
   const read = Object.fromEntries(Object.keys(expected).map((key) => [key, effective[key]]));
-  // etcd holds a number of revisions where it usually holds a time.
+  // etcd stores the revision count in a duration field.
   assert.ok(["5.678µs", 5.678e-6].includes(read["auto-compaction-retention"] as string));
   assert.deepEqual({ ...read, "auto-compaction-retention": "5.678µs" }, expected);
 });

@@ -1,4 +1,4 @@
-/** From the schema to etcd's config file. */
+/** Tests the mapping from the schema to etcd's config file. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -16,7 +16,7 @@ function fileOf(overrides: Overrides, start = noStart): Record<string, unknown> 
   return parse(etcdConfigYaml(plan)) as Record<string, unknown>;
 }
 
-test("the file of a node on loopback", () => {
+test("renders the config for a node on loopback", () => {
   const consensus = { engine: "etcd", heartbeat_interval: "1s", election_timeout: "5s" };
   const initialCluster = [
     { name: "node-1", peerUrl: "http://127.0.0.1:2380" },
@@ -57,7 +57,7 @@ test("the file of a node on loopback", () => {
   });
 });
 
-test("the file of a node that others reach has certificates for peers and clients", () => {
+test("configures peer and client certificates for a node that others can reach", () => {
   const file = fileOf({
     api: { host: "0.0.0.0" },
     security: { admin_token: "T6b1uJ0aVq8Zc3Xe", auth: { enabled: true } },
@@ -81,7 +81,7 @@ test("the file of a node that others reach has certificates for peers and client
   assert.equal(file["wal-dir"], "/fast/etcd");
 });
 
-test("each option that is used arrives in the file", () => {
+test("writes every used option to the file", () => {
   const heartbeat = fc.integer({ min: 10, max: 1_000 });
   const options = fc.record({
     heartbeat,
@@ -123,7 +123,7 @@ test("each option that is used arrives in the file", () => {
   );
 });
 
-test("without certificates etcd listens on loopback, whatever the API does", () => {
+test("listens on loopback without certificates, regardless of api.host", () => {
   const security = { admin_token: "T6b1uJ0aVq8Zc3Xe", auth: { enabled: true } };
   const file = fileOf({ api: { host: "0.0.0.0" }, security });
   assert.equal(file["listen-client-urls"], "http://127.0.0.1:2379");
@@ -131,7 +131,7 @@ test("without certificates etcd listens on loopback, whatever the API does", () 
   assert.equal(fileOf({ api: { host: "::1" } })["listen-peer-urls"], "http://[::1]:2380");
 });
 
-test("refuses what would leave etcd open or lost, and says which option", () => {
+test("rejects a config that leaves etcd exposed or unreachable, and names the option", () => {
   const security = { admin_token: "T6b1uJ0aVq8Zc3Xe", auth: { enabled: true } };
   const cases: [Overrides, EtcdStart, RegExp][] = [
     [

@@ -1,24 +1,24 @@
-/** What a managed etcd is started with, worked out from the node's config. Pure. */
+/** Derives the settings of a managed etcd from the node's config. Pure. */
 import { join } from "node:path";
 import { defaultEnginePorts, isLoopback, type NodeConfig, parseDuration, quotaOf, writeYaml } from "@quorumkit/schema";
 import { EtcdError } from "./errors.ts";
 
-/** A member that the cluster starts with. */
+/** An entry of etcd's `initial-cluster`. */
 export interface InitialMember {
   name: string;
-  /** Where other members reach it, for example `https://node-1:2380`. */
+  /** For example `https://node-1:2380`. */
   peerUrl: string;
 }
 
-/** How a member without data comes into being; etcd ignores it once there is data. */
+/** Bootstrap settings for a member without data. etcd ignores them once it has data. */
 export interface EtcdStart {
-  /** All members that are there in the beginning, this one among them. Empty only where there is data already. */
+  /** All initial members, including this one. May be empty only if the member already has data. */
   initialCluster: readonly InitialMember[];
-  /** `new`: the members found a cluster. `existing`: this one was added to a running cluster. */
+  /** `new`: the members bootstrap a cluster. `existing`: this member was added to a running cluster. */
   state: "new" | "existing";
 }
 
-/** Certificate files, for peers and clients alike. */
+/** Certificate files for both peers and clients. */
 interface EtcdPlanTls {
   certFile: string;
   keyFile: string;
@@ -28,50 +28,48 @@ interface EtcdPlanTls {
 
 /** A managed etcd. Times are in milliseconds, sizes in bytes. */
 export interface EtcdPlan {
-  /** Id of the node, and name of the member. */
+  /** The node ID, which is also the member name. */
   name: string;
   clusterName: string;
   system: string;
-  /** Directory of the node; etcd's own is `etcdDirectory` in it. */
+  /** The node's data directory, which contains `etcdDirectory`. */
   dataDirectory: string;
   etcdDirectory: string;
-  /** Directory of the write-ahead log, where it has one of its own. */
+  /** The WAL directory, if it is separate. */
   walDirectory: string | undefined;
-  /** Where the files of the log lie. */
+  /** The directory that contains the WAL files. */
   logDirectory: string;
   configFile: string;
-  /** Address to listen on, as the config has it: an IP address or a name of this host. */
+  /** The configured listen address: an IP address or a name of this host. */
   listenHost: string;
   clientPort: number;
   peerPort: number;
-  /** Where other nodes reach it. */
+  /** Advertised to other nodes. */
   clientUrl: string;
   peerUrl: string;
-  /** Where this node reaches it. */
+  /** The URL that this node connects to. */
   localUrl: string;
   tls: EtcdPlanTls | undefined;
   start: EtcdStart;
   heartbeat: number;
   election: number;
   quota: number;
-  /** Log entries between two snapshots. */
+  /** Number of log entries between snapshots. */
   snapshotCount: number;
-  /** Revisions that are kept. */
+  /** Number of revisions that compaction retains. */
   keptRevisions: number;
-  /** The program, where the config names one. */
+  /** Path of the etcd binary, if configured. */
   binary: string | undefined;
 }
 
-/** Where the files of a node's log lie. */
+/** Returns the directory that contains a node's WAL files. */
 export function logDirectory({ dataDir, walDir }: Pick<NodeConfig["storage"], "dataDir" | "walDir">): string {
-  // A directory in it: etcd renames its log's directory, which it can't do with the root of a disk.
+  // Uses a subdirectory, because etcd renames its WAL directory and cannot rename a mount point.
   return walDir === undefined ? join(dataDir, "etcd", "member", "wal") : join(walDir, "etcd");
 }
 
 /**
- * The plan for a config with engine etcd in mode managed.
- *
- * Without p2p.tls etcd listens on loopback only, whatever api.host says: it takes orders from whoever connects.
+ * Plans a managed etcd. Without p2p.tls, etcd is unauthenticated, so it listens only on loopback regardless of api.host.
  * @throws EtcdError etcd-config-refused, naming the option
  */
 export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
@@ -103,7 +101,7 @@ export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
     peerPort,
     clientUrl,
     peerUrl: urlOf(scheme, address, peerPort),
-    // A certificate is made out to the address that others use; without one the address may be no way in.
+    // The certificate is issued for the advertised address. Without TLS, etcd may not listen on that address.
     localUrl: tls === undefined ? urlOf(scheme, listenHost, clientPort) : clientUrl,
     tls,
     start,
@@ -118,13 +116,13 @@ export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
   return plan;
 }
 
-/** URL of an etcd on a host, which may be an IPv6 address. */
+/** Formats a URL. The host may be an IPv6 address. */
 export function urlOf(scheme: "http" | "https", host: string, port: number): string {
   const bare = withoutBrackets(host);
   return `${scheme}://${bare.includes(":") ? `[${bare}]` : bare}:${port}`;
 }
 
-/** The etcd of each other member. */
+/** Returns the etcd client URL of every other member. */
 export function otherMembers({ cluster, p2p }: Pick<NodeConfig, "cluster" | "p2p">): { id: string; url: string }[] {
   const scheme = p2p.tls.enabled ? "https" : "http";
   return cluster.peers
@@ -135,7 +133,7 @@ export function otherMembers({ cluster, p2p }: Pick<NodeConfig, "cluster" | "p2p
 function tlsOf({ p2p: { tls } }: NodeConfig): EtcdPlanTls | undefined {
   if (!tls.enabled) return undefined;
   const { certFile, keyFile, caFile } = tls;
-  // Without a ca_file etcd would trust whoever has a certificate of any public authority.
+  // Without a ca_file, etcd would trust any certificate from a public CA.
   if (certFile === undefined || keyFile === undefined || caFile === undefined) {
     throw refused("p2p.tls: etcd needs p2p.tls.cert_file, p2p.tls.key_file and p2p.tls.ca_file");
   }
@@ -145,7 +143,7 @@ function tlsOf({ p2p: { tls } }: NodeConfig): EtcdPlanTls | undefined {
   return { certFile, keyFile, caFile, minVersion: tls.minVersion === "TLSv1.3" ? "TLS1.3" : "TLS1.2" };
 }
 
-/** etcd wants to find itself in the list, at the address that it tells others. */
+/** etcd requires its own entry in the list, with its advertised peer URL. */
 function checkStart({ name, peerUrl, start: { initialCluster, state } }: EtcdPlan): void {
   if (initialCluster.length === 0 && state === "existing") return;
   const self = initialCluster.find((member) => member.name === name);
@@ -176,38 +174,38 @@ function refused(message: string): EtcdError {
   return new EtcdError("etcd-config-refused", message);
 }
 
-// etcd's own config file, from the plan. etcd takes keys that it doesn't know in silence: the tests look at what it made of them.
+// etcd's config file. etcd silently ignores unknown keys, so the tests check how it parses the file.
 
 /**
- * Sockets in the node's directory, which is etcd's working directory. HTTP apart from the client port leaves that to
- * gRPC alone, which etcd serves faster so; the metrics answer before the member has found a majority.
+ * Sockets in the node's data directory, which is etcd's working directory. Moving HTTP off the client port speeds up gRPC.
+ * The metrics socket responds even before the member has a quorum.
  */
 export const sockets = { http: "etcd-http.sock", metrics: "etcd-metrics.sock" } as const;
 
-/** Where every member hashes its state and the leader compares; each pass reads the whole state. */
+/** Interval at which every member hashes its whole state and the leader compares the hashes. */
 const corruptCheckMilliseconds = 10 * 60_000;
-/** The leader compares hashes at compacted revisions, which cost nothing extra. */
+/** Interval at which the leader compares compaction hashes, which cost nothing extra. */
 const compactHashCheckMilliseconds = 60_000;
-/** How long a quiet watch stays without a sign of the current revision. */
+/** Interval of progress notifications on an idle watch. */
 const watchProgressMilliseconds = 5_000;
-/** Of log entries for slow followers. */
+/** Bounds for the number of log entries kept for slow followers. */
 const mostCatchUpEntries = 5_000;
 const fewestCatchUpEntries = 500;
-/** Empty pages of a database that are given back when etcd starts, as a share of the quota. */
+/** etcd defragments at startup if free pages exceed this fraction of the quota. */
 const worthwhileShare = 0.1;
-/** etcd's own limits, which the store counts on. */
+/** etcd's limits, which the store relies on. */
 const maximumTransactionOperations = 128;
 const maximumRequestBytes = 1.5 * 1024 * 1024;
 
-/** What of this machine decides about the file. */
+/** Host-specific inputs to the config file. */
 export interface EtcdSurroundings {
-  /** IP address in place of the plan's listenHost, since etcd binds no names. */
+  /** The resolved IP address of the plan's listenHost, because etcd does not bind host names. */
   listenAddress?: string;
-  /** Name that the certificates of all nodes have, where they have one. */
+  /** The host name shared by all nodes' certificates, if any. */
   commonHost?: string | undefined;
 }
 
-/** The file's text. It holds paths of keys, never keys. */
+/** Renders the config file. It contains key paths, never keys. */
 export function etcdConfigYaml(plan: EtcdPlan, surroundings: EtcdSurroundings = {}): string {
   const { listenAddress = plan.listenHost, commonHost } = surroundings;
   const { tls, start } = plan;
@@ -231,7 +229,7 @@ export function etcdConfigYaml(plan: EtcdPlan, surroundings: EtcdSurroundings = 
       ? {}
       : {
           "client-transport-security": transport,
-          // Without it etcd looks up the names of callers, and turns a member away whose new address DNS doesn't have yet.
+          // Otherwise etcd resolves the caller's names and rejects a member whose new address is not yet in DNS.
           "peer-transport-security": { ...transport, "skip-client-san-verification": commonHost !== undefined },
           "tls-min-version": tls?.minVersion,
         }),
@@ -244,7 +242,7 @@ export function etcdConfigYaml(plan: EtcdPlan, surroundings: EtcdSurroundings = 
     "auto-compaction-mode": "revision",
     "auto-compaction-retention": String(plan.keptRevisions),
     "quota-backend-bytes": plan.quota,
-    // A member that was away while the others were defragmented would bring its large file back, and the alarm with it.
+    // A member that was down during defragmentation would otherwise bring back its large file and the alarm.
     "bootstrap-defrag-threshold-megabytes": Math.max(1, Math.floor((plan.quota * worthwhileShare) / 1024 ** 2)),
     "max-txn-ops": maximumTransactionOperations,
     "max-request-bytes": maximumRequestBytes,
@@ -261,21 +259,21 @@ export function etcdConfigYaml(plan: EtcdPlan, surroundings: EtcdSurroundings = 
 }
 
 /**
- * Log entries for slow followers; one that lacks more gets a snapshot. Every member keeps them in memory, and each can be as large
- * as a request: so they take no more than the quota.
+ * Returns the number of log entries kept for slow followers; a follower that is further behind gets a snapshot. Every member
+ * holds them in memory and each can be as large as a request, so they are limited by the quota.
  */
 function catchUpEntries({ keptRevisions, quota }: EtcdPlan): number {
   const fitting = Math.max(fewestCatchUpEntries, Math.floor(quota / maximumRequestBytes));
   return Math.min(keptRevisions, mostCatchUpEntries, fitting);
 }
 
-/** @param host that a caller's certificate has to be good for: others may have certificates of the same authority */
+/** @param host a caller's certificate must be valid for this name, because the CA may also issue certificates to others */
 function transportSecurity({ certFile, keyFile, caFile }: EtcdPlanTls, host: string | undefined) {
   const files = { "cert-file": certFile, "key-file": keyFile, "trusted-ca-file": caFile };
   return { ...files, "client-cert-auth": true, ...(host === undefined ? {} : { "allowed-hostname": [host] }) };
 }
 
-/** Times of the file are in nanoseconds where they aren't in milliseconds. */
+/** Durations in the file are in nanoseconds unless they are in milliseconds. */
 function nanoseconds(milliseconds: number): number {
   return milliseconds * 1e6;
 }

@@ -1,7 +1,7 @@
 /**
- * Each time an idle etcd has something to do, Go's monitor thread wakes every 20 µs for a while (golang/go#18236). Linux lets
- * a process say how late its timers may be: with a millisecond, most of these wake-ups fall away (measured with 64 clients: a fifth
- * of etcd's processor time for a write, and one client waits no longer).
+ * Whenever an idle etcd gets work, Go's monitor thread wakes every 20 µs for a while (golang/go#18236). A Linux timer slack
+ * of 1 ms avoids most of these wake-ups (measured with 64 clients: saves a fifth of etcd's CPU time per write, and a single
+ * client's latency is unchanged).
  */
 import { readFileSync, writeFileSync } from "node:fs";
 
@@ -9,8 +9,8 @@ const slackFile = "/proc/self/timerslack_ns";
 const slackNanoseconds = 1_000_000;
 
 /**
- * Processes that `start` spawns at once inherit the slack; to give it to them later would take CAP_SYS_NICE. Where the
- * system has no such setting, they start without.
+ * Processes that `start` spawns synchronously inherit the slack. Setting it later would require CAP_SYS_NICE. On systems
+ * without this setting, they start without it.
  */
 export function withTimerSlack<Started>(start: () => Started): Started {
   let own: string;

@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import { checkLog } from "./check.ts";
 import { crc32c, frame } from "./record.ts";
 
-/** A file as etcd writes it: the checksum so far, the records, and room. */
+/** Builds a file as etcd writes it: the running checksum, the records, and preallocated space. */
 function file(records: readonly string[], before: number): { bytes: Buffer; crc: number } {
   let crc = before;
   const frames = [frame({ type: 4, crc: before, data: Buffer.alloc(0) })];
@@ -28,12 +28,12 @@ async function logOf(t: TestContext, ...files: readonly Buffer[]): Promise<strin
   return directory;
 }
 
-test("the checksum is the one of RFC 3720", () => {
+test("the checksum matches RFC 3720", () => {
   assert.equal(crc32c(Buffer.alloc(32)), 0x8a9136aa);
   assert.equal(crc32c(Buffer.from("123456789")), 0xe3069283);
 });
 
-test("a log of several files is whole, and every changed byte of a record is found", async (t) => {
+test("accepts an intact multi-file log and detects any changed byte in a record", async (t) => {
   const one = file(["first", "x".repeat(300), "third"], 0);
   const two = file(["fourth", "y".repeat(700)], one.crc);
   assert.equal(await checkLog(await logOf(t, one.bytes, two.bytes)), null);
@@ -46,7 +46,7 @@ test("a log of several files is whole, and every changed byte of a record is fou
   assert.match((await checkLog(await logOf(t, one.bytes, other.bytes))) ?? "", /doesn't go on/);
 });
 
-test("an end that a crash tore off is no damage", async (t) => {
+test("does not treat a torn write at the end as corruption", async (t) => {
   const { bytes } = file(["first", "z".repeat(3_000)], 0);
   const torn = Buffer.from(bytes);
   torn.fill(0, 1_024);

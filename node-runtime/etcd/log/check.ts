@@ -1,6 +1,6 @@
 /**
- * Whether the write-ahead log of an etcd that is down is whole. Reads only. Each record has the CRC-32C of all data up to
- * it; the last file may end in the middle of a record, since that is how a crash leaves it.
+ * Checks the integrity of a stopped etcd's WAL. Read-only. Each record carries the running CRC-32C of all data up to it. The
+ * last file may end mid-record, which is normal after a crash.
  */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,25 +9,22 @@ import { EtcdError, fileError } from "../errors.ts";
 import type { EtcdPlan } from "../plan.ts";
 import { crc32c, frameBytes, hasEmptySector, LogFile, logFilesAmong, type LogRecord, recordTypes } from "./record.ts";
 
-// What lies behind a place where the log can't be read on. etcd takes such a place in the last file for a write that was
-// cut off, and drops all that follows; where that had reached the disk, the member would forget what it acknowledged.
+// etcd treats an unreadable record in the last file as a torn write and drops everything after it. If later records were
+// already synced, the member would lose acknowledged writes, so the check scans for them.
 
-/** So many zeros in a row are the space that etcd sets aside; what a disk loses is less. */
+/** A run of zeros this long is etcd's preallocated space. A disk loses less than this. */
 const spaceBytes = 1024 * 1024;
 const scanBytes = 64 * 1024;
 const zeros = Buffer.alloc(scanBytes);
 
-/**
- * Whether records that had reached the disk follow.
- * @param end of the record that can't be read, as its frame says
- */
+/** Whether synced records follow an unreadable one. @param end end of the unreadable record, according to its frame */
 async function hasLostEnd(file: LogFile, at: number, end: number): Promise<boolean> {
   let stage: "nothing" | "entry" | "state" = "nothing";
   for await (const record of recordsAfter(file, at)) {
-    // Another record where this one should be: its length is wrong, which no cut-off write leaves.
+    // Another record starts inside this one, so its length is wrong. A torn write cannot cause that.
     if (record.at < end) return true;
-    // etcd syncs entries before it goes on. So what it had not synced yet is at most some states, and the entries and the
-    // state of one write: a disk may have kept these, and lost what came before them.
+    // etcd syncs entries before it continues, so unsynced data is at most a few states plus the entries and state of one
+    // write. A disk may have kept those while losing the bytes before them.
     if (record.type === recordTypes.snapshot && stage !== "nothing") return true;
     if (record.type === recordTypes.state && stage === "entry") stage = "state";
     if (record.type === recordTypes.entry) {
@@ -38,7 +35,7 @@ async function hasLostEnd(file: LogFile, at: number, end: number): Promise<boole
   return false;
 }
 
-/** Records behind a place, wherever they begin: those whose checksum goes on from the record before them. */
+/** Yields the records after an offset, at any position, whose checksum continues from their predecessor. */
 async function* recordsAfter(file: LogFile, from: number): AsyncGenerator<{ at: number; type: number }> {
   let at: number | undefined = from + frameBytes;
   while ((at = await nextCandidate(file, at)) !== undefined) {
@@ -60,7 +57,7 @@ async function wholeRecord(file: LogFile, at: number): Promise<(LogRecord & { en
   return { ...framed.record, end: framed.end };
 }
 
-/** Where the next frame may be: one that is followed by the first bytes of a record. */
+/** Finds the next possible frame: an offset that is followed by the first bytes of a record. */
 async function nextCandidate(file: LogFile, from: number): Promise<number | undefined> {
   let empty = 0;
   for (let start = from; start < file.size && empty < spaceBytes; start += scanBytes) {
@@ -80,14 +77,14 @@ async function nextCandidate(file: LogFile, from: number): Promise<number | unde
   return undefined;
 }
 
-/** @returns a sentence that says what is wrong; null for a log that is whole, and where there is none */
+/** @returns a description of the corruption, or null if the log is intact or missing */
 export async function checkLog(directory: string): Promise<string | null> {
   return checkFiles(directory, await filesOf(directory));
 }
 
 /**
- * Checks the file that was written last, whose end etcd cuts off where it can't read it. It stops at other damage itself.
- * @returns as `checkLog`
+ * Checks only the last file, which etcd truncates if it is unreadable. etcd itself fails on corruption in other files.
+ * @returns the same as `checkLog`
  */
 export async function checkEndOfLog(directory: string): Promise<string | null> {
   return checkFiles(directory, (await filesOf(directory)).slice(-1));
@@ -113,7 +110,7 @@ async function checkFiles(directory: string, names: readonly string[]): Promise<
   return null;
 }
 
-/** More than etcd takes: a frame lies in one sector, so that a cut-off write leaves no other length. In bytes. */
+/** Larger than any record that etcd accepts. A frame is within one sector, so a torn write cannot alter its length. */
 const largestRecord = 10 * 1024 * 1024;
 
 interface FileVerdict {
@@ -140,7 +137,7 @@ async function checkFile(file: LogFile, before: number | undefined, last: boolea
       const what = record === undefined ? "a record that can't be read" : "a checksum is wrong";
       return torn ? { crc } : { crc, problem: { at, what } };
     }
-    // No checksum covers it. What follows would be read off the grid, where it looks like a write that was cut off.
+    // No checksum covers the padding. Later records would be read misaligned and look like a torn write.
     if (end % frameBytes !== 0) return { crc, problem: { at, what: "a record has a wrong padding" } };
     if (found === undefined && crc !== undefined && crc !== 0 && crc !== record.crc) {
       return { crc, problem: { at, what: "it doesn't go on where the file before it ends" } };
@@ -151,9 +148,9 @@ async function checkFile(file: LogFile, before: number | undefined, last: boolea
 }
 
 /**
- * etcd takes damage in the last file of its log for a write that was cut off, drops all that follows, and serves: a member
- * that forgets what it acknowledged can make its cluster forget it.
- * @throws EtcdError etcd-data-damaged, or why the log can't be read
+ * etcd mistakes corruption in its last WAL file for a torn write, drops everything after it, and keeps serving. A member
+ * that loses acknowledged writes can cause the whole cluster to lose them. @throws EtcdError etcd-data-damaged, or the
+ * reason why the log is unreadable
  */
 export async function requireWholeLog(plan: EtcdPlan): Promise<void> {
   const problem = await checkEndOfLog(plan.logDirectory).catch((error: unknown) => {

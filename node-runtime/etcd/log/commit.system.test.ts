@@ -1,4 +1,4 @@
-/** The last acknowledged writes of a member whose machine failed, and that is to go on alone. */
+/** Tests that a member keeps its last acknowledged writes if it continues alone after a host failure. */
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -8,7 +8,7 @@ import { EtcdClient } from "../../store/etcd/client.ts";
 import { TestCluster } from "../../store/etcd/testing/etcd-cluster.ts";
 import { commitWholeLog } from "./commit.ts";
 
-test("a member that founds a cluster on its log has every acknowledged write, also the last ones before a crash", async (t) => {
+test("a cluster bootstrapped from a member's WAL has every acknowledged write, including the last before a crash", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-commit-"));
   t.after(() => rm(directory, { recursive: true }));
   const cluster = await TestCluster.start({ members: 3, durable: true });
@@ -20,7 +20,7 @@ test("a member that founds a cluster on its log has every acknowledged write, al
   t.after(() => {
     client.close();
   });
-  // Without the third one the survivor has a part in every majority.
+  // Without the third member, the survivor is part of every quorum.
   await followers[1]?.kill();
   for (let count = 0; count < 30; count += 1) {
     await client.txn({ success: [{ request_put: { key: Buffer.from(`k${count}`), value: Buffer.from("1") } }] });

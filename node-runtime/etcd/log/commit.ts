@@ -1,13 +1,13 @@
 /**
- * Counts everything in the log of a member that is down as committed. What a majority has acknowledged is in the log at
- * once, and that it was committed is written down later: etcd would drop the end of the log where it founds a new cluster
- * on it.
+ * Marks all entries in a stopped member's WAL as committed. An entry that a quorum has acknowledged is in the log
+ * immediately, but the commit index is persisted later. Without this step, etcd would drop the tail of the log when it
+ * bootstraps a new cluster from it.
  */
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32c, fieldsOf, frame, LogFile, logFilesAmong, recordTypes, varintOf } from "./record.ts";
 
-/** The end of a file's records, with what goes on from there. */
+/** The end of a file's records, and the state needed to append there. */
 interface End {
   at: number;
   crc: number;
@@ -17,13 +17,13 @@ interface End {
   index: number | undefined;
 }
 
-/** @returns the index up to which all is committed now; undefined for a log that says nothing of what was committed */
+/** @returns the new commit index, or undefined if the log has no commit index */
 export async function commitWholeLog(directory: string): Promise<number | undefined> {
   const name = logFilesAmong(await readdir(directory)).at(-1);
   if (name === undefined) return undefined;
   const path = join(directory, name);
   const end = await endOf(path);
-  // A file that has no entry yet is named after the first one that it will have.
+  // A file without entries is named after the index of its first future entry.
   const last = end.index ?? Number.parseInt(name.slice(17, 33), 16) - 1;
   const commit = end.state === undefined ? undefined : fieldsOf(end.state).get(3);
   if (end.state === undefined || commit === undefined) return undefined;
@@ -48,7 +48,7 @@ async function endOf(path: string): Promise<End> {
       const framed = await file.framed(end.at);
       if (framed === undefined || "beyond" in framed || framed.record === undefined) return end;
       const { type, crc, data } = framed.record;
-      // What a crash cut off is overwritten.
+      // A torn write is overwritten.
       if (type !== recordTypes.checksum && crc32c(data, end.crc) !== crc) return end;
       if (type === recordTypes.state) end.state = Uint8Array.from(data);
       if (type === recordTypes.entry) end.index = fieldsOf(data).get(3)?.value;

@@ -1,4 +1,4 @@
-/** Logs that a real etcd wrote, damaged in ways that it would take for a write that was cut off. */
+/** Corrupts WALs written by a real etcd in ways that etcd would mistake for a torn write. */
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { readdir, readFile, writeFile } from "node:fs/promises";
@@ -21,10 +21,10 @@ const sector = 512;
 /** A member that was stopped after some writes. */
 interface Stopped {
   plan: EtcdPlan;
-  /** The last file of its log. */
+  /** The last WAL file. */
   file: string;
   bytes: Buffer;
-  /** Where its frames begin, and where the last one ends. */
+  /** The start offset of each frame, and the end of the last one. */
   frames: readonly number[];
   used: number;
 }
@@ -46,13 +46,13 @@ async function stoppedMember(owner: Test): Promise<Stopped> {
 }
 
 async function put(client: EtcdClient, number: number): Promise<void> {
-  // Some are larger than a sector, some hold one of zeros.
+  // Some values are larger than a sector, and some contain a sector of zeros.
   const size = number % 20 === 0 ? 2_000 : 100 + (number % 7);
   const value = number % 40 === 0 ? Buffer.alloc(size) : Buffer.alloc(size, `value ${number} `);
   await client.txn({ success: [{ request_put: { key: Buffer.from(`kv/${number}`), value } }] });
 }
 
-/** Where the frames begin, and where the last one ends. */
+/** Returns the start offset of each frame and the end of the last one. */
 function framesOf(bytes: Buffer): { frames: number[]; used: number } {
   const frames = [];
   let used = 0;
@@ -63,7 +63,7 @@ function framesOf(bytes: Buffer): { frames: number[]; used: number } {
   return { frames, used };
 }
 
-/** What the records hold. Padding says nothing, and a record's checksum is only that of its data. */
+/** Returns the records' data. Padding is irrelevant, and a record's checksum covers only its data. */
 function dataOf(bytes: Buffer): Uint8Array[] {
   return framesOf(bytes).frames.map((at) => {
     const length = frameOf(bytes.subarray(at))?.length ?? 0;
@@ -77,7 +77,7 @@ function damagedCopy(bytes: Buffer, change: (copy: Buffer) => void): Buffer {
   return copy;
 }
 
-test("the end of a log", async (context) => {
+test("WAL tail corruption", async (context) => {
   const stopped = await stoppedMember(context);
   const middle = stopped.frames[Math.floor(stopped.frames.length / 2)] ?? 0;
 
@@ -124,7 +124,7 @@ test("the end of a log", async (context) => {
     },
   );
 
-  // Most of a file is space that was set aside.
+  // Most of a file is preallocated space.
   const small = { ...stopped, bytes: stopped.bytes.subarray(0, stopped.used + 64 * 1024) };
   const directory = await testDirectory(context);
 
@@ -147,7 +147,7 @@ test("the end of a log", async (context) => {
     t.diagnostic(`LOG_SEED=${seed}`);
     const random = new Random(seed);
     const { bytes, frames } = small;
-    // Before the last four writes, an entry and a state each, which a lost sector must not reach into.
+    // A lost sector must not reach the last four writes, which are an entry and a state each.
     const end = (frames.at(-8) ?? 0) - sector;
     const data = dataOf(bytes);
     let found = 0;
@@ -174,7 +174,7 @@ test("the end of a log", async (context) => {
       const copy = damagedCopy(bytes, (each) => each.fill(0, cut));
       assert.equal(await checkBytes(copy), null, `cut off at ${cut}`);
     }
-    // Of a large write the disk may keep its last sectors, and lose what came before them.
+    // A disk may keep the last sectors of a large write and lose the earlier ones.
     const large = frames.findLastIndex((at, index) => (frames[index + 1] ?? used) - at > 2_000);
     const [from, to] = [frames[large] ?? 0, frames[large + 2] ?? 0];
     const lost = Math.ceil(from / sector) * sector;

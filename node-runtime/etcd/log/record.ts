@@ -1,17 +1,17 @@
-/** The format of etcd's write-ahead log (etcd server/storage/wal): frames of 8 bytes, and a record in each. */
+/** The format of etcd's WAL (etcd server/storage/wal): each record is preceded by an 8-byte frame. */
 import { type FileHandle, open } from "node:fs/promises";
 
-/** Of walpb.Record. Each file begins with the checksum of the file before it. */
+/** The types of walpb.Record. Each file starts with the checksum of the previous file. */
 export const recordTypes = { metadata: 1, entry: 2, state: 3, checksum: 4, snapshot: 5 } as const;
 
 export interface LogRecord {
   type: number;
-  /** CRC-32C of the data of all records up to this one. */
+  /** Running CRC-32C of the data of all records up to this one. */
   crc: number;
   data: Uint8Array;
 }
 
-/** Of a frame. Records are padded so that each frame begins at a multiple of it. */
+/** Records are padded so that each frame starts at a multiple of this size. */
 export const frameBytes = 8;
 
 const polynomial = 0x82f63b78;
@@ -21,7 +21,7 @@ const table = Int32Array.from({ length: 256 }, (_, byte) => {
   return value >>> 0;
 });
 
-/** CRC-32C (Castagnoli), which zlib doesn't have. */
+/** CRC-32C (Castagnoli), which zlib does not provide. */
 export function crc32c(data: Uint8Array, before = 0): number {
   let value = ~before;
   for (const byte of data) value = (table[(value ^ byte) & 0xff] ?? 0) ^ (value >>> 8);
@@ -29,8 +29,8 @@ export function crc32c(data: Uint8Array, before = 0): number {
 }
 
 /**
- * What a frame says of its record: the lower 56 bits are the length; a set top bit says that the top byte has the padding.
- * Undefined for a frame of zeros, which is space that was set aside for further records.
+ * The lower 56 bits are the record length. If the top bit is set, the top byte holds the padding. Returns undefined for an
+ * all-zero frame, which is preallocated space.
  */
 export function frameOf(bytes: Buffer): { length: number; padding: number } | undefined {
   const field = bytes.readBigInt64LE();
@@ -39,14 +39,14 @@ export function frameOf(bytes: Buffer): { length: number; padding: number } | un
   return { length, padding: field < 0n ? Number(BigInt.asUintN(64, field) >> 56n) & 0x7 : 0 };
 }
 
-/** The files of a log among the names in its directory, in their order. */
+/** Returns the WAL file names from a directory listing, in order. */
 export function logFilesAmong(names: readonly string[]): string[] {
   return names.filter((name) => /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/.test(name)).sort();
 }
 
 const knownTypes: ReadonlySet<number> = new Set(Object.values(recordTypes));
 
-/** walpb.Record: type (field 1), crc (field 2), data (field 3). Undefined for what is none. */
+/** Parses a walpb.Record: type (field 1), crc (field 2), data (field 3). Returns undefined if it is invalid. */
 export function recordOf(bytes: Buffer): LogRecord | undefined {
   const record: LogRecord = { type: 0, crc: 0, data: new Uint8Array() };
   for (let at = 0; at < bytes.length;) {
@@ -65,7 +65,7 @@ export function recordOf(bytes: Buffer): LogRecord | undefined {
   return knownTypes.has(record.type) ? record : undefined;
 }
 
-/** The numbers of a message by their fields, with where each begins. Fields that are bytes end it. */
+/** Parses a message's varint fields and their offsets. Stops at the first field of another type. */
 export function fieldsOf(bytes: Uint8Array): Map<number, { value: number; start: number }> {
   const fields = new Map<number, { value: number; start: number }>();
   for (let at = 0; at < bytes.length;) {
@@ -78,7 +78,7 @@ export function fieldsOf(bytes: Uint8Array): Map<number, { value: number; start:
   return fields;
 }
 
-/** A record in its frame, as etcd writes it. */
+/** Encodes a record with its frame, as etcd writes it. */
 export function frame({ type, crc, data }: LogRecord): Buffer {
   const record = Buffer.from([
     0x08,
@@ -116,7 +116,7 @@ function varint(bytes: Uint8Array, start: number): { value: number; end: number 
 
 const sectorBytes = 512;
 
-/** A write that was cut off leaves a whole sector of zeros, as etcd itself judges it. */
+/** A torn write leaves a full sector of zeros. etcd uses the same test. */
 export function hasEmptySector(bytes: Buffer, offset: number): boolean {
   for (let start = 0; start < bytes.length;) {
     const end = Math.min(bytes.length, start + sectorBytes - ((offset + start) % sectorBytes));
@@ -128,17 +128,16 @@ export function hasEmptySector(bytes: Buffer, offset: number): boolean {
 
 const pieceBytes = 1024 * 1024;
 
-/** A frame and what it holds. */
 interface Framed {
-  /** Undefined for bytes that are none. */
+  /** Undefined if the bytes are not a valid record. */
   record: LogRecord | undefined;
-  /** The record with its padding. */
+  /** The record including its padding. */
   bytes: Buffer;
-  /** Where the next frame begins. */
+  /** Offset of the next frame. */
   end: number;
 }
 
-/** A file of the log, read forwards in pieces: a file has 64 MB and more, and records of a few hundred bytes. */
+/** Reads a WAL file forwards in chunks, because files are 64 MB or more and records only a few hundred bytes. */
 export class LogFile {
   readonly size: number;
   readonly #file: FileHandle;
@@ -164,13 +163,13 @@ export class LogFile {
     return this.#file.close();
   }
 
-  /** Those of a range; fewer where the file ends. */
+  /** Reads a range. Returns fewer bytes at the end of the file. */
   async bytes(from: number, length: number): Promise<Buffer> {
     if (from < this.#start || from + length > this.#start + this.#piece.length) await this.#load(from, length);
     return this.#piece.subarray(from - this.#start, from - this.#start + length);
   }
 
-  /** @returns undefined where the file ends, or space follows; where a record ends beyond the file, its length */
+  /** @returns undefined at the end of the file or at preallocated space; the length if the record extends past the file */
   async framed(at: number): Promise<Framed | { beyond: number } | undefined> {
     if (at + frameBytes > this.size) return undefined;
     const frame = frameOf(await this.bytes(at, frameBytes));

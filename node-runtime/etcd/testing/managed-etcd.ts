@@ -1,4 +1,4 @@
-/** What the tests of the managed etcd share: free ports, plans, certificates, and an etcd that stops with the test. */
+/** Test helpers for the managed etcd: free ports, plans, certificates, and an etcd that stops with the test. */
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -14,12 +14,11 @@ import { startManagedEtcd, type ManagedEtcdOptions } from "../managed-etcd.ts";
 import { planEtcd, type EtcdPlan, type EtcdStart } from "../plan.ts";
 import type { EtcdState, ManagedEtcd } from "../supervisor.ts";
 
-/** What tidies up when it ends: a test. */
 export type Test = Pick<TestContext, "after">;
 
 const cleanups = new WeakMap<Test, (() => unknown)[]>();
 
-/** Does something when the test ends, what came last first: node:test does what came first first. */
+/** Registers a cleanup. Cleanups run in reverse order, unlike node:test's `after` hooks. */
 export function atEnd(test: Test, act: () => unknown): void {
   const acts = cleanups.get(test);
   if (acts !== undefined) {
@@ -33,14 +32,14 @@ export function atEnd(test: Test, act: () => unknown): void {
   });
 }
 
-/** A directory that is removed when the test ends. */
+/** Creates a directory that is removed when the test ends. */
 export async function testDirectory(test: Test): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-managed-etcd-"));
   atEnd(test, () => rm(directory, { recursive: true, force: true }));
   return directory;
 }
 
-/** Something that listens on a port that the system chose, until the test ends. */
+/** Listens on an ephemeral port until the test ends. */
 export async function occupyPort(test: Test): Promise<number> {
   const server = createServer();
   await new Promise<void>((resolve) => {
@@ -60,7 +59,7 @@ export interface PlanOptions {
   storage?: Record<string, unknown>;
 }
 
-/** A plan with short timeouts on loopback; without a start the member founds a cluster of its own. */
+/** Creates a loopback plan with short timeouts. Without `start`, the member bootstraps its own cluster. */
 export function testPlan(dataDirectory: string, options: PlanOptions): EtcdPlan {
   const { name = "node-1", clusterName = "test", ports, tls, storage } = options;
   const [clientPort, peerPort] = ports;
@@ -88,7 +87,7 @@ export interface TestEtcd {
   records: Record<string, unknown>[];
 }
 
-/** Starts an etcd that is stopped when the test ends, and removes nothing. */
+/** Starts an etcd that is stopped when the test ends. Its files are not removed. */
 export async function startTestEtcd(
   test: Test,
   plan: EtcdPlan,
@@ -100,7 +99,7 @@ export async function startTestEtcd(
   return { etcd, records };
 }
 
-/** Resolves with the first state, the current one included, that is wanted. */
+/** Resolves with the first matching state, including the current one. */
 export function untilState(etcd: ManagedEtcd, wanted: (state: EtcdState) => boolean): Promise<EtcdState> {
   return new Promise((resolve) => {
     const look = (state: EtcdState): void => {
@@ -115,7 +114,7 @@ export function untilState(etcd: ManagedEtcd, wanted: (state: EtcdState) => bool
 
 const day = 86_400_000;
 
-/** An authority of the test's own, the one that the project issues certificates with. */
+/** A test CA that uses the project's own certificate code. */
 export class TestAuthority {
   readonly #directory: string;
   readonly #pair: KeyedCertificate;
@@ -132,7 +131,7 @@ export class TestAuthority {
     return new TestAuthority(directory, pair);
   }
 
-  /** Files of a certificate, as p2p.tls wants them. */
+  /** Issues a certificate and returns its files in the format of p2p.tls. */
   async issue(
     name: string,
     hosts: readonly string[] = ["127.0.0.1"],
