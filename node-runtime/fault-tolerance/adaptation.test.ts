@@ -48,7 +48,7 @@ function setUp(config = configOf()) {
   return { adapter, overrides, told, round, effective: () => overrides.lay(config).faultTolerance };
 }
 
-test("calm relaxes and trouble tightens, step by step, and off brings back what is configured", () => {
+test("relaxes stepwise if calm, tightens if unstable, and restores the config if disabled", () => {
   const { adapter, told, round, effective } = setUp();
   round();
   assert.equal(effective().healthCheckInterval, "37.5s");
@@ -68,14 +68,14 @@ test("calm relaxes and trouble tightens, step by step, and off brings back what 
   assert.equal(adapter.reset(), false);
 });
 
-test("where health isn't known nothing changes", () => {
+test("changes nothing if health is unknown", () => {
   const { told, round } = setUp();
   round({ lowestScore: null });
   round({ lowestScore: 0.8 });
   assert.deepEqual(told, []);
 });
 
-test("a reload that sets an option ends what was tuned of it", () => {
+test("a reload that changes an option discards its tuned value", () => {
   const { overrides, round, effective } = setUp();
   round({ predictions: 1 });
   assert.notEqual(effective().healthCheckInterval, "30s");
@@ -87,7 +87,7 @@ test("a reload that sets an option ends what was tuned of it", () => {
   assert.equal(effective().selfHealing.monitoringInterval, "30s");
 });
 
-test("whatever is configured and happens, tuned values stay in their ranges and break no relation between options", () => {
+test("tuned values always stay within their ranges and constraints", () => {
   const seconds = (min: number, max: number) => fc.integer({ min, max }).map((value) => `${value}s`);
   const config = fc.record({
     health_check_interval: seconds(5, 600),

@@ -1,9 +1,9 @@
-/** Config adaptation: every interval options that may be tuned are tuned, in memory alone. */
+/** Config adaptation: periodically tunes the adaptable options, in memory only. */
 import { formatDuration, type NodeConfig, nodeConfigSchema, parseDuration, rangeOf, schemaAt } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import type { Overrides } from "./switch.ts";
 
-/** Options that may be changed: inside their ranges, and so that their relations to others hold. */
+/** Options that may be tuned, within their ranges and their constraints with other options. */
 export const adaptableNames = [
   "health_check_interval",
   "prediction_interval",
@@ -13,21 +13,21 @@ export const adaptableNames = [
 export type AdaptableName = (typeof adaptableNames)[number];
 
 interface AdaptableOption {
-  /** Of the schema. */
+  /** Path in the schema. */
   readonly path: readonly [section: string, ...names: string[]];
-  /** What it becomes when the node is unstable; when it is calm, the other. */
+  /** Direction of tuning if the node is unstable. If it is calm, the direction is reversed. */
   readonly whenUnstable: "shorter" | "longer";
   readonly read: (config: Tolerance) => string;
   readonly write: (config: Tolerance, value: string) => Tolerance;
-  /** The longest value that its relations to other options leave, in milliseconds. */
+  /** The largest value that constraints with other options allow, in milliseconds. */
   readonly longest: (config: Tolerance) => number;
-  /** Options of fault_tolerance whose change makes what was tuned meaningless. */
+  /** A change to any of these fault_tolerance options discards the tuned value. */
   readonly related: readonly string[];
 }
 
 type Tolerance = NodeConfig["faultTolerance"];
 
-/** Values stay within this of what is configured. */
+/** Tuned values stay within this factor of the configured value. */
 const mostFactor = 2;
 
 export const adaptableOptions: Readonly<Record<AdaptableName, AdaptableOption>> = {
@@ -58,7 +58,7 @@ export const adaptableOptions: Readonly<Record<AdaptableName, AdaptableOption>> 
     longest: (config) => parseDuration(config.selfHealing.healingInterval) / 3,
     related: ["self_healing.monitoring_interval", "self_healing.healing_interval"],
   },
-  // Others that are in trouble are asked less often.
+  // Retries against struggling peers become less frequent.
   retry_delay: {
     path: ["faultTolerance", "retryDelay"],
     whenUnstable: "longer",
@@ -69,7 +69,7 @@ export const adaptableOptions: Readonly<Record<AdaptableName, AdaptableOption>> 
   },
 };
 
-/** The values that an option may be tuned to, in milliseconds; it starts from `configured`. */
+/** The range that an option may be tuned in, in milliseconds. Tuning starts from `configured`. */
 interface AdaptationBounds {
   readonly configured: number;
   readonly shortest: number;
@@ -86,34 +86,33 @@ function adaptationBounds(config: Pick<NodeConfig, "faultTolerance">, name: Adap
   return {
     configured,
     shortest: Math.max(least, configured / mostFactor),
-    // Where what is configured breaks a relation already, it is made no longer.
+    // If the configured value already violates a constraint, it is never increased.
     longest: Math.max(configured, Math.min(most, longest(config.faultTolerance), configured * mostFactor)),
   };
 }
 
-/** A value between the bounds as the text of an option; whole milliseconds, and tenths of seconds beyond one. */
+/** Formats a duration within the bounds, rounded to milliseconds, or to tenths of a second from 1 s. */
 function durationText(milliseconds: number, { shortest, longest }: AdaptationBounds): string {
   const rounded = milliseconds >= 1_000 ? Math.round(milliseconds / 100) * 100 : Math.round(milliseconds);
   return formatDuration(Math.min(Math.floor(longest), Math.max(Math.ceil(shortest), rounded)));
 }
 
-/** The config with tuned values. */
+/** Applies tuned values to a config. */
 export function withAdapted(config: NodeConfig, values: ReadonlyMap<AdaptableName, string>): NodeConfig {
   let { faultTolerance } = config;
   for (const [name, value] of values) faultTolerance = adaptableOptions[name].write(faultTolerance, value);
   return { ...config, faultTolerance };
 }
 
-/** How the node fared since the round before. */
+/** The node's stability since the previous round. */
 interface Stability {
   readonly state: "calm" | "unstable" | "unknown";
-  /** Why, in a few words with figures. */
+  /** A short explanation with numbers. */
   readonly reason: string;
 }
 
-/** What is looked at. */
 export interface StabilityFacts {
-  /** The lowest health score since the round before; null where nothing was measured. */
+  /** The lowest health score since the previous round; null if there was no measurement. */
   readonly lowestScore: number | null;
   readonly healingThreshold: number;
   readonly healingAttempts: number;
@@ -122,7 +121,7 @@ export interface StabilityFacts {
   readonly degraded: boolean;
 }
 
-/** A score below this is not calm, whatever else. */
+/** Below this score, the node never counts as calm. */
 const calmScore = 0.9;
 
 export function stabilityOf(facts: StabilityFacts): Stability {
@@ -145,16 +144,16 @@ export function stabilityOf(facts: StabilityFacts): Stability {
 
 export interface Adaptation {
   readonly name: AdaptableName;
-  /** Texts of durations. */
+  /** Duration strings. */
   readonly before: string;
   readonly after: string;
   readonly reason: string;
 }
 
-/** One round changes a value by this factor. */
+/** Each round changes a value by this factor. */
 const step = 1.25;
 
-/** @param config what is configured, without tuned values */
+/** @param config the config without tuned values */
 export function planAdaptations(
   config: Pick<NodeConfig, "faultTolerance">,
   adapted: ReadonlyMap<AdaptableName, string>,
@@ -168,24 +167,24 @@ export function planAdaptations(
     const shorter = (whenUnstable === "shorter") === (state === "unstable");
     const now = parseDuration(before);
     const after = durationText(shorter ? now / step : now * step, bounds);
-    // The same time can be written in several ways: 60s, 1m.
+    // Compare parsed values, because 60s and 1m are the same duration.
     return parseDuration(after) === now ? [] : [{ name, before, after, reason }];
   });
 }
 
 interface AdapterOptions {
   readonly overrides: Overrides;
-  /** What is configured, without tuned values. */
+  /** Returns the config without tuned values. */
   readonly configured: () => NodeConfig;
-  /** How the node fared since this was asked before. */
+  /** Returns the stability data since the previous call. */
   readonly facts: () => StabilityFacts;
-  /** The values in effect have changed. */
+  /** Called after the effective values have changed. */
   readonly onChange: () => void;
   readonly onAdapted: (adaptation: Adaptation) => void;
   readonly log: Pick<Logger, "info">;
 }
 
-/** One option as the endpoint shows it; durations as texts. */
+/** An option as the API returns it, with durations as strings. */
 interface AdaptedOption {
   readonly option: AdaptableName;
   readonly configured: string;
@@ -204,7 +203,7 @@ export class Adapter {
     this.#options = options;
   }
 
-  /** Of the latest round; null before the first. */
+  /** Result of the latest round; null before the first. */
   get stability(): Stability | null {
     return this.#stability;
   }
@@ -226,7 +225,7 @@ export class Adapter {
     }
   }
 
-  /** What is configured is in effect again. @returns whether that changes anything */
+  /** Restores the configured values. @returns whether anything changed */
   reset(): boolean {
     const { overrides, log } = this.#options;
     this.#stability = null;

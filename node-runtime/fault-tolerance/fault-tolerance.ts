@@ -1,4 +1,4 @@
-/** Fault tolerance as a part of the node: everything of it can be changed and switched while the node runs. */
+/** The node's fault tolerance subsystem. Every part can be reconfigured, enabled or disabled at runtime. */
 import { parseDuration, quotaOf, type Change } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { DisruptionBudget } from "../cluster/disruption-budget.ts";
@@ -38,12 +38,12 @@ export class FaultTolerance {
   readonly #rounds: Readonly<Record<RoundName, Rounds>>;
   #detection: Detection;
   #settings: FaultToleranceSettings;
-  /** Since the latest round of adaptation. */
+  /** Counted since the last adaptation round. */
   #attempts = 0;
   #nodeFailures = 0;
   #unsubscribe: (() => void) | undefined;
 
-  /** Makes everything; nothing runs before `start`. */
+  /** Nothing runs until `start` is called. */
   constructor(sources: FaultToleranceSources) {
     this.#sources = sources;
     const { nodeId, config, metrics, now, cluster, engine, dataDirectory } = sources;
@@ -100,7 +100,7 @@ export class FaultTolerance {
     return this.#detection;
   }
 
-  /** Begins, with the store open. Never rejects: what was learned before may be unreadable, and is learned anew then. */
+  /** Requires an open store. Never rejects: if the checkpoint is unreadable, learning starts from scratch. */
   async start(): Promise<void> {
     const { config } = this.#sources;
     try {
@@ -120,7 +120,7 @@ export class FaultTolerance {
     this.#update([]);
   }
 
-  /** Resolves when nothing of it runs any more. */
+  /** Resolves after all background work has finished. */
   async stop(): Promise<void> {
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;
@@ -149,7 +149,7 @@ export class FaultTolerance {
       suspicion: {
         peers: () =>
           (engine()?.cluster?.nodes() ?? []).flatMap(({ nodeId: id, member, presence }) =>
-            // Who is about to stop or hasn't come yet is not missed.
+            // Do not suspect nodes that are stopping or have not started yet.
             id === nodeId || presence?.stopping === true || (member?.started !== true && presence === null) ? [] : [id],
           ),
         signs: () => signsOf(rollCall(), p2p.peersLoad()),
@@ -228,7 +228,6 @@ export class FaultTolerance {
     };
   }
 
-  /** Puts the settings of now into effect. */
   #update(changes: readonly Change[]): void {
     const { config } = this.#sources;
     const before = this.#settings;
@@ -239,7 +238,7 @@ export class FaultTolerance {
     const { learning, strategies } = healing;
     const detecting = detectionSettings(config.current);
     this.#detection.update(detecting);
-    // Healing looks at signals where nothing is predicted from them too.
+    // Self-healing needs the signals even if prediction is disabled.
     if (!detecting.enabled) {
       this.#detection.collector.update({ ...detecting, enabled: features.self_healing });
       this.#reports.clear();

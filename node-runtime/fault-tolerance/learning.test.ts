@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { CheckpointFile, Outcomes } from "./learning.ts";
 
-test("outcomes count from the next round of learning on, the newer ones more", () => {
+test("outcomes take effect in the next learning round, and newer ones weigh more", () => {
   const outcomes = new Outcomes();
   assert.equal(outcomes.rate("restart-etcd"), 0.5);
   for (let count = 0; count < 8; count += 1) outcomes.note("restart-etcd", false);
@@ -20,7 +20,7 @@ test("outcomes count from the next round of learning on, the newer ones more", (
   assert.equal(outcomes.all().size, 0);
 });
 
-test("what was learned comes back from its file, is written only when it has changed, and a damaged file is refused", async (t) => {
+test("the checkpoint round-trips, is written only on change, and is rejected if corrupted", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-checkpoint-"));
   t.after(() => rm(directory, { recursive: true, force: true }));
   const file = new CheckpointFile(directory, () => 0);

@@ -1,10 +1,10 @@
-/** What was learned of healing, performance and signals, and the file that keeps it over a restart. */
+/** Learned healing success rates and baselines, and the checkpoint file that persists them across restarts. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { ignoreMissing, replaceFile } from "../common/files.ts";
 
-/** Successes and attempts with the older ones worn down; kept in the checkpoint. */
+/** Decayed counts of attempts and successes. Stored in the checkpoint. */
 interface LearnedRate {
   readonly attempts: number;
   readonly successes: number;
@@ -15,23 +15,23 @@ interface Outcome {
   readonly succeeded: boolean;
 }
 
-/** What is left of the weight of earlier outcomes after each round of learning in which there are new ones. */
+/** Earlier outcomes are multiplied by this factor in each learning round that has new ones. */
 const fading = 0.9;
-/** Outcomes between two rounds; more of them say nothing new. */
+/** Maximum number of outcomes kept between rounds. More would add no information. */
 const capacity = 1_000;
 
-/** How often each way of healing helped. Older outcomes count less. */
+/** Tracks the success rate of each healing action. Older outcomes have less weight. */
 export class Outcomes {
   readonly #rates = new Map<string, LearnedRate>();
   #fresh: Outcome[] = [];
 
-  /** An attempt is over. It counts from the next round of learning on. */
+  /** Records a finished attempt. It takes effect in the next learning round. */
   note(action: string, succeeded: boolean): void {
     this.#fresh.push({ action, succeeded });
     if (this.#fresh.length > capacity) this.#fresh.shift();
   }
 
-  /** Takes what happened since the round before into account. @returns whether anything has changed */
+  /** Folds the pending outcomes into the rates. @returns whether anything changed */
   learn(): boolean {
     const fresh = this.#fresh;
     this.#fresh = [];
@@ -46,7 +46,7 @@ export class Outcomes {
     return fresh.length > 0;
   }
 
-  /** Chance that a way of healing helps, 0 to 1; one half where nothing is known (Laplace's rule). */
+  /** Probability that an action succeeds, from 0 to 1. It is 0.5 without data (Laplace's rule of succession). */
   rate(action: string): number {
     const { attempts, successes } = this.#rates.get(action) ?? { attempts: 0, successes: 0 };
     return (successes + 1) / (attempts + 2);
@@ -73,7 +73,7 @@ const checkpointSchema = z.object({
   format: z.literal(1),
   saved_at: z.iso.datetime(),
   outcomes: z.record(z.string(), rate),
-  /** What figures and signals usually are. */
+  /** Baselines of the performance metrics and signals. */
   performance: z.record(z.string(), z.number()),
   signals: z.record(z.string(), z.number()),
 });
@@ -90,7 +90,7 @@ export class CheckpointFile {
     this.#now = now;
   }
 
-  /** @returns undefined where there is none. @throws Error saying why it can't be used; the node goes on without it */
+  /** @returns undefined if there is no file @throws Error if the file is unusable; the node continues without it */
   async read(): Promise<Checkpoint | undefined> {
     const text = await readFile(this.#path, "utf8").catch(ignoreMissing);
     if (text === undefined) return undefined;
@@ -98,7 +98,7 @@ export class CheckpointFile {
     return { outcomes, performance, signals };
   }
 
-  /** Writes nothing where nothing has changed. @returns whether it was written */
+  /** Skips the write if nothing has changed. @returns whether the file was written */
   async save(checkpoint: Checkpoint): Promise<boolean> {
     const content = JSON.stringify(checkpoint);
     if (content === this.#saved) return false;

@@ -19,7 +19,7 @@ function setUp() {
   return { tracker, point, now: () => now };
 }
 
-test("the window holds averages, and forgets what is older", () => {
+test("averages over the window and drops older points", () => {
   const { tracker, point, now } = setUp();
   point();
   point({ latencyP95Milliseconds: 40, requestsPerSecond: 300, errorShare: 0.1 });
@@ -34,7 +34,7 @@ test("the window holds averages, and forgets what is older", () => {
   assert.equal(tracker.successRate, null);
 });
 
-test("what is much slower than usual is told once, and when it is over", () => {
+test("reports degradation once, and reports the recovery", () => {
   const { tracker, point } = setUp();
   for (let count = 0; count < 20; count += 1) assert.deepEqual(point(), { begun: [], over: false });
   const begun: string[] = [];
@@ -47,7 +47,7 @@ test("what is much slower than usual is told once, and when it is over", () => {
   assert.equal(tracker.degraded, false);
 });
 
-test("a baseline of before a restart counts from the start; without one nothing is degraded", () => {
+test("uses a restored baseline immediately, and reports no degradation without one", () => {
   const fresh = setUp();
   for (let count = 0; count < 8; count += 1) assert.deepEqual(fresh.point({ latencyP95Milliseconds: 900 }).begun, []);
   const restored = setUp();

@@ -1,8 +1,8 @@
-/** Figures of the performance tracking window, and whether the node is slower than it usually is. */
+/** Aggregates performance over the tracking window and detects degradation relative to a baseline. */
 import type { LoadSample } from "../load/sampler.ts";
 import { errorShareOf, mean } from "./detection/statistics.ts";
 
-/** A moment of the node. Null: nothing was there to be measured. */
+/** One data point. A field is null if there was nothing to measure. */
 interface PerformancePoint {
   /** Milliseconds since the epoch. */
   readonly at: number;
@@ -16,7 +16,7 @@ interface PerformancePoint {
   readonly loopDelay: number;
 }
 
-/** An attempt to heal that is over. */
+/** A finished healing attempt. */
 interface TrackedHealing {
   readonly at: number;
   readonly target: string;
@@ -24,7 +24,7 @@ interface TrackedHealing {
   readonly seconds: number;
 }
 
-/** Averages of the window; null where nothing was measured. */
+/** Averages over the window; null if there was no measurement. */
 interface PerformanceFigures extends Readonly<Record<Exclude<keyof PerformancePoint, "at">, number | null>> {
   readonly points: number;
   readonly from: number | null;
@@ -33,17 +33,16 @@ interface PerformanceFigures extends Readonly<Record<Exclude<keyof PerformancePo
   readonly degraded: readonly string[];
 }
 
-/** Points of a window. */
 const pointsPerWindow = 120;
 const shortestMilliseconds = 5_000;
-/** Points that the latest moment is the average of. */
+/** The current value is the average of this many points. */
 const recentPoints = 4;
-/** Points before which there is no baseline yet. */
+/** Number of points needed before the baseline is used. */
 const learnedPoints = 12;
-/** Weight of a new point in the baseline; while performance is degraded a tenth of it. */
+/** Weight of a new point in the baseline. A tenth of this applies while performance is degraded. */
 const weight = 0.05;
 
-/** From how much more than its baseline on a figure is degraded: so many times, and at least so much. */
+/** A metric is degraded if it exceeds `times` its baseline and is more than `least` above it. */
 const limits = {
   latency_p95_ms: { times: 2.5, least: 50 },
   error_share: { times: 3, least: 0.05 },
@@ -53,7 +52,7 @@ type Watched = keyof typeof limits;
 
 const watched: readonly Watched[] = ["latency_p95_ms", "error_share", "event_loop_delay_ms"];
 
-/** Milliseconds between two points of a window. */
+/** Returns the interval between points, in milliseconds. */
 export function pointInterval(windowMilliseconds: number): number {
   return Math.max(shortestMilliseconds, windowMilliseconds / pointsPerWindow);
 }
@@ -66,8 +65,8 @@ export class PerformanceTracker {
   #latest: LoadSample | undefined;
 
   /**
-   * Adds what has been sampled since the point before, and drops what has left the window.
-   * @returns figures that have become degraded, and whether all are well again
+   * Adds the samples since the previous point and drops expired points. @returns the newly degraded metrics, and whether all
+   * have recovered
    */
   add(samples: readonly LoadSample[], now: number, windowMilliseconds: number): { begun: string[]; over: boolean } {
     const known = this.#latest === undefined ? -1 : samples.lastIndexOf(this.#latest);
@@ -84,7 +83,7 @@ export class PerformanceTracker {
     this.#healings.push(healing);
   }
 
-  /** Successes among the attempts of the window; null without one. */
+  /** Healing success rate in the window; null if there was no attempt. */
   get successRate(): number | null {
     const { length } = this.#healings;
     return length === 0 ? null : this.#healings.filter(({ succeeded }) => succeeded).length / length;
@@ -130,7 +129,6 @@ export class PerformanceTracker {
     }
   }
 
-  /** Keeps nothing. */
   clear(): void {
     this.#points = [];
     this.#healings = [];

@@ -1,4 +1,4 @@
-/** What fault tolerance tells: events of the cluster, metrics, log lines. */
+/** Reporting for fault tolerance: cluster events, metrics and logs. */
 import { nodeMetrics } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import type { ClusterEvent } from "../cluster/events/event.ts";
@@ -18,11 +18,11 @@ type Body = Told extends infer Event
     : never
   : never;
 
-/** Writes events of this node into the cluster's log. */
+/** Writes an event of this node to the cluster's event log. */
 export type TellEvent = (body: Body) => void;
 
 export function eventWriter(nodeId: string, note: NoteEvent, now: () => number): TellEvent {
-  // Tells the events of this process from those of earlier ones.
+  // Distinguishes this process's event IDs from those of earlier processes.
   const start = now().toString(36);
   let count = 0;
   return (body) => {
@@ -42,7 +42,7 @@ interface DetectionReportOptions {
 const detectors: readonly DetectorName[] = ["statistical", "trend", "pattern"];
 const outcomes: readonly Outcome["kind"][] = ["confirmed", "false-alarm", "missed"];
 
-/** Metrics, events and log lines of predictive detection. */
+/** Reports predictive detection as metrics, events and logs. */
 export class DetectionReports {
   readonly #options: DetectionReportOptions;
   readonly #predictions: CounterOf<"signal" | "detector">;
@@ -70,7 +70,7 @@ export class DetectionReports {
     });
   }
 
-  /** Predictions that were raised since this was asked before. */
+  /** Returns the number of predictions raised since the previous call. */
   takeRaised(): number {
     const raised = this.#raised;
     this.#raised = 0;
@@ -97,30 +97,30 @@ export class DetectionReports {
     else this.#options.log.warn(fields, "Prediction failed");
   }
 
-  /** Detection is off: it says nothing of any signal. */
+  /** Clears the confidence gauges when detection is disabled. */
   clear(): void {
     this.#confidence.reset();
   }
 }
 
-/** What the gauges look at, at each scrape. */
+/** Read by the gauges on each scrape. */
 interface FaultToleranceGaugeSources {
   engineNames: readonly string[];
   enabled: (feature: Feature) => boolean;
-  /** Null while it isn't measured. */
+  /** Null while it is not measured. */
   healthScore: () => number | null;
   successRate: () => number | null;
   redundancy: () => readonly Component[];
   wantedGateways: () => number;
   /** In seconds. */
   effectiveValue: (name: AdaptableName) => number;
-  /** Of the node and its engine. */
+  /** Combined usage of the node and its engine. */
   usage: () => Promise<{ cpuPercent: number | null; memoryBytes: number }>;
 }
 
 const refusalReasons: readonly RefusalReason[] = ["budget", "cooldown", "quorum", "attempts", "switched-off"];
 
-/** Declares the metrics that no other part of the node emits. @returns those that are told what happens */
+/** Registers the fault tolerance metrics. @returns the metrics that the caller updates */
 export function faultToleranceMetrics(metrics: Metrics, sources: FaultToleranceGaugeSources) {
   registerGauges(metrics, sources);
   const latency = metrics.histogram(nodeMetrics.healingLatency);
@@ -166,7 +166,7 @@ function registerGauges(metrics: Metrics, sources: FaultToleranceGaugeSources): 
   });
 }
 
-/** A gauge that is there only while it has a value. */
+/** Exposes a gauge only while it has a value. */
 function absentWithout(value: () => number | null): (gauge: GaugeOf<never>) => void {
   return (gauge) => {
     const now = value();

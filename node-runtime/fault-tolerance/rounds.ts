@@ -1,9 +1,9 @@
-/** Work of one part that is done at an interval while the part is on; both change while the node runs. */
+/** A periodic task that can be enabled, disabled and rescheduled at runtime. */
 import { Loop } from "../common/loop.ts";
 
 interface RoundsOptions {
   round: (signal: AbortSignal) => Promise<void> | void;
-  /** Told of the first failed round of a row. */
+  /** Called only for the first of consecutive failures. */
   onError: (error: unknown) => void;
 }
 
@@ -21,7 +21,7 @@ export class Rounds {
     return this.#loop !== undefined;
   }
 
-  /** @param interval in milliseconds; null: off, then no timer runs. A new interval begins with a round at once */
+  /** @param interval in milliseconds, or null to stop the timer. A changed interval triggers an immediate run */
   set(interval: number | null): void {
     if (interval === null) {
       this.#end();
@@ -37,7 +37,7 @@ export class Rounds {
     this.#loop?.wake();
   }
 
-  /** Resolves when no round is under way any more. */
+  /** Resolves after the current run has finished. */
   async close(): Promise<void> {
     this.#end();
     await this.#ending;
@@ -45,7 +45,7 @@ export class Rounds {
 
   #begin(): void {
     const { round, onError } = this.#options;
-    // A part that is switched off and on again doesn't work twice at once.
+    // Prevents overlapping runs if the task is disabled and enabled again.
     const before = this.#ending;
     this.#loop = new Loop({
       round: async (signal) => {

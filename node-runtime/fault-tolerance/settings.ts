@@ -1,7 +1,7 @@
-/** The options of fault tolerance as its parts use them: milliseconds, and switches that know of the master switch. */
+/** Resolved fault tolerance settings: durations in milliseconds, and flags combined with the master switch. */
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 
-/** How the node heals; each has its switch in `fault_tolerance.self_healing`. */
+/** Healing strategies. Each has a flag in `fault_tolerance.self_healing`. */
 export const strategies = [
   "service_restart",
   "resource_reallocation",
@@ -11,7 +11,7 @@ export const strategies = [
 ] as const;
 export type Strategy = (typeof strategies)[number];
 
-/** The parts that can be switched, as the metric `fault_tolerance_enabled` names them. */
+/** Features that can be toggled, as labelled in the `fault_tolerance_enabled` metric. */
 export const features = [
   "circuit_breaker",
   "predictive_detection",
@@ -22,9 +22,9 @@ export const features = [
 ] as const;
 export type Feature = (typeof features)[number];
 
-/** Times are milliseconds. */
+/** Durations are in milliseconds. */
 export interface FaultToleranceSettings {
-  /** The master switch; where it is off every feature is. */
+  /** The master switch. If false, all features are disabled. */
   readonly enabled: boolean;
   readonly features: Readonly<Record<Feature, boolean>>;
   readonly retries: {

@@ -28,7 +28,7 @@ async function setUp(t: TestContext, texts: readonly string[]) {
 
 const base = "system: coordinator\nnode: { id: node-1 } # mine\n";
 
-test("of several files the last is written, with its comments", async (t) => {
+test("writes to the last config file and preserves its comments", async (t) => {
   const { files, toggle, enabled } = await setUp(t, [
     base,
     "# the last word\nfault_tolerance:\n  max_retries: 6 # six\n",
@@ -45,7 +45,7 @@ test("of several files the last is written, with its comments", async (t) => {
   assert.equal(enabled(), true);
 });
 
-test("where the file holds something else that needs a restart, the switch is in memory until the next reload", async (t) => {
+test("keeps the switch in memory until the next reload if another change in the file needs a restart", async (t) => {
   const { files, config, toggle, enabled, told } = await setUp(t, [base]);
   await writeFile(files[0] ?? "", `${base}api: { port: 9999 }\n`);
   const result = await toggle(false);
@@ -56,7 +56,7 @@ test("where the file holds something else that needs a restart, the switch is in
   assert.match(await readFile(files[0] ?? "", "utf8"), /enabled: false/);
 });
 
-test("a file that can't be written leaves the switch in memory, and says why", async (t) => {
+test("keeps the switch in memory and gives the reason if the file is not writable", async (t) => {
   const { files, config, overrides, enabled } = await setUp(t, [base]);
   const replace = () => Promise.reject(Object.assign(new Error("read-only file system"), { code: "EROFS" }));
   const result = await switchFaultTolerance({ config, configFile: files, overrides, replace }, false);
@@ -66,7 +66,7 @@ test("a file that can't be written leaves the switch in memory, and says why", a
   assert.deepEqual([back.outcome, enabled(), overrides.enabled], ["memory", true, undefined]);
 });
 
-test("a switch that would not be valid is refused, and nothing is written", async (t) => {
+test("rejects a switch that would make the config invalid, and writes nothing", async (t) => {
   const text = `${base}fault_tolerance:\n  enabled: false\n  predictive_detection: { enabled: false }\n`;
   const { files, toggle, enabled } = await setUp(t, [text]);
   await assert.rejects(

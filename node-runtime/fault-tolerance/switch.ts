@@ -1,4 +1,4 @@
-/** Writes the master switch into the config file, comments kept; where that can't be, lies it over in memory. */
+/** Writes the master switch to the config file, preserving comments. Falls back to an in-memory override. */
 import { realpath } from "node:fs/promises";
 import { basename } from "node:path";
 import type { Change, NodeConfig } from "@quorumkit/schema";
@@ -10,18 +10,18 @@ import { requireConfig } from "../config/problems.ts";
 import { writeDocument } from "../config/reset.ts";
 import { type AdaptableName, adaptableNames, adaptableOptions, withAdapted } from "./adaptation.ts";
 
-/** Values that lie over the config in memory: the master switch where its file can't be written, and tuned options. */
+/** In-memory config overrides: tuned options, and the master switch if its file is not writable. */
 export class Overrides implements ConfigOverlay {
   #enabled: boolean | undefined;
   readonly #adapted = new Map<AdaptableName, string>();
   #laid: { under: NodeConfig; over: NodeConfig } | undefined;
 
-  /** The master switch where it differs from the file; undefined where the file says it. */
+  /** The master switch if it differs from the file, otherwise undefined. */
   get enabled(): boolean | undefined {
     return this.#enabled;
   }
 
-  /** Tuned values as texts of durations. */
+  /** Tuned values as duration strings. */
   get adapted(): ReadonlyMap<AdaptableName, string> {
     return this.#adapted;
   }
@@ -65,7 +65,7 @@ export class Overrides implements ConfigOverlay {
   }
 }
 
-/** What a switch did. `memory`: it holds until the next reload, for the reason in `detail`. */
+/** With `memory`, the change lasts until the next reload, and `detail` gives the reason. */
 type SwitchResult =
   | { readonly outcome: "written"; readonly file: string; readonly reload: ReloadResult }
   | { readonly outcome: "memory"; readonly detail: string }
@@ -75,16 +75,16 @@ interface SwitchTargets {
   readonly config: LiveConfig;
   readonly configFile: ConfigFiles | undefined;
   readonly overrides: Overrides;
-  /** Takes the place of what writes a file, for tests. */
+  /** Replaces the file writer in tests. */
   readonly replace?: typeof replaceFile;
 }
 
-/** Codes of a file that is there and can't be written, as in a volume of Kubernetes. */
+/** Error codes for a file that exists but is not writable, for example in a Kubernetes volume. */
 const unwritable: ReadonlySet<string | undefined> = new Set(["EACCES", "EPERM", "EROFS", "EBUSY", "ENOSPC", "EDQUOT"]);
 
 /**
- * Switches fault tolerance. Of several files the last one is written, since it holds over the others.
- * @throws ConfigError where the files can't be read, or would not be valid then; nothing has changed
+ * Enables or disables fault tolerance. Writes to the last config file, because it overrides the others. @throws ConfigError
+ * if the files are unreadable or would become invalid; nothing is changed
  */
 export async function switchFaultTolerance(
   { config, configFile, overrides, replace }: SwitchTargets,
@@ -117,7 +117,7 @@ export async function switchFaultTolerance(
 }
 
 async function write(file: string, enabled: boolean, replace?: typeof replaceFile): Promise<void> {
-  // A link (as in mounted Kubernetes volumes) stays a link: what it points to is replaced.
+  // Replace the target of a symlink (as in Kubernetes volumes), not the link itself.
   const path = await realpath(file);
   const { tree: document } = await readConfigFile(path);
   document.setIn(["fault_tolerance", "enabled"], enabled);

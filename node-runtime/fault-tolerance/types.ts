@@ -1,6 +1,6 @@
 /**
- * What the parts of fault tolerance say to each other. The flow: signals -> detection -> predictions and
- * suspicions -> healing within the budget -> outcomes, which learning and adaptation take into account.
+ * Types shared within fault tolerance. Data flow: signals -> detection -> predictions and suspicions -> healing within the
+ * budget -> outcomes, which feed learning and adaptation.
  */
 import type { Logger } from "pino";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -16,7 +16,7 @@ import type { P2pView } from "../p2p/view.ts";
 import type { Store } from "../store/store.ts";
 import type { SupervisedEngine } from "../workloads/workload.ts";
 
-/** What is measured of a node. Higher is worse for each of them. */
+/** The signals measured on a node. Higher is always worse. */
 export const signalNames = [
   "latency_p95_ms",
   "error_share",
@@ -31,10 +31,7 @@ export const signalNames = [
 ] as const;
 export type SignalName = (typeof signalNames)[number];
 
-/**
- * The signals at one moment; null where one has no value then, or none since the sample before: a value that is told
- * twice would look steadier than it is.
- */
+/** A value is null if the signal has no new measurement: a repeated value would make it look steadier than it is. */
 export interface SignalSample {
   /** Milliseconds since the epoch. */
   readonly at: number;
@@ -44,54 +41,53 @@ export interface SignalSample {
 /** `statistical`: enable_statistical; `trend`: enable_ml_detection; `pattern`: enable_pattern_recognition. */
 export type DetectorName = "statistical" | "trend" | "pattern";
 
-/** Trouble that is there or comes. */
+/** A current or expected problem. */
 export interface Prediction {
   readonly signal: SignalName;
   readonly detector: DetectorName;
   /** 0 to 1; at least predictive_detection.confidence_threshold. */
   readonly confidence: number;
-  /** Milliseconds since the epoch: when it was made, and when the trouble is expected (null: it is there). */
+  /** Milliseconds since the epoch: when it was predicted, and when the problem is expected (null if already present). */
   readonly at: number;
   readonly expectedAt: number | null;
-  /** One sentence with figures. */
+  /** One sentence with numbers. */
   readonly reason: string;
 }
 
-/** How sure this node is that another is gone. */
+/** This node's confidence that a peer has failed. */
 export interface Suspicion {
   readonly nodeId: string;
-  /** Phi: -log10 of the chance that it is wrong. */
+  /** Phi: -log10 of the probability that the suspicion is wrong. */
   readonly phi: number;
   readonly suspected: boolean;
 }
 
-/** What detection knows now. From memory. */
+/** The current in-memory state of detection. */
 export interface DetectionView {
-  /** Predictions of the latest round, the most confident first. */
+  /** Predictions of the latest round, most confident first. */
   readonly predictions: readonly Prediction[];
   readonly suspicions: readonly Suspicion[];
-  /** Of the predictions judged in the performance tracking window; null before the first. */
+  /** Accuracy of the predictions evaluated in the performance tracking window; null before the first. */
   readonly accuracy: number | null;
   readonly confirmed: number;
   readonly falseAlarms: number;
   readonly missed: number;
   /** The latest sample; null before the first. */
   readonly sample: SignalSample | null;
-  /** The latest round, milliseconds since the epoch; null before the first and while detection is off. */
+  /** Time of the latest round in milliseconds since the epoch; null before the first and while detection is disabled. */
   readonly lastRound: number | null;
 }
 
-/** Writes events of the cluster down; never fails. */
+/** Records a cluster event. Never throws. */
 export type NoteEvent = (event: ClusterEvent) => void;
 
-/** What holds the node's state. */
+/** The storage engine. */
 interface Engine {
   readonly cluster?: EtcdCluster;
   readonly care?: EngineCare | undefined;
   readonly pid: () => number | undefined;
 }
 
-/** What fault tolerance needs of the node. */
 export interface FaultToleranceSources {
   readonly nodeId: string;
   readonly dataDirectory: string;
@@ -103,10 +99,10 @@ export interface FaultToleranceSources {
   readonly load: Pick<LoadSampler, "samples">;
   readonly p2p: P2pView;
   readonly restartP2p: (signal: AbortSignal) => Promise<void>;
-  /** Undefined until it is open. */
+  /** Undefined until the store is open. */
   readonly store: () => Store | undefined;
   readonly engine: () => Engine | undefined;
-  /** Of a lone node too; undefined until the node has joined. */
+  /** Also set on a single node. Undefined until the node has joined. */
   readonly cluster: () => Cluster | undefined;
   readonly engines: readonly SupervisedEngine[];
   /** Milliseconds since the epoch. */

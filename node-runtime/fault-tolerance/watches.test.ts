@@ -10,13 +10,13 @@ function call(...voters: readonly boolean[]): Pick<RollCall, "reports"> {
 
 const settings = { replicationFactor: 3, defaultFactor: 2, maxFactor: 5 };
 
-test("what critical data needs is wanted, at least the default and at most the maximum", () => {
+test("clamps the replication factor between the default and the maximum", () => {
   assert.equal(wantedCopies(settings), 3);
   assert.equal(wantedCopies({ ...settings, defaultFactor: 4 }), 4);
   assert.equal(wantedCopies({ ...settings, maxFactor: 2 }), 2);
 });
 
-test("healthy voters count, learners don't, and what is missing is said with the way to it", () => {
+test("counts healthy voters but not learners, and explains how to fix a shortfall", () => {
   const find = (...voters: readonly boolean[]) => countCopies(call(...voters), settings)[0];
   assert.deepEqual(find(true, true, true), { component: "state", copies: 3, wanted: 3, detail: "enough" });
   assert.equal(
@@ -29,7 +29,7 @@ test("healthy voters count, learners don't, and what is missing is said with the
   );
 });
 
-test("a lone node has the one copy", () => {
+test("a single node has one copy", () => {
   const [state] = countCopies(undefined, settings);
   assert.deepEqual([state?.copies, state?.wanted], [1, 3]);
 });

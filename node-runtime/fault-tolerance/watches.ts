@@ -1,4 +1,4 @@
-/** What is only looked at, from time to time: copies of the state, wanted gateways, performance. */
+/** Periodic checks that only report: copies of the state, desired gateways, and performance. */
 import type { Logger } from "pino";
 import type { RollCall } from "../cluster/membership/roll-call.ts";
 import type { HealingResult } from "./reconciler/types.ts";
@@ -6,27 +6,26 @@ import { PerformanceTracker } from "./performance.ts";
 import type { FaultToleranceSettings } from "./settings.ts";
 import type { FaultToleranceSources } from "./types.ts";
 
-/** A node is busy enough with this share of one core. */
+/** Target CPU usage per node, as a fraction of one core. */
 const wantedShare = 0.6;
 const mostGateways = 20;
 
 /**
- * How many gateways the load asks for.
- * @param shares processor time of each node that is heard, 1 is one core used in full
- * @param members nodes that are no gateways
+ * Returns the number of gateways that the load requires. @param shares CPU usage of each reachable node, in cores @param
+ * members number of nodes that are not gateways
  */
 function wantedGateways(shares: readonly number[], members: number): number {
   const used = shares.reduce((sum, share) => sum + Math.max(0, share), 0);
   return Math.min(mostGateways, Math.max(0, Math.ceil(used / wantedShare) - members));
 }
 
-/** One kind of thing that there should be several of. */
+/** The actual and desired number of copies of a component. */
 export interface Component {
-  /** `state`: the voters' copies of the state; `gateways` and `models` are reported by who keeps them. */
+  /** `state` is the voters' copies of the state. `gateways` and `models` are reported by their own managers. */
   readonly component: "state";
   readonly copies: number;
   readonly wanted: number;
-  /** `enough`, or one sentence that says what is missing and what to do. */
+  /** `enough`, or a sentence that describes the shortfall and the fix. */
   readonly detail: string;
 }
 
@@ -36,14 +35,14 @@ interface RedundancySettings {
   readonly maxFactor: number;
 }
 
-/** Copies of the state that are wanted: what critical data needs, at least the default, at most the maximum. */
+/** Returns the desired copies of the state: the replication factor, clamped between the default and the maximum. */
 export function wantedCopies({ replicationFactor, defaultFactor, maxFactor }: RedundancySettings): number {
   return Math.min(maxFactor, Math.max(replicationFactor, defaultFactor));
 }
 
 /**
- * Counts the copies of what is critical; models have a keeper of their own.
- * @param call undefined on a lone node: it has the one copy
+ * Counts the copies of critical data. Models are tracked separately. @param call undefined on a single node, which has one
+ * copy
  */
 export function countCopies(
   call: Pick<RollCall, "reports"> | undefined,
@@ -77,7 +76,7 @@ export class Watches {
     this.#log = log;
   }
 
-  /** Empty before the first count, and while it is off. */
+  /** Empty before the first count and while the feature is disabled. */
   get redundancy(): readonly Component[] {
     return this.#redundancy;
   }
@@ -86,7 +85,7 @@ export class Watches {
     return this.#wantedGateways;
   }
 
-  /** Counts the copies; says where there are too few, and when there are enough again. */
+  /** Counts the copies, and logs when there are too few and when there are enough again. */
   async countCopies(): Promise<void> {
     const { cluster, engine } = this.#sources;
     const { redundancy, replicationFactor } = this.#settings();
@@ -96,7 +95,7 @@ export class Watches {
     for (const { component, copies, wanted, detail } of this.#redundancy) {
       const [spare, spareBefore] = [copies - wanted, before.get(component) ?? 0];
       if (spare < 0 && spare !== spareBefore) {
-        // A lone node is meant to be alone.
+        // A single node is expected to have only one copy.
         const level = call === undefined ? "info" : "warn";
         this.#log[level]({ component, copies, wanted }, `Redundancy is low: ${detail}`);
       } else if (spare >= 0 && spareBefore < 0) {
@@ -105,7 +104,7 @@ export class Watches {
     }
   }
 
-  /** A look at what all nodes that are heard have to do. */
+  /** Updates the desired number of gateways from the load of all reachable nodes. */
   countGateways(): void {
     const { load, p2p, engine } = this.#sources;
     const figures = engine()?.cluster?.figures();

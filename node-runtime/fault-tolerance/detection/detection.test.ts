@@ -18,7 +18,7 @@ const usual: DetectionSettings = {
   trackingMilliseconds: 600_000,
 };
 
-/** A node of which only the share of errors changes, second by second. */
+/** Simulates a node on which only the error ratio changes, once per second. */
 function fixture(t: TestContext) {
   const state = { elapsed: 0, wall: 1_700_000_000_000, samples: [] as LoadSample[] };
   const outcomes: Outcome[] = [];
@@ -45,7 +45,7 @@ function fixture(t: TestContext) {
   t.after(() => {
     detection.close();
   });
-  /** A second of each of these shares, and a round every sixth second. */
+  /** Feeds each ratio for one second and runs a round every six seconds. */
   const run = async (shares: readonly number[]): Promise<void> => {
     for (const errorShare of shares) {
       state.elapsed += 1_000;
@@ -60,7 +60,7 @@ function fixture(t: TestContext) {
 const ramp = Array.from({ length: 70 }, (_, index) => index * 0.0008);
 const calm = Array<number>(30).fill(0.0005);
 
-test("a rise is predicted, told with figures, and confirmed when it reaches the limit", async (t) => {
+test("predicts a rise, reports it with numbers, and confirms it at the limit", async (t) => {
   const { state, detection, outcomes, run } = fixture(t);
   detection.update(usual);
   await run([...calm, ...ramp.slice(0, 50)]);
@@ -81,7 +81,7 @@ test("a rise is predicted, told with figures, and confirmed when it reaches the 
   assert.ok(sample !== null && lastRound !== null);
 });
 
-test("a rise that ends is a false alarm after a window; one that was averted is not judged", async (t) => {
+test("counts a rise that stops as a false alarm after one window, unless it was averted", async (t) => {
   for (const averted of [false, true]) {
     const { detection, outcomes, rounds, run } = fixture(t);
     detection.update(usual);
@@ -98,14 +98,14 @@ test("a rise that ends is a false alarm after a window; one that was averted is 
   }
 });
 
-test("trouble that nobody saw coming is missed, once, though it flickers", async (t) => {
+test("counts an unpredicted breach as missed only once, even if it flaps", async (t) => {
   const { detection, outcomes, run } = fixture(t);
   detection.update(usual);
   await run([...calm, 0.2, 0.2, 0.2, 0.2, 0, 0, 0, 0.2, 0.2, 0.2, ...calm]);
   assert.deepEqual(outcomes, [{ kind: "missed", signal: "error_share", detector: null, leadSeconds: null }]);
 });
 
-test("what was judged is forgotten after the tracking window", async (t) => {
+test("drops outcomes after the tracking window", async (t) => {
   const { state, detection, run } = fixture(t);
   detection.update(usual);
   await run([...calm, ...ramp]);
@@ -114,7 +114,7 @@ test("what was judged is forgotten after the tracking window", async (t) => {
   assert.deepEqual([detection.view().confirmed, detection.view().accuracy], [0, null]);
 });
 
-test("each detector has its switch, and each parameter takes effect at the next round", async (t) => {
+test("each detector can be disabled, and parameter changes apply in the next round", async (t) => {
   const { detection, run } = fixture(t);
   detection.update({ ...usual, confidenceThreshold: 0 });
   await run([...calm, ...ramp.slice(0, 45)]);
@@ -128,7 +128,7 @@ test("each detector has its switch, and each parameter takes effect at the next 
   assert.deepEqual(detectors(), []);
 });
 
-test("a step of the clock predicts nothing", async (t) => {
+test("a clock jump causes no prediction", async (t) => {
   const { state, detection, outcomes, rounds, run } = fixture(t);
   detection.update(usual);
   for (const step of [0, -86_400_000, 86_400_000, 3_600_000]) {
@@ -142,7 +142,7 @@ test("a step of the clock predicts nothing", async (t) => {
   assert.deepEqual(outcomes, []);
 });
 
-test("off, it knows nothing, and what is usual stays known", async (t) => {
+test("keeps only the baselines while disabled", async (t) => {
   const { detection, run } = fixture(t);
   assert.equal(detection.round(), undefined);
   detection.update(usual);
@@ -158,7 +158,7 @@ test("off, it knows nothing, and what is usual stays known", async (t) => {
   assert.equal(detection.limit("error_share"), 0.05);
 });
 
-test("settings come from the config, times in milliseconds", () => {
+test("reads the settings from the config, with durations in milliseconds", () => {
   const settings = detectionSettings(testConfig("/tmp/nowhere"));
   assert.deepEqual(settings, { ...usual, predictionMilliseconds: 30_000, windowMilliseconds: 300_000 });
   const off = testConfig("/tmp/nowhere", { fault_tolerance: { enabled: false } });

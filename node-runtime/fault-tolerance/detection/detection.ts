@@ -1,18 +1,18 @@
-/** Predictive detection as a part of the node: samples, rounds, suspicions, and how right it was. */
+/** Runs predictive detection: sampling, prediction rounds, peer suspicion, and accuracy tracking. */
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 import type { DetectionView, SignalName } from "../types.ts";
 import { type Baselines, type Outcome, Predictor, type Round } from "./predictor.ts";
 import { SignalCollector, type SignalSources, type TimedSample } from "./signals.ts";
 import { Suspicions, type SuspicionSources } from "./suspicions.ts";
 
-/** From the config, and hot. Times in milliseconds. */
+/** Hot-reloadable. Durations are in milliseconds. */
 export interface DetectionSettings {
   /** fault_tolerance.enabled and predictive_detection.enabled. */
   readonly enabled: boolean;
   readonly confidenceThreshold: number;
   readonly predictionMilliseconds: number;
   readonly windowMilliseconds: number;
-  /** How unusual a value must be, 0 to 1. */
+  /** How anomalous a value must be, from 0 to 1. */
   readonly threshold: number;
   /** enable_ml_detection. */
   readonly trend: boolean;
@@ -20,7 +20,7 @@ export interface DetectionSettings {
   readonly statistical: boolean;
   /** enable_pattern_recognition. */
   readonly patterns: boolean;
-  /** How long judged predictions count: performance_tracking.window_size. */
+  /** How long evaluated predictions count: performance_tracking.window_size. */
   readonly trackingMilliseconds: number;
 }
 
@@ -42,15 +42,15 @@ export function detectionSettings({ faultTolerance }: Pick<NodeConfig, "faultTol
 interface DetectionOptions {
   signals: SignalSources;
   suspicion: SuspicionSources;
-  /** Told of every round. @param seconds how long it took */
+  /** Called after every round. @param seconds duration of the round */
   onRound?: (round: Round, seconds: number) => void;
-  /** Told what became of an alarm, or of trouble without one. */
+  /** Called with the outcome of an alarm, or for a problem that was missed. */
   onOutcome?: (outcome: Outcome) => void;
-  /** What signals usually are, as {@link Detection.baselines} gave it before a restart. */
+  /** The result of {@link Detection.baselines} from before a restart. */
   baselines?: Baselines;
 }
 
-/** More outcomes than this in one tracking window are not needed to know how right it was. */
+/** Enough outcomes per tracking window to compute the accuracy. */
 const rememberedOutcomes = 1_000;
 
 export class Detection {
@@ -65,7 +65,7 @@ export class Detection {
   #lastRound: number | null = null;
   #judged: { outcome: Outcome; elapsed: number }[] = [];
 
-  /** Does nothing before {@link update} turns it on. */
+  /** Inactive until {@link update} enables it. */
   constructor(options: DetectionOptions) {
     this.#options = options;
     this.#baselines = options.baselines ?? {};
@@ -76,7 +76,7 @@ export class Detection {
     this.#suspicions = new Suspicions(options.suspicion);
   }
 
-  /** Puts settings into effect at once. Off: no timer runs, and of what was learned only the baselines are kept. */
+  /** Applies the settings immediately. Disabling stops the timers and discards all state except the baselines. */
   update(settings: DetectionSettings): void {
     const before = this.#settings;
     this.#settings = settings;
@@ -95,7 +95,7 @@ export class Detection {
     }, settings.predictionMilliseconds).unref();
   }
 
-  /** Makes predictions now; the timer does it, tests may. Undefined while it is off. */
+  /** Runs a prediction round. Called by the timer and by tests. Returns undefined while disabled. */
   round(): Round | undefined {
     const { now, elapsed } = this.#options.signals;
     const begin = performance.now();
@@ -124,17 +124,17 @@ export class Detection {
     };
   }
 
-  /** The limit of a signal that is in effect; undefined while detection is off. */
+  /** Returns a signal's effective limit, or undefined while detection is disabled. */
   limit(signal: SignalName): number | undefined {
     return this.#predictor?.limit(signal);
   }
 
-  /** What signals usually are, to be saved over a restart. */
+  /** Returns the signal baselines to persist across restarts. */
   baselines(): Baselines {
     return this.#predictor?.baselines() ?? this.#baselines;
   }
 
-  /** Something was done about a signal: alarms about it won't be judged, since nobody will know what would have been. */
+  /** Excludes a signal's alarms from evaluation after a remediation, because their true outcome is unknown. */
   averted(signal: SignalName): void {
     this.#predictor?.withdraw(signal);
   }

@@ -12,7 +12,7 @@ function series(values: readonly number[], more: Partial<Series> = {}): Series {
   return { signal: "disk_used_share", points, limit: 0.9, window, ...more };
 }
 
-test("Holt follows a line exactly in the end, however it is sampled", () => {
+test("Holt converges on a line regardless of the sampling", () => {
   fc.assert(
     fc.property(
       fc.double({ min: -10, max: 10, noNaN: true }),
@@ -29,7 +29,7 @@ test("Holt follows a line exactly in the end, however it is sampled", () => {
   );
 });
 
-test("an even rise is predicted to within a tenth of the time that is left", () => {
+test("predicts a steady rise to within 10% of the remaining time", () => {
   fc.assert(
     fc.property(fc.integer(), fc.double({ min: 0.002, max: 0.01, noNaN: true }), (seed, slope) => {
       const random = new Random(seed);
@@ -42,7 +42,7 @@ test("an even rise is predicted to within a tenth of the time that is left", () 
   );
 });
 
-test("a rise is more certain the nearer the limit is", () => {
+test("trend confidence grows as the limit gets closer", () => {
   const rise = Array.from({ length: 50 }, (_, index) => 0.2 + 0.01 * index);
   const confidences = [1.6, 1.2, 0.9, 0.8].map((limit) => detectTrend(series(rise, { limit }))?.confidence ?? 0);
   assert.ok(
@@ -52,7 +52,7 @@ test("a rise is more certain the nearer the limit is", () => {
   assert.ok((confidences.at(-1) ?? 0) > 0.9);
 });
 
-test("the reason of a trend has the figures", () => {
+test("the reason for a trend includes the numbers", () => {
   const rise = Array.from({ length: 50 }, (_, index) => 0.2 + 0.01 * index);
   assert.equal(
     detectTrend(series(rise))?.reason,
@@ -60,7 +60,7 @@ test("the reason of a trend has the figures", () => {
   );
 });
 
-test("a fall, a value beyond the limit and a rise that ended have no trend", () => {
+test("finds no trend in a fall, a value beyond the limit, or a rise that has stopped", () => {
   const fall = Array.from({ length: 50 }, (_, index) => 0.8 - 0.01 * index);
   const ended = [...Array.from({ length: 20 }, (_, index) => 0.2 + 0.02 * index), ...Array<number>(40).fill(0.6)];
   const beyond = Array.from({ length: 50 }, (_, index) => 0.5 + 0.01 * index);
@@ -69,7 +69,7 @@ test("a fall, a value beyond the limit and a rise that ended have no trend", () 
   }
 });
 
-test("a value far above the usual is an anomaly when it is well on its way to the limit", () => {
+test("reports a value far above the baseline as an anomaly if it approaches the limit", () => {
   const usual = Array.from({ length: 50 }, (_, index) => 0.2 + 0.005 * (index % 3));
   const at = (value: number, threshold = 0.7): number =>
     detectAnomaly(series([...usual, ...Array<number>(8).fill(value)]), threshold)?.confidence ?? 0;
@@ -79,7 +79,7 @@ test("a value far above the usual is an anomaly when it is well on its way to th
   assert.ok(at(0.26, 0) > at(0.26, 1), "a lower threshold takes less for unusual");
 });
 
-test("what comes and goes is recognised the second time, and more certain each time", () => {
+test("detects flapping on the second excursion, with growing confidence", () => {
   const period = [0.1, 0.1, 0.1, 0.8, 0.8, 0.1, 0.1, 0.1, 0.1, 0.1];
   const times = (count: number): number =>
     detectPattern(series(Array<number[]>(count).fill(period).flat()))?.confidence ?? 0;
@@ -89,13 +89,13 @@ test("what comes and goes is recognised the second time, and more certain each t
   assert.match(found?.reason ?? "", /came and went 4 times in 60 s, up to 80 % of 90 %, every 10 s/);
 });
 
-test("a leak with restarts is told as a climb with a fall", () => {
+test("describes a leak with restarts as a sawtooth", () => {
   const climb = Array.from({ length: 15 }, (_, index) => 0.2 + 0.045 * index);
   const found = detectPattern(series([...climb, ...climb, ...climb, 0.2, 0.2]));
   assert.match(found?.reason ?? "", /climbed and fell back at once 3 times/);
 });
 
-test("two restarts let expect the third as far after the second", () => {
+test("expects a third restart at the interval between the first two", () => {
   const counts = [...Array<number>(10).fill(0), ...Array<number>(15).fill(1), ...Array<number>(5).fill(2)];
   const found = detectPattern(series(counts, { signal: "restarts", limit: 3 }));
   assert.equal(found?.secondsLeft, 11);

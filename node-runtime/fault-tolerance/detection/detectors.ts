@@ -1,4 +1,4 @@
-/** The three detectors: unusual values, trends, patterns. Pure. */
+/** The anomaly, trend and pattern detectors. Pure. */
 import { shown, shownTime } from "./limits.ts";
 import {
   type Finding,
@@ -14,17 +14,17 @@ import {
 /** Weight of a point in the moving mean and variance. */
 const weight = 0.1;
 
-/** The latest points are what is judged, and are not part of what they are judged by. */
+/** The latest points are tested against a baseline that excludes them. */
 const judged = 4;
 
-/** A spread below this share of the limit is none: a constant has no deviations to count in. */
+/** Lower bound of the spread as a fraction of the limit, because a constant series has no deviation. */
 const leastSpread = 0.01;
 
 /**
- * Notices a signal that is far from what it was, and well on the way to its limit (enable_statistical): a z-score
- * against an exponentially weighted mean and variance. Being unusual is not enough: a step in the load is that too.
- * Confidence grows with the share of the way to the limit: 0.65 at a third, 0.9 at three quarters.
- * @param threshold predictive_detection.threshold: 0 takes 2 deviations for unusual, 1 takes 8
+ * Detects a signal that is far from its baseline and approaching its limit (enable_statistical), using a z-score against an
+ * exponentially weighted mean and variance. An unusual value alone is not enough, because a load step also causes that.
+ * Confidence grows with the progress towards the limit: 0.65 at a third, 0.9 at three quarters. @param threshold
+ * predictive_detection.threshold: 0 means 2 standard deviations, 1 means 8
  */
 export function detectAnomaly({ signal, points, limit }: Series, threshold: number): Finding | undefined {
   if (points.length < leastPoints + judged) return undefined;
@@ -49,7 +49,7 @@ function usual(values: readonly number[], least: number): { mean: number; spread
   let variance = least * least;
   for (const value of values.slice(1)) {
     const spread = Math.max(Math.sqrt(variance), least);
-    // One outlier must not become the usual.
+    // Clamp the error so that a single outlier does not shift the baseline.
     const error = Math.max(-3 * spread, Math.min(3 * spread, value - mean));
     mean += weight * error;
     variance += weight * (error * error - variance);
@@ -58,18 +58,18 @@ function usual(values: readonly number[], least: number): { mean: number; spread
 }
 
 interface HoltTrend {
-  /** Where the series is now, smoothed. */
+  /** The smoothed current value. */
   readonly level: number;
-  /** Change in a second. */
+  /** Change per second. */
   readonly slope: number;
-  /** Spread of what was forecast from one point to the next, the latest ones counting most. */
+  /** Spread of the one-step forecast errors, weighted towards recent points. */
   readonly residual: number;
 }
 
 const levelWeight = 0.4;
 const slopeWeight = 0.15;
 
-/** Holt's linear trend (double exponential smoothing) over points that need not be evenly spaced, at least one. */
+/** Holt's linear trend (double exponential smoothing). Needs at least one point; spacing may be uneven. */
 export function holt(points: readonly Point[]): HoltTrend {
   const [first] = points;
   if (first === undefined) throw new RangeError("holt needs a point, got none");
@@ -90,13 +90,13 @@ export function holt(points: readonly Point[]): HoltTrend {
   return { level, slope, residual: Math.sqrt(variance) };
 }
 
-/** A slope of so many standard errors is as likely real as not: points in a row resemble each other more than chance. */
+/** A slope of this many standard errors has a 50% chance of being real, because consecutive points are correlated. */
 const doubtfulCertainty = 4;
 
 /**
- * Predicts when a signal that rises reaches its limit (enable_ml_detection). The rise is followed ahead about as far as
- * it was seen: confidence is 0.8 where as much lies ahead as behind, 0.92 at half of it and 0.57 at twice. A line
- * explains a steady rise and no step.
+ * Predicts when a rising signal will reach its limit (enable_ml_detection). Confidence depends on how far the rise is
+ * extrapolated: 0.8 for the observed duration, 0.92 for half of it and 0.57 for twice as long. A linear fit distinguishes a
+ * steady rise from a step.
  */
 export function detectTrend({ signal, points, limit, window }: Series): Finding | undefined {
   if (points.length < leastPoints) return undefined;
@@ -110,7 +110,7 @@ export function detectTrend({ signal, points, limit, window }: Series): Finding 
   const line = fitLine(rise);
   const seen = last.time - first.time;
   const risen = level - first.value;
-  // After a step a line has little left to explain of it.
+  // A line explains little of a step.
   if (line.slope * seen < 0.6 * risen || risen < 3 * residual) return undefined;
   const secondsLeft = (limit - level) / Math.min(slope, 1.25 * line.slope);
   if (secondsLeft > window) return undefined;
@@ -126,7 +126,7 @@ export function detectTrend({ signal, points, limit, window }: Series): Finding 
   };
 }
 
-/** The points since the rise began that leads to the latest one: since the series was last near its lowest. */
+/** Returns the points of the current rise, starting where the series was last near its minimum. */
 function riseIn(points: readonly Point[]): readonly Point[] {
   const last = points.at(-1);
   if (last === undefined) return [];
@@ -136,7 +136,7 @@ function riseIn(points: readonly Point[]): readonly Point[] {
   return points.slice(Math.max(0, begin));
 }
 
-/** An excursion goes above the upper share of the way to the limit and comes back below the lower one. */
+/** An excursion rises above the upper fraction of the headroom and falls back below the lower one. */
 const upperShare = 0.6;
 const lowerShare = 0.3;
 
@@ -144,23 +144,23 @@ interface Excursion {
   /** Seconds. */
   readonly begin: number;
   readonly peak: number;
-  /** From the lowest point before it to the peak, and from there back. */
+  /** Time from the preceding minimum to the peak, and from the peak back down. */
   readonly rise: number;
   readonly fall: number;
 }
 
-/** Recognises trouble that comes and goes: flapping, saw teeth, repeated restarts (enable_pattern_recognition). */
+/** Detects recurring problems: flapping, sawtooth patterns and repeated restarts (enable_pattern_recognition). */
 export function detectPattern(series: Series): Finding | undefined {
   return series.signal === "restarts" ? repeatedRestarts(series) : flapping(series);
 }
 
 /**
- * Confidence is 0.58 for two excursions, 0.73 for three, 0.88 for five: less where they end well below the limit, and
- * where they come at uneven times, as chance does it.
+ * Confidence is 0.58 for two excursions, 0.73 for three and 0.88 for five. It is lower if they peak well below the limit or
+ * occur at irregular intervals, which suggests chance.
  */
 function flapping({ signal, points, limit, window }: Series): Finding | undefined {
   if (points.length < leastPoints) return undefined;
-  // A single high value is a spike, as noise has them, and no excursion.
+  // A single high value is noise, not an excursion.
   const smooth = withoutSpikes(points);
   const base = lowQuartile(smooth);
   const room = limit - base;
@@ -182,7 +182,7 @@ function flapping({ signal, points, limit, window }: Series): Finding | undefine
   };
 }
 
-/** The points hold how many restarts lie in the window. Two of them let expect the third as far after. */
+/** Each point is the number of restarts in the window. After two, a third is expected at the same interval. */
 function repeatedRestarts({ signal, points, limit, window }: Series): Finding | undefined {
   const latest = points.at(-1);
   if (latest === undefined || latest.value < 2 || latest.value >= limit) return undefined;
@@ -190,7 +190,7 @@ function repeatedRestarts({ signal, points, limit, window }: Series): Finding | 
   const [before, last] = times.slice(-2);
   if (before === undefined || last === undefined) return undefined;
   const gap = last - before;
-  // The longer the two are apart, the likelier they had nothing to do with each other.
+  // Restarts that are further apart are less likely to be related.
   const confidence = 0.95 - 0.3 * Math.min(1, gap / window);
   return {
     confidence,
@@ -206,7 +206,7 @@ function excursionsIn(points: readonly Point[], upper: number, lower: number): E
   for (const point of points) {
     if (highest === undefined) {
       if (lowest === undefined || point.value <= lowest.value) lowest = point;
-      // A series that begins high has not been seen to rise.
+      // A series that starts high has no observed rise.
       if (point.value >= upper && lowest.value < lower) highest = point;
       continue;
     }
@@ -220,7 +220,7 @@ function excursionsIn(points: readonly Point[], upper: number, lower: number): E
   return excursions;
 }
 
-/** 0 for gaps of the same length, 1 where they differ by as much as they are long. */
+/** Returns 0 for equal gaps, and 1 if they vary by as much as their length. */
 function unevenness(gaps: readonly number[]): number {
   const middle = median(gaps);
   return middle <= 0 ? 1 : Math.min(1, median(gaps.map((gap) => Math.abs(gap - middle))) / middle);

@@ -1,12 +1,12 @@
-/** From where on a signal means trouble. One table, for detection, for healing and for the scores. */
+/** The value at which each signal indicates a problem. Shared by detection, healing and the health scores. */
 import type { SignalName } from "../types.ts";
 
 interface SignalLimit {
-  /** Trouble from here on; of a signal with a `factor` at least this. */
+  /** The fixed limit, or the minimum limit if `factor` is set. */
   readonly limit: number;
-  /** Trouble from so many times the signal's own baseline on; absent where the limit is the same for all. */
+  /** Sets the limit to this multiple of the signal's baseline. Absent if the limit is fixed. */
   readonly factor?: number;
-  /** How it is written: a share as percent. */
+  /** `share` is formatted as a percentage. */
   readonly unit: "share" | "ms" | "entries" | "times";
   readonly meaning: string;
   readonly reason: string;
@@ -77,13 +77,13 @@ export const signalLimits: Readonly<Record<SignalName, SignalLimit>> = {
   },
 };
 
-/** The limit in effect. @param baseline what the signal usually is; null while that isn't known */
+/** Returns the effective limit. @param baseline null while it is unknown */
 export function limitOf(signal: SignalName, baseline: number | null): number {
   const { limit, factor } = signalLimits[signal];
   return factor === undefined || baseline === null ? limit : Math.max(limit, factor * baseline);
 }
 
-/** A value as people read it, for example `84.2 %`. */
+/** Formats a value, for example `84.2 %`. */
 export function shown(signal: SignalName, value: number): string {
   const { unit } = signalLimits[signal];
   if (unit === "share") return `${Number((value * 100).toPrecision(3))} %`;
@@ -91,7 +91,7 @@ export function shown(signal: SignalName, value: number): string {
   return unit === "times" ? `${figure}` : `${figure} ${unit}`;
 }
 
-/** A length of time as people read it, for example `12 s` or `4.5 min`. */
+/** Formats a duration, for example `12 s` or `4.5 min`. */
 export function shownTime(seconds: number): string {
   return seconds < 120 ? `${Math.round(seconds)} s` : `${Number((seconds / 60).toPrecision(2))} min`;
 }

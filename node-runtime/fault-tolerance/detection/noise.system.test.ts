@@ -1,4 +1,4 @@
-/** Series in which nothing goes wrong: how often detectors think that something does. */
+/** Measures the detectors' false positive rate on healthy series. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../test/support/random.ts";
@@ -6,7 +6,7 @@ import { type SignalName, signalNames } from "../types.ts";
 import { signalLimits } from "./limits.ts";
 import { Predictor, type PredictorSettings, type Round } from "./predictor.ts";
 
-/** The sensitivities that are documented; a window has sixty samples in each. */
+/** The documented sensitivities, each with 60 samples per window. */
 const sensitivities = [
   { confidenceThreshold: 0.6, threshold: 0.5 },
   { confidenceThreshold: 0.75, threshold: 0.7 },
@@ -15,7 +15,7 @@ const sensitivities = [
 const windowMilliseconds = 60_000;
 const roundsEvery = 6;
 
-/** Runs a series through the predictor. @returns predictions, and rounds that were made */
+/** Runs a series through the predictor. @returns the predictions and the number of rounds */
 function predict(
   settings: Pick<PredictorSettings, "confidenceThreshold" | "threshold">,
   signal: SignalName,
@@ -36,19 +36,19 @@ function predict(
   return { predictions, rounds };
 }
 
-/** Chance, normally distributed. */
+/** Returns a normally distributed random number. */
 function normal(random: Random): number {
   return Math.sqrt(-2 * Math.log(1 - random.number())) * Math.cos(2 * Math.PI * random.number());
 }
 
 const measured = signalNames.filter((signal) => signal !== "restarts");
 
-test("a constant series is never predicted to change, wherever it is below its limit", () => {
+test("a constant series below its limit causes no prediction", () => {
   for (const settings of sensitivities) {
     for (const signal of signalNames) {
       for (const share of [0, 0.3, 0.9, 0.99]) {
         const value = share * signalLimits[signal].limit;
-        // A latency that is high from the first moment is its own baseline.
+        // A latency that is high from the start becomes its own baseline.
         const { predictions } = predict(settings, signal, Array<number>(300).fill(value));
         assert.deepEqual(predictions, [], `${signal} at ${value}`);
       }
@@ -75,7 +75,7 @@ test("noise raises an alarm in at most 1 of 1000 rounds", () => {
   }
 });
 
-test("skewed noise, as of latencies, raises an alarm in at most 1 of 200 rounds", () => {
+test("skewed, latency-like noise raises an alarm in at most 1 of 200 rounds", () => {
   for (const settings of sensitivities) {
     let alarms = 0;
     let total = 0;
@@ -90,11 +90,11 @@ test("skewed noise, as of latencies, raises an alarm in at most 1 of 200 rounds"
   }
 });
 
-test("waves as of a day raise no alarm, though they come near the limit", () => {
+test("daily cycles raise no alarm, even near the limit", () => {
   for (const settings of sensitivities) {
     for (const signal of measured) {
       const { limit } = signalLimits[signal];
-      // Twenty windows long, between a fifth and four fifths of the limit, and a little noise.
+      // A period of 20 windows, between 20% and 80% of the limit, with a little noise.
       const random = new Random(7);
       const values = Array.from(
         { length: 2_400 },
@@ -106,7 +106,7 @@ test("waves as of a day raise no alarm, though they come near the limit", () => 
   }
 });
 
-test("a step to half of the limit raises no alarm at the usual sensitivities", () => {
+test("a step to half of the limit raises no alarm at the typical sensitivities", () => {
   for (const settings of sensitivities.slice(1)) {
     for (const signal of measured) {
       const random = new Random(3);
@@ -120,7 +120,7 @@ test("a step to half of the limit raises no alarm at the usual sensitivities", (
   }
 });
 
-test("a restart raises no alarm: values are missing, begin low, and grow to what they were", () => {
+test("a restart raises no alarm, although values go missing and then ramp up again", () => {
   for (const settings of sensitivities) {
     const warm = (index: number): number => 0.1 + 0.15 * (1 - Math.exp(-index / 10));
     const values = [

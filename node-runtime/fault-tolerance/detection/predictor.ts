@@ -1,4 +1,4 @@
-/** Makes predictions from samples and judges them afterwards. Pure: recordings run through it as a node's samples do. */
+/** Generates predictions from samples and evaluates them later. Pure, so recordings can be replayed through it. */
 import { type DetectorName, type Prediction, type SignalName, signalNames } from "../types.ts";
 import type { DetectionSettings } from "./detection.ts";
 import { detectAnomaly, detectPattern, detectTrend } from "./detectors.ts";
@@ -6,13 +6,13 @@ import { limitOf, shown, signalLimits } from "./limits.ts";
 import type { TimedSample } from "./signals.ts";
 import { type Finding, leastPoints, median, type Point, type Series } from "./statistics.ts";
 
-/** What became of an alarm (the first prediction of trouble and those that followed it), or of trouble without one. */
+/** The outcome of an alarm (a first prediction and its repeats), or a limit breach that had no alarm. */
 export interface Outcome {
   readonly kind: "confirmed" | "false-alarm" | "missed";
   readonly signal: SignalName;
-  /** Who raised the alarm; null where nobody did. */
+  /** The detector that raised the alarm; null if there was no alarm. */
   readonly detector: DetectorName | null;
-  /** Seconds from the alarm to the trouble; null where one of the two is missing. */
+  /** Seconds from the alarm to the breach; null if either is missing. */
   readonly leadSeconds: number | null;
 }
 
@@ -22,11 +22,11 @@ interface Alarm {
   readonly raised: number;
 }
 
-/** The baseline follows what is usual over about three windows, and hardly follows what is not. */
+/** The baseline adapts to normal values over about three windows, and barely to abnormal ones. */
 const baselineWeight = 1 / 180;
 const unusualWeight = 1 / 1_800;
 
-/** One signal through time: its points, its baseline, its trouble, and what became of the alarm about it. */
+/** The state of one signal: its points, baseline, current breach and alarm. */
 class SignalTrack {
   readonly signal: SignalName;
   #points: Point[] = [];
@@ -45,7 +45,7 @@ class SignalTrack {
     return this.#trouble !== undefined;
   }
 
-  /** What the signal usually is; null before it is known. Given back after a restart, it need not be learned again. */
+  /** Null until it is learned. Restoring it after a restart avoids relearning. */
   get baseline(): number | null {
     return this.#baseline;
   }
@@ -66,7 +66,7 @@ class SignalTrack {
     this.#window = window;
   }
 
-  /** Takes a value. Times that don't grow are left out. */
+  /** Adds a point. Ignores points whose time does not increase. */
   push(point: Point): Outcome | undefined {
     const { time } = point;
     if (!Number.isFinite(point.value) || time <= (this.#points.at(-1)?.time ?? -Infinity)) return undefined;
@@ -78,25 +78,25 @@ class SignalTrack {
       this.#trouble = { latest: time };
       return began ? this.#judge(time) : undefined;
     }
-    // Trouble that comes back soon is the same trouble.
+    // A breach that recurs soon counts as the same breach.
     if (this.#trouble !== undefined && time - this.#trouble.latest > this.#window / 4) this.#trouble = undefined;
     if (this.#trouble === undefined) this.#learn(level);
     return undefined;
   }
 
-  /** What detectors look at. */
+  /** Returns the input for the detectors. */
   series(): Series {
     return { signal: this.signal, points: this.#points, limit: this.limit, window: this.#window };
   }
 
-  /** A prediction was made. @returns whether it is a new alarm */
+  /** Records a prediction. @returns whether it starts a new alarm */
   raise(detector: DetectorName, time: number): boolean {
     if (this.#alarm !== undefined) return false;
     this.#alarm = { detector, raised: time };
     return true;
   }
 
-  /** Trouble that does not come within a window was none. */
+  /** An alarm without a breach within one window is a false alarm. */
   expire(time: number): Outcome | undefined {
     this.#forget(time);
     const alarm = this.#alarm;
@@ -105,12 +105,12 @@ class SignalTrack {
     return { kind: "false-alarm", signal: this.signal, detector: alarm.detector, leadSeconds: null };
   }
 
-  /** Something was done about it: whether the alarm was right will never be known. */
+  /** Drops the alarm after a remediation, because its true outcome is unknown. */
   withdraw(): void {
     this.#alarm = undefined;
   }
 
-  /** Of a signal that is measured by its own baseline, nothing is said before that is known. */
+  /** A signal with a relative limit cannot be evaluated until its baseline is known. */
   #judgeable(): boolean {
     const known = signalLimits[this.signal].factor === undefined || this.#baseline !== null;
     return known && this.#points.length >= 3;
@@ -141,23 +141,21 @@ class SignalTrack {
   }
 }
 
-/** What settings have to do with one round. */
 export type PredictorSettings = Pick<
   DetectionSettings,
   "confidenceThreshold" | "windowMilliseconds" | "threshold" | "trend" | "statistical" | "patterns"
 >;
 
 export interface Round {
-  /** Confident enough, the most confident first; one at most of each signal and detector. */
+  /** Predictions above the threshold, most confident first. At most one per signal and detector. */
   readonly predictions: readonly Prediction[];
-  /** Those that are the first of an alarm. */
+  /** Predictions that started a new alarm. */
   readonly raised: readonly Prediction[];
-  /** The highest of the detectors, by signal; also what is below the threshold. */
+  /** The highest confidence of any detector per signal, even if it is below the threshold. */
   readonly confidences: ReadonlyMap<SignalName, number>;
   readonly outcomes: readonly Outcome[];
 }
 
-/** What signals usually are. */
 export type Baselines = Partial<Record<SignalName, number>>;
 
 export class Predictor {
@@ -182,12 +180,12 @@ export class Predictor {
     );
   }
 
-  /** The limit of a signal that is in effect: that of some follows what is usual. */
+  /** Returns a signal's effective limit, which may depend on its baseline. */
   limit(signal: SignalName): number {
     return this.#track(signal).limit;
   }
 
-  /** Takes a sample. @returns what became of predictions by it */
+  /** Adds a sample. @returns the prediction outcomes that it resolves */
   push({ values, elapsed }: TimedSample): readonly Outcome[] {
     return [...this.#tracks].flatMap(([signal, track]) => {
       const value = values[signal];
@@ -195,7 +193,7 @@ export class Predictor {
     });
   }
 
-  /** Predicts. @param elapsed milliseconds by the clock of the samples @param at milliseconds since the epoch */
+  /** Runs the detectors. @param elapsed milliseconds on the samples' clock @param at milliseconds since the epoch */
   round(elapsed: number, at: number): Round {
     const time = elapsed / 1000;
     const predictions: Prediction[] = [];
@@ -219,7 +217,7 @@ export class Predictor {
     return { predictions, raised, confidences, outcomes };
   }
 
-  /** Something was done about a signal: alarms about it are not judged. */
+  /** Excludes a signal's alarm from evaluation after a remediation. */
   withdraw(signal: SignalName): void {
     this.#track(signal).withdraw();
   }
@@ -246,7 +244,7 @@ export class Predictor {
   }
 }
 
-/** Restarts are counted, not measured: they have neither a trend nor a spread. */
+/** Restarts are a count, so they have neither a trend nor a spread. */
 function counts({ signal }: Series): boolean {
   return signal === "restarts";
 }

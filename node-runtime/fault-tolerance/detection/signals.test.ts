@@ -35,7 +35,7 @@ function report(nodeId: string, raftIndex: number | null, appliedIndex = raftInd
   };
 }
 
-/** A node whose figures a test moves. */
+/** Creates a node whose measurements the test controls. */
 function fixture() {
   const state = {
     elapsed: 0,
@@ -75,7 +75,7 @@ function fixture() {
   return { state, sources, read };
 }
 
-test("sixty samples a window, up to 240 where rounds are frequent, at least a second apart", () => {
+test("takes 60 samples per window, up to 240 if rounds are frequent, at least a second apart", () => {
   const of = (windowSeconds: number, predictionSeconds: number): number =>
     samplingInterval({ windowMilliseconds: windowSeconds * 1000, predictionMilliseconds: predictionSeconds * 1000 });
   assert.deepEqual(
@@ -85,14 +85,14 @@ test("sixty samples a window, up to 240 where rounds are frequent, at least a se
   assert.equal(of(3600, 1), 15_000);
 });
 
-test("before anything is known there is nothing but memory", async () => {
+test("reports only memory before any other data exists", async () => {
   const { read } = fixture();
   const values = await read();
   const known = signalNames.filter((name) => values[name] !== null);
   assert.deepEqual(known, ["memory_used_share"]);
 });
 
-test("the load since the sample before, errors weighted by requests; nothing new is nothing", async () => {
+test("reports the load since the previous sample with weighted errors, and null without new data", async () => {
   const { state, read } = fixture();
   state.samples = [load];
   assert.equal((await read()).latency_p95_ms, 20);
@@ -105,19 +105,19 @@ test("the load since the sample before, errors weighted by requests; nothing new
   ];
   const values = await read();
   assert.deepEqual([values.latency_p95_ms, values.error_share], [40, 0.25]);
-  // The clock was set back: the load goes on.
+  // The clock was set back, but load samples still count.
   state.samples = [...state.samples, { ...load, at: -3_600_000, latencyP95Milliseconds: 8 }];
   assert.equal((await read()).latency_p95_ms, 8);
 });
 
-test("the delay of the event loop once a window of its monitor", async () => {
+test("reports the event loop delay once per monitor window", async () => {
   const { state, read } = fixture();
   state.delay = { meanMilliseconds: 1, maximumMilliseconds: 70 };
   assert.equal((await read()).event_loop_delay_ms, 70);
   assert.equal((await read()).event_loop_delay_ms, null);
 });
 
-test("commit times while there are commits; a store that was opened anew counts from nothing", async () => {
+test("reports commit latency only for new commits, and restarts the count for a reopened store", async () => {
   const { state, read } = fixture();
   state.status = status(10, 5, 500);
   const first = await read();
@@ -130,7 +130,7 @@ test("commit times while there are commits; a store that was opened anew counts 
   assert.equal((await read()).commit_p99_ms, null);
 });
 
-test("restarts of the engine are counted for a window, and its own start is none", async () => {
+test("counts engine restarts within a window, excluding the first start", async () => {
   const { state, read } = fixture();
   const { pid } = process;
   state.pid = pid;
@@ -147,7 +147,7 @@ test("restarts of the engine are counted for a window, and its own start is none
   assert.equal((await read()).restarts, 0, "it was well, and took something over");
 });
 
-test("the lag of a follower is its own, that of the leader the worst of those that answer", () => {
+test("a follower reports its own lag, and the leader reports the worst lag of the responding members", () => {
   const reports = [report("a", 5_000), report("b", 4_000, 3_900), report("c", null)];
   assert.deepEqual(
     ["a", "b", "c", "d"].map((nodeId) => followerLag({ reports }, nodeId)),
@@ -156,14 +156,14 @@ test("the lag of a follower is its own, that of the leader the worst of those th
   assert.equal(followerLag(undefined, "a"), null);
 });
 
-test("a roll call counts once", async () => {
+test("uses each member poll only once", async () => {
   const { state, read } = fixture();
   state.call = { at: new Date(1), reports: [report("a", 5), report("b", 2)] };
   assert.equal((await read()).follower_lag, 3);
   assert.equal((await read()).follower_lag, null);
 });
 
-test("processor time is found behind whatever a process is called, and disks behind whatever a path is", async (t: TestContext) => {
+test("reads the CPU time for any process name, and the disk usage for any path", async (t: TestContext) => {
   const fields = Array.from({ length: 20 }, (_, index) => String(index * 10));
   assert.equal(processorTimeIn(`17 (a) b (c) S ${fields.slice(0).join(" ")}`), (100 + 110) * 10);
   assert.equal(processorTimeIn(""), null);
@@ -174,7 +174,7 @@ test("processor time is found behind whatever a process is called, and disks beh
   assert.equal(await usedShare(join(directory, "nowhere")), null);
 });
 
-test("a collector keeps a window, tells of each sample, and keeps nothing while it is off", async () => {
+test("the collector keeps one window, notifies listeners, and keeps nothing while disabled", async () => {
   const { state, sources } = fixture();
   const collector = new SignalCollector(sources);
   await collector.sample();

@@ -1,4 +1,4 @@
-/** Takes samples of all signals while predictive detection is on, and keeps those of its window. */
+/** Samples all signals while predictive detection is enabled, and keeps one window of samples. */
 import type { RollCall } from "../../cluster/membership/roll-call.ts";
 import type { LoopDelay } from "../../common/event-loop.ts";
 import { Ring } from "../../common/series.ts";
@@ -9,9 +9,8 @@ import { errorShareOf, mean } from "./statistics.ts";
 import { allowedMemory, cores, processorTime, residentMemory, usedShare } from "./usage.ts";
 
 /**
- * Entries that a member's state lacks against the longest log of the same roll call: on a follower its own lag, on the
- * leader that of the worst member that answers, since the leader is who can do something about it.
- * @returns null where the member did not answer, or no roll call was taken
+ * Returns how far a member's applied index is behind the longest log in the same poll. On the leader, which can act on it,
+ * this is the largest lag of any responding member. @returns null if the member did not respond or there is no poll
  */
 export function followerLag(call: Pick<RollCall, "reports"> | undefined, nodeId: string): number | null {
   if (call === undefined) return null;
@@ -23,41 +22,41 @@ export function followerLag(call: Pick<RollCall, "reports"> | undefined, nodeId:
   return Math.max(0, ...looked.flatMap(({ appliedIndex }) => (appliedIndex === null ? [] : [longest - appliedIndex])));
 }
 
-/** What signals are read from: all of it is in the node already, or one cheap question to the machine. */
+/** The sources of the signals. Each is either in memory or a cheap system call. */
 export interface SignalSources {
   nodeId: string;
   load: Pick<LoadSampler, "samples">;
   loop: { readonly delay: LoopDelay };
   /** Undefined until the store is open. */
   store: () => Pick<Store, "status"> | undefined;
-  /** The latest that was taken anyway; undefined on a lone node and before the first. */
+  /** The latest existing poll; undefined on a single node and before the first poll. */
   rollCall: () => Pick<RollCall, "reports" | "at"> | undefined;
-  /** Process of the engine; undefined while there is none. */
+  /** Undefined while the engine is not running. */
   enginePid: () => number | undefined;
-  /** How often the engine has been restarted while it was well. */
+  /** Number of times that the engine was restarted while healthy. */
   renewals: () => number;
   /** storage.data_dir. */
   dataDirectory: string;
-  /** Size at which the node's own etcd refuses writes; null where it has none. */
+  /** Size at which the node's own etcd rejects writes; null if the node has no etcd. */
   quotaBytes: () => number | null;
-  /** Memory that node and engine may use, in bytes. Default: the limit of the cgroup, else the machine's memory. */
+  /** Memory limit for the node and its engine. Default: the cgroup limit, or else the host's memory. */
   memoryLimitBytes?: () => Promise<number>;
   /** Milliseconds since the epoch. */
   now: () => number;
-  /** Milliseconds of a clock that is never set back. */
+  /** Monotonic time in milliseconds. */
   elapsed: () => number;
 }
 
-/** A sample, and when it was taken by a clock that is never set: detection goes by that one. */
+/** A sample with its monotonic timestamp, which is the one that detection uses. */
 export interface TimedSample extends SignalSample {
   /** Milliseconds. */
   readonly elapsed: number;
 }
 
-/** The memory limit of a running container can be changed, and seldom is. */
+/** A running container's memory limit can change, but rarely does. */
 const memoryLimitLifetimeMilliseconds = 60_000;
 
-/** Reads all signals once. What has said nothing new since the sample before is null: steady is not the same as silent. */
+/** Reads all signals. A signal without new data is null, so that it is not mistaken for a steady one. */
 export class SignalReader {
   readonly #sources: SignalSources;
   #load: LoadSample | undefined;
@@ -75,7 +74,7 @@ export class SignalReader {
     this.#delay = sources.loop.delay;
   }
 
-  /** @param windowMilliseconds how long a restart of the engine counts */
+  /** @param windowMilliseconds how long an engine restart counts */
   async read(windowMilliseconds: number): Promise<TimedSample> {
     const { now, elapsed, enginePid, dataDirectory, store } = this.#sources;
     const at = now();
@@ -107,7 +106,7 @@ export class SignalReader {
 
   #newLoad(): LoadSample[] {
     const samples = this.#sources.load.samples();
-    // By identity: their times may step with the clock.
+    // Compare by identity, because timestamps can jump with the clock.
     const known = this.#load === undefined ? -1 : samples.lastIndexOf(this.#load);
     this.#load = samples.at(-1);
     return known === -1 ? samples.slice(-1) : samples.slice(known + 1);
@@ -124,7 +123,7 @@ export class SignalReader {
     const before = this.#commits;
     const count = status?.commitLatency.count ?? null;
     this.#commits = count;
-    // The store was opened anew where it has counted fewer.
+    // A lower count means that the store was reopened.
     if (status === undefined || count === null || before === null || count <= before) return null;
     return status.commitLatency.p99Milliseconds;
   }
@@ -160,7 +159,7 @@ export class SignalReader {
     return followerLag(call, this.#sources.nodeId);
   }
 
-  /** Restarts of the engine's process within the window; null where it has none of its own. */
+  /** Counts engine restarts within the window. Returns null if the engine has no separate process. */
   #countRestarts(pid: number | undefined, elapsed: number, window: number): number | null {
     const known = this.#pid;
     if (pid !== undefined && pid !== known) {
@@ -174,11 +173,11 @@ export class SignalReader {
   }
 }
 
-/** Samples that a window is made of, and at most where rounds are more frequent than that. */
+/** The default number of samples per window, and the maximum if rounds are more frequent. */
 const samplesPerWindow = 60;
 const mostSamplesPerWindow = 240;
 
-/** Milliseconds between two samples: a sixtieth of the window, fewer where rounds come more often; at least 1 s. */
+/** Returns the sampling interval in ms: 1/60 of the window, less if rounds are more frequent, and at least 1 s. */
 export function samplingInterval(times: { windowMilliseconds: number; predictionMilliseconds: number }): number {
   const { windowMilliseconds: window, predictionMilliseconds: prediction } = times;
   return Math.max(1_000, window / mostSamplesPerWindow, Math.min(window / samplesPerWindow, prediction));
@@ -203,33 +202,33 @@ export class SignalCollector {
   #timer: NodeJS.Timeout | undefined;
   #reading: Promise<void> | undefined;
 
-  /** Does nothing before {@link update} turns it on. */
+  /** Inactive until {@link update} enables it. */
   constructor(sources: SignalSources) {
     this.#sources = sources;
   }
 
-  /** Between two samples; 0 while it is off. */
+  /** The sampling interval; 0 while disabled. */
   get intervalMilliseconds(): number {
     return this.#interval;
   }
 
-  /** Null before the first one, and while it is off. */
+  /** Null before the first sample and while disabled. */
   get latest(): TimedSample | null {
     return this.#latest;
   }
 
-  /** Those of the window, oldest first. */
+  /** Returns the samples in the window, oldest first. */
   samples(): readonly TimedSample[] {
     return this.#samples?.items() ?? [];
   }
 
-  /** Told of every sample. @returns takes the listener away */
+  /** Subscribes to samples. @returns a function that unsubscribes */
   onSample(listener: (sample: TimedSample) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Puts settings into effect. Off: no timer runs and nothing is kept. On: what was kept of a former window stays. */
+  /** Applies the settings. Disabling stops the timer and drops all samples; resizing the window keeps them. */
   update({ enabled, ...times }: CollectorSettings): void {
     const interval = enabled ? samplingInterval(times) : 0;
     if (interval === this.#interval && times.windowMilliseconds === this.#window) return;
@@ -252,7 +251,7 @@ export class SignalCollector {
     }, interval).unref();
   }
 
-  /** Takes one now; callers that come meanwhile share it. Never rejects; does nothing while it is off. */
+  /** Takes a sample now. Concurrent callers share it. Never rejects, and does nothing while disabled. */
   sample(): Promise<void> {
     this.#reading ??= this.#read().finally(() => {
       this.#reading = undefined;
@@ -268,7 +267,7 @@ export class SignalCollector {
   async #read(): Promise<void> {
     const reader = this.#reader;
     const sample = await reader?.read(this.#window);
-    // It may have been turned off meanwhile.
+    // The collector may have been disabled in the meantime.
     if (sample === undefined || reader !== this.#reader) return;
     this.#samples?.push(sample);
     this.#latest = sample;

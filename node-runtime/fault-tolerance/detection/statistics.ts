@@ -1,7 +1,7 @@
-/** A little statistics over series of points, and what detectors make of them. Pure. */
+/** Statistics for time series, and the detectors' input and output types. Pure. */
 import type { SignalName } from "../types.ts";
 
-/** A value and its time in seconds, by a clock that is never set back. */
+/** A value and its monotonic time in seconds. */
 export interface Point {
   readonly time: number;
   readonly value: number;
@@ -11,13 +11,13 @@ interface LineFit {
   readonly slope: number;
   /** Spread of the points around the line. */
   readonly residual: number;
-  /** Slope against its own standard error. */
+  /** The slope divided by its standard error. */
   readonly certainty: number;
-  /** Share of the spread that the line explains, 0 to 1. */
+  /** Fraction of the variance that the line explains, from 0 to 1. */
   readonly explained: number;
 }
 
-/** Least squares; at least three points at different times. */
+/** Least-squares fit. Needs at least three points with different times. */
 export function fitLine(points: readonly Point[]): LineFit {
   const count = points.length;
   const meanTime = points.reduce((sum, { time }) => sum + time, 0) / count;
@@ -42,7 +42,7 @@ export function fitLine(points: readonly Point[]): LineFit {
   };
 }
 
-/** Chance that a normally distributed value is at most this far above its mean, in deviations; good to 1 %. */
+/** Approximates the standard normal CDF to within 1%. */
 export function normalShare(deviations: number): number {
   return 1 / (1 + Math.exp(-deviations * (1.5976 + 0.070566 * deviations * deviations)));
 }
@@ -54,7 +54,7 @@ export function median(values: readonly number[]): number {
   return sorted.length % 2 === 1 ? upper : ((sorted[middle - 1] ?? upper) + upper) / 2;
 }
 
-/** Each value's median with the two before it: single spikes are gone, and a step comes one point late. */
+/** Applies a three-point running median, which removes single spikes and delays a step by one point. */
 export function withoutSpikes(points: readonly Point[]): Point[] {
   return points.map(({ time }, index) => ({
     time,
@@ -62,7 +62,7 @@ export function withoutSpikes(points: readonly Point[]): Point[] {
   }));
 }
 
-/** The share of all answers: a moment with two of them says less than one with thousands. Null without any. */
+/** Returns the error ratio weighted by request rate, or null if there were no requests. */
 export function errorShareOf(
   items: readonly { requestsPerSecond: number; errorShare: number | null }[],
 ): number | null {
@@ -72,31 +72,31 @@ export function errorShareOf(
   return answered.reduce((sum, item) => sum + (item.errorShare ?? 0) * item.requestsPerSecond, 0) / total;
 }
 
-/** Of those that are known; null without any. */
+/** Ignores nulls. Returns null if there are no values. */
 export function mean(values: readonly (number | null)[]): number | null {
   const known = values.filter((value) => value !== null);
   return known.length === 0 ? null : known.reduce((sum, value) => sum + value, 0) / known.length;
 }
 
-/** One signal over the window, as detectors look at it. */
+/** One window of a signal, as input for the detectors. */
 export interface Series {
   readonly signal: SignalName;
   /** Oldest first. */
   readonly points: readonly Point[];
-  /** Trouble from here on. */
+  /** Values at or above this indicate a problem. */
   readonly limit: number;
-  /** In seconds; predictions don't reach further ahead than it. */
+  /** In seconds. Also the maximum prediction horizon. */
   readonly window: number;
 }
 
 export interface Finding {
-  /** 0 to 1, before any threshold. */
+  /** From 0 to 1, before any threshold is applied. */
   readonly confidence: number;
-  /** Seconds until the limit is reached; null: what is unusual is there now. */
+  /** Seconds until the limit is reached; null if the anomaly is already present. */
   readonly secondsLeft: number | null;
-  /** One sentence with figures. */
+  /** One sentence with numbers. */
   readonly reason: string;
 }
 
-/** Fewer points say nothing. */
+/** Detectors need at least this many points. */
 export const leastPoints = 8;

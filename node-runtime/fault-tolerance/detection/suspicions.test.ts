@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { Random } from "../../../test/support/random.ts";
 import { PhiAccrual, type Sign, Suspicions } from "./suspicions.ts";
 
-/** Nodes a and b, a roll call every 5 s, and a look every second while the observer runs. */
+/** Nodes a and b, with a member poll every 5 s and a check every second while the observer runs. */
 function fixture() {
   const state = { time: 0, call: 0, alive: new Set(["a", "b"]), peers: ["a", "b"] };
   let signs: Sign[] = [];
@@ -24,7 +24,7 @@ function fixture() {
   return { state, suspicions, run, suspected };
 }
 
-test("a dead node is suspected 11 s after its last sign of life, and no longer once it is back", () => {
+test("suspects a dead node 11 s after its last heartbeat, and stops once it is back", () => {
   const { state, run, suspected } = fixture();
   run(120);
   state.alive.delete("b");
@@ -37,7 +37,7 @@ test("a dead node is suspected 11 s after its last sign of life, and no longer o
   assert.deepEqual(suspected(), []);
 });
 
-test("nobody is suspected after the observer itself stood still, for 10 s or for an hour", () => {
+test("suspects no peer after the observer itself paused for 10 s or an hour", () => {
   for (const pause of [10_000, 3_600_000]) {
     const { state, suspicions, run, suspected } = fixture();
     run(120);
@@ -51,7 +51,7 @@ test("nobody is suspected after the observer itself stood still, for 10 s or for
   }
 });
 
-test("an observer that stalls again and again suspects nobody who answers", () => {
+test("an observer that stalls repeatedly suspects no responding peer", () => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 30_000 }), { minLength: 20, maxLength: 80 }), (pauses) => {
       const { state, run, suspected } = fixture();
@@ -65,7 +65,7 @@ test("an observer that stalls again and again suspects nobody who answers", () =
   );
 });
 
-test("a dead node is suspected though the observer stalls, later by no more than it stalled", () => {
+test("an observer's stall delays the detection of a dead node by at most its own duration", () => {
   const { state, run, suspected } = fixture();
   run(120);
   state.alive.delete("a");
@@ -75,7 +75,7 @@ test("a dead node is suspected though the observer stalls, later by no more than
   assert.deepEqual(suspected(), ["a"]);
 });
 
-test("nodes that have left are forgotten", () => {
+test("drops nodes that have left", () => {
   const { state, suspicions, run } = fixture();
   run(10);
   state.peers = ["a"];
@@ -86,7 +86,7 @@ test("nodes that have left are forgotten", () => {
   );
 });
 
-test("off, it keeps nothing", () => {
+test("keeps no state while disabled", () => {
   const { suspicions, run } = fixture();
   suspicions.update({ enabled: true });
   run(10);
@@ -96,21 +96,21 @@ test("off, it keeps nothing", () => {
 
 const expectedMilliseconds = 5_000;
 
-/** Signs of life at these intervals. @returns the time of the last one */
+/** Sends heartbeats at these intervals. @returns the time of the last heartbeat */
 function beats(detector: PhiAccrual, intervals: readonly number[]): number {
   let time = 0;
   for (const interval of intervals) detector.heartbeat((time += interval));
   return time;
 }
 
-/** Milliseconds of silence after which phi is 8. */
+/** Returns the milliseconds of silence until phi reaches 8. */
 function suspectedAfter(detector: PhiAccrual, last: number): number {
   let silence = 0;
   while (detector.phi(last + silence) < 8) silence += 10;
   return silence;
 }
 
-test("phi only grows while a node is silent, and falls with a sign of life", () => {
+test("phi grows monotonically during silence and drops on a heartbeat", () => {
   const intervals = fc.array(fc.integer({ min: 1, max: 60_000 }), { maxLength: 150 });
   const silences = fc.array(fc.integer({ min: 0, max: 1e7 }), { minLength: 2 });
   fc.assert(
@@ -125,23 +125,23 @@ test("phi only grows while a node is silent, and falls with a sign of life", () 
   );
 });
 
-test("a node that was regular is suspected 10.3 s after its last sign of life", () => {
+test("suspects a regular node 10.3 s after its last heartbeat", () => {
   const detector = new PhiAccrual({ expectedMilliseconds }, 0);
   const silence = suspectedAfter(detector, beats(detector, Array<number>(50).fill(5_000)));
   assert.ok(Math.abs(silence - 10_300) < 100, `${silence} ms`);
 });
 
-test("a node that was never heard is suspected after 18 s", () => {
+test("suspects a node that never sent a heartbeat after 18 s", () => {
   const silence = suspectedAfter(new PhiAccrual({ expectedMilliseconds }, 0), 0);
   assert.ok(silence > 17_000 && silence < 19_000, `${silence} ms`);
 });
 
-test("signs of life that came more often for a while change nothing: they may stop to", () => {
+test("a temporarily higher heartbeat rate does not shorten the timeout", () => {
   const detector = new PhiAccrual({ expectedMilliseconds }, 0);
   assert.ok(suspectedAfter(detector, beats(detector, Array<number>(100).fill(300))) > 10_000);
 });
 
-test("a node is given the time that it has needed so far", () => {
+test("adapts to a node's slow heartbeat interval", () => {
   fc.assert(
     fc.property(fc.integer({ min: 5_000, max: 120_000 }), fc.integer(), (slow, seed) => {
       const random = new Random(seed);

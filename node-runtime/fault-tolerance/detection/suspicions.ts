@@ -1,26 +1,23 @@
-/** How sure this node is that others are gone, by the signs of life that reach it anyway. Asks nobody. */
+/** Estimates whether peers have failed, from the heartbeats that this node already receives. Sends no requests. */
 import type { RollCall } from "../../cluster/membership/roll-call.ts";
 import type { Suspicion } from "../types.ts";
 
 /**
- * Time that this process was there to notice something: its own stalls, pauses (SIGSTOP) and sleeps don't count, so
- * that nobody is suspected for what this node slept through. Pure.
+ * Counts only the time during which this process was running. Its own stalls, pauses (SIGSTOP) and sleeps are excluded, so
+ * that they do not make it suspect its peers. Pure.
  */
 class ObserverClock {
   readonly #most: number;
   #observed = 0;
   #latest: number;
 
-  /**
-   * @param mostMilliseconds a longer time between two ticks was not observed
-   * @param begin by a clock that is never set back, as all times
-   */
+  /** @param mostMilliseconds a gap between ticks counts for at most this long @param begin monotonic, like all times here */
   constructor(mostMilliseconds: number, begin: number) {
     this.#most = mostMilliseconds;
     this.#latest = begin;
   }
 
-  /** The process runs. @returns milliseconds observed so far */
+  /** Records that the process is running. @returns the total observed time in milliseconds */
   tick(time: number): number {
     this.#observed += Math.min(Math.max(0, time - this.#latest), this.#most);
     this.#latest = Math.max(time, this.#latest);
@@ -29,14 +26,14 @@ class ObserverClock {
 }
 
 /**
- * Phi-accrual failure detection (Hayashibara and others, 2004): how unlikely it is, by the intervals seen so far, that
- * the next sign of life only comes later. Pure: times come from the caller, by a clock that is never set back.
+ * Phi accrual failure detection (Hayashibara et al., 2004): measures how unlikely it is, given the past intervals, that the
+ * next heartbeat is still to come. Pure: the caller supplies monotonic times.
  */
 
 interface PhiOptions {
   /**
-   * The usual interval in milliseconds: expected before any was seen, and never taken for shorter, since signs of life
-   * that came more often for a while may stop to.
+   * The expected interval. It is the initial estimate and also a lower bound, because a temporarily higher heartbeat rate
+   * may stop at any time.
    */
   expectedMilliseconds: number;
 }
@@ -47,7 +44,7 @@ const remembered = 100;
 /** Spread that is assumed at least, as a share of the mean: a very regular node isn't suspected for one late beat. */
 const leastSpread = 0.2;
 
-/** Phi is not told beyond this: the chance is below what a double holds. */
+/** Beyond this, the probability is too small for a double. */
 const highestPhi = 300;
 
 export class PhiAccrual {
@@ -55,13 +52,13 @@ export class PhiAccrual {
   readonly #intervals: number[] = [];
   #latest: number;
 
-  /** @param begin when the node was first known: that counts as its first sign of life */
+  /** @param begin when the node was first seen, which counts as its first heartbeat */
   constructor(options: PhiOptions, begin: number) {
     this.#options = options;
     this.#latest = begin;
   }
 
-  /** The node showed that it lives. Signs out of order are left out. */
+  /** Records a heartbeat. Out-of-order heartbeats are ignored. */
   heartbeat(time: number): void {
     if (time <= this.#latest) return;
     this.#intervals.push(time - this.#latest);
@@ -69,11 +66,11 @@ export class PhiAccrual {
     this.#latest = time;
   }
 
-  /** -log10 of the chance that a node which lives is silent for this long. 0 right after a sign of life. */
+  /** Returns -log10 of the probability that a live node is silent for this long. It is 0 right after a heartbeat. */
   phi(time: number): number {
     const { mean, spread } = this.#distribution();
     const late = (time - this.#latest - mean) / spread;
-    // A logistic approximation of the normal distribution's tail, good to 1 %: no erfc is needed.
+    // A logistic approximation of the normal tail, accurate to 1%, avoids the need for erfc.
     const exponent = late * (1.5976 + 0.070566 * late * late);
     // log10(1 + e^x), without overflow.
     const phi = exponent > 30 ? exponent / Math.LN10 : Math.log1p(Math.exp(exponent)) / Math.LN10;
@@ -82,7 +79,7 @@ export class PhiAccrual {
 
   #distribution(): { mean: number; spread: number } {
     const { expectedMilliseconds: expected } = this.#options;
-    // As two intervals, half and one and a half of the expected one, until enough were seen.
+    // Until there are enough intervals, seed with 0.5 and 1.5 times the expected one.
     const seen = this.#intervals.length < 3 ? [expected / 2, expected * 1.5, ...this.#intervals] : this.#intervals;
     const average = seen.reduce((sum, value) => sum + value, 0) / seen.length;
     const variance = seen.reduce((sum, value) => sum + (value - average) ** 2, 0) / seen.length;
@@ -91,27 +88,26 @@ export class PhiAccrual {
   }
 }
 
-/** From this phi on a node is suspected: wrong once in a hundred million looks, if intervals were as they have been. */
+/** A node is suspected from this phi: one false positive in 100 million checks if the intervals are stable. */
 const suspectedFrom = 8;
 
-/** Between two looks. */
 const lookMilliseconds = 1_000;
 
-/** A look that comes later than this was held up by this node itself. */
+/** A check that is later than this was delayed by this node itself. */
 const mostMilliseconds = 1.5 * lookMilliseconds;
 
-/** Members are asked every 5 s; gossip comes every 3 s, and shortens what was seen. */
+/** Members are polled every 5 s. Gossip arrives every 3 s and shortens the observed intervals. */
 const expectedMilliseconds = 5_000;
 
-/** A sign of life: a mark that changes with each one, such as the time of the roll call that it answered. */
+/** The mark is different for each heartbeat, for example the time of the poll that the node responded to. */
 export type Sign = readonly [nodeId: string, mark: string];
 
 export interface SuspicionSources {
-  /** Ids of the other nodes that should be there: not those that have left or are about to. */
+  /** IDs of the peers that are expected to be up, excluding those that have left or are stopping. */
   peers: () => Iterable<string>;
-  /** Signs of life as they stand now; those that were seen before are left out by their mark. */
+  /** The current heartbeats. Duplicates are recognised by their mark. */
   signs: () => Iterable<Sign>;
-  /** Milliseconds of a clock that is never set back. */
+  /** Monotonic time in milliseconds. */
   elapsed: () => number;
 }
 
@@ -120,7 +116,7 @@ interface Peer {
   marks: Set<string>;
 }
 
-/** Signs in the latest roll call and in the gossip of load. */
+/** Extracts heartbeats from the latest member poll and the load gossip. */
 export function* signsOf(
   call: Pick<RollCall, "reports" | "at"> | undefined,
   load: ReadonlyMap<string, { readonly at: number }>,
@@ -138,12 +134,12 @@ export class Suspicions {
   #observed = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  /** Does nothing before {@link update} turns it on. */
+  /** Inactive until {@link update} enables it. */
   constructor(sources: SuspicionSources) {
     this.#sources = sources;
   }
 
-  /** Off: no timer runs and nothing is kept. */
+  /** Disabling stops the timer and discards all state. */
   update({ enabled }: { enabled: boolean }): void {
     if (enabled === (this.#timer !== undefined)) return;
     clearInterval(this.#timer);
@@ -157,7 +153,7 @@ export class Suspicions {
     }, lookMilliseconds).unref();
   }
 
-  /** Looks who has shown signs of life since the look before. The timer does it; tests may. */
+  /** Records the heartbeats since the previous check. Called by the timer and by tests. */
   look(): void {
     const { peers, signs, elapsed } = this.#sources;
     this.#clock ??= new ObserverClock(mostMilliseconds, elapsed());
@@ -179,7 +175,7 @@ export class Suspicions {
     }
   }
 
-  /** As of the latest look, the most suspected first. */
+  /** Returns the results of the latest check, most suspected first. */
   current(): Suspicion[] {
     return [...this.#peers]
       .map(([nodeId, { detector }]) => {

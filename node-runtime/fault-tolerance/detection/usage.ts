@@ -1,22 +1,22 @@
-/** What the node and the process of its engine use of the machine. */
+/** Measures the resource usage of the node and its engine process. */
 import { readFile, statfs } from "node:fs/promises";
 import { availableParallelism, totalmem } from "node:os";
 import { memoryLimit, residentIn } from "../../metrics/memory.ts";
 
-/** Ticks of the processor times in `/proc/<pid>/stat`, which Linux counts by this on every platform of ours. */
+/** Unit of the CPU times in `/proc/<pid>/stat` on all supported Linux platforms. */
 const ticksPerSecond = 100;
 
 export const cores = availableParallelism();
 
-/** Processor time of another process so far, in milliseconds, from the text of its `/proc/<pid>/stat`; null for none. */
+/** Parses a process's CPU time in milliseconds from `/proc/<pid>/stat`. Returns null if the text is invalid. */
 export function processorTimeIn(stat: string): number | null {
-  // The name in brackets may hold anything; the fields that count come after it.
+  // The process name in parentheses may contain anything. The relevant fields follow it.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const [user, system] = [Number(fields[11]), Number(fields[12])];
   return fields.length < 13 || Number.isNaN(user + system) ? null : ((user + system) * 1000) / ticksPerSecond;
 }
 
-/** Processor time of this process and the engine, in milliseconds. */
+/** Returns the CPU time of this process and the engine, in milliseconds. */
 export async function processorTime(enginePid: number | undefined): Promise<number> {
   const { user, system } = process.cpuUsage();
   const engine = enginePid === undefined ? null : processorTimeIn(await textOf(`/proc/${enginePid}/stat`));
@@ -29,15 +29,12 @@ export async function residentMemory(enginePid: number | undefined): Promise<num
   return process.memoryUsage.rss() + engine;
 }
 
-/** Memory that they may use: the smallest limit around this process, else all there is. */
+/** Returns the tightest memory limit on this process, or else the total memory. */
 export async function allowedMemory(): Promise<number> {
   return Math.min((await memoryLimit()) ?? Infinity, totalmem());
 }
 
-/**
- * Used share of the disk that holds a directory, as df tells it: without what is kept for root; null where it can't be
- * told.
- */
+/** Returns the used fraction of a directory's disk like df, excluding root's reserve. Null if it is unknown. */
 export async function usedShare(directory: string): Promise<number | null> {
   const disk = await statfs(directory).catch(() => undefined);
   if (disk === undefined) return null;
@@ -50,7 +47,7 @@ function textOf(file: string): Promise<string> {
 }
 
 interface Usage {
-  /** 100 is one core used in full; since it was read before. */
+  /** Since the previous read. 100 is one full core. */
   readonly cpuPercent: number | null;
   readonly memoryBytes: number;
 }
@@ -69,7 +66,7 @@ export class UsageMeter {
     const at = performance.now();
     const before = this.#before;
     this.#before = { pid, cpu, at };
-    // Another process of the engine has counted from the start.
+    // A new engine process starts counting from zero.
     if (before === undefined || before.pid !== pid || at <= before.at) return { cpuPercent: null, memoryBytes };
     return { cpuPercent: Math.max(0, ((cpu - before.cpu) / (at - before.at)) * 100), memoryBytes };
   }

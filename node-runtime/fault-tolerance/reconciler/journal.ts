@@ -1,4 +1,4 @@
-/** What recovery remembers between looks, also of another run of the command: attempts, what is known, unsent events. */
+/** Recovery state that persists across checks and runs of the command: attempts, open findings, unsent events. */
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
@@ -9,7 +9,7 @@ import { tryReadJson } from "../../common/files.ts";
 import { nameFinding } from "./diagnosis/conditions.ts";
 import { type Finding } from "./diagnosis/diagnosis.ts";
 
-/** What a caller of `POST /api/v1/cluster/recovery-events` says. */
+/** An event sent to `POST /api/v1/cluster/recovery-events`. */
 export const recoveryEvent = z.strictObject({
   id: z
     .string()
@@ -25,13 +25,13 @@ export const recoveryEvent = z.strictObject({
 
 export type RecoveryEvent = z.output<typeof recoveryEvent>;
 
-/** The event of a finding, of what was done about it, or of its end. The same id for the same, whoever writes it. */
+/** Creates the event for a finding, an action on it, or its resolution. Every writer derives the same ID. */
 export function eventOf(
   finding: Pick<Finding, "condition" | "node" | "since">,
   what: { action: string; outcome: RecoveryEvent["outcome"]; detail: string; at: number },
 ): RecoveryEvent {
   const { condition, node, since } = finding;
-  // Two hosts see the same trouble within the same minute.
+  // Two hosts detect the same problem within the same minute.
   const minute = Math.floor(since / 60_000);
   const end = what.outcome === "found" || what.outcome === "over" ? what.outcome : `${what.outcome}/${what.at}`;
   return {
@@ -53,7 +53,7 @@ const file = z.object({
       at: z.number(),
     }),
   ),
-  /** Findings that were written down and are not over, with the ids of their events. */
+  /** Findings that have been recorded and are not yet resolved. */
   open: z.array(z.object({ condition: z.string(), node: z.string().nullable(), since: z.number() })),
   unsent: z.array(recoveryEvent),
 });
@@ -61,19 +61,19 @@ const file = z.object({
 type Journal = z.output<typeof file>;
 
 const empty: Journal = { attempts: [], open: [], unsent: [] };
-/** Events that wait for a node that takes them; a cluster that stays silent for long drops the oldest. */
+/** Maximum number of events waiting for a node to accept them. The oldest are dropped first. */
 const mostUnsent = 200;
 
 export function journalPath(config: Pick<NodeConfig, "recovery" | "storage">): string {
   return join(recoveryDirectory(config), "journal.json");
 }
 
-/** An unreadable one counts as none: it decides only how soon something is tried again. */
+/** Treats an unreadable journal as empty, because it only affects how soon an action is retried. */
 export async function readJournal(path: string): Promise<Journal> {
   return file.safeParse(await tryReadJson(path)).data ?? empty;
 }
 
-/** @throws EtcdError where it can't be written */
+/** @throws EtcdError if the write fails */
 export async function writeJournal(path: string, journal: Journal): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const unsent: readonly RecoveryEvent[] = journal.unsent.slice(-mostUnsent);

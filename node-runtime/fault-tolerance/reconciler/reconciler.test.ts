@@ -45,7 +45,7 @@ test("concurrent rounds run one action, which releases its guards even if it fai
   assert.deepEqual([reconciler.calls, reconciler.running], [["run", "release", "failed"], null]);
 });
 
-test("an action does not run if a guard refuses it or fails", async () => {
+test("an action does not run if a guard rejects it or fails", async () => {
   const reconciler = new TestReconciler(() => 0);
   reconciler.guardError = new RefusedError("quorum", "no quorum");
   assert.deepEqual(await reconciler.run(false), { status: "refused", reason: "quorum", detail: "no quorum" });

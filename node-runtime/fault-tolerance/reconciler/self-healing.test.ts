@@ -221,7 +221,7 @@ test("attempts on one target are healing_interval apart, and their outcomes are 
   assert.deepEqual([healing.health, healing.results, healing.takeLowest()], [null, [], null]);
 });
 
-test("a refused action is retried in every round, but logged once until the component is healthy again", async () => {
+test("a rejected action is retried in every round, but logged once until the component is healthy again", async () => {
   const { healing, round, refused } = setUp({ store: null });
   for (let count = 0; count < 3; count += 1) await round(1_000);
   assert.deepEqual([healing.refusals.get("quorum"), refused.length], [3, 1]);

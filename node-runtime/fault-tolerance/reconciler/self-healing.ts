@@ -59,7 +59,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
   readonly #options: SelfHealingOptions;
   readonly #history = new Map<string, TargetHistory>();
   readonly #refusals = new Map<RefusalReason, number>();
-  /** `<action> <reason>` of each ongoing refusal, so that it is logged only once. */
+  /** `<action> <reason>` of each ongoing rejection, so that it is logged only once. */
   #logged = new Set<string>();
   /** When a supervisor began to restart each target. */
   readonly #restartingSince = new Map<string, number>();

@@ -1,9 +1,9 @@
-/** What healing looks at, what it can do, and what it decides. */
+/** Types for self-healing: its inputs, actions and decisions. */
 import type { LoopDelay } from "../../common/event-loop.ts";
 import type { Strategy } from "../settings.ts";
 import type { Prediction, SignalName, Suspicion } from "../types.ts";
 
-/** A thing that is judged, 0 to 1. */
+/** The built-in health checks. Each is scored from 0 to 1. */
 export type CheckName =
   | "store"
   | "engine"
@@ -17,74 +17,72 @@ export type CheckName =
   | "suspicions";
 
 export interface CheckScore {
-  /** A `CheckName`, or the name of an engine of the workload. */
+  /** A `CheckName`, or the name of a workload engine. */
   readonly name: string;
-  /** 1 is well. */
+  /** 1 means healthy. */
   readonly score: number;
-  /** Over its soft limit: enable_proactive acts on it before it hurts. */
+  /** Above the soft limit, so enable_proactive acts before there is an impact. */
   readonly overLimit: boolean;
-  /** Why it is below 1; null where it is well. */
+  /** Why the score is below 1; null if healthy. */
   readonly reason: string | null;
 }
 
-/** The health of the node at one moment. */
 export interface HealthScore {
   /** Milliseconds since the epoch. */
   readonly at: number;
-  /** That of the worst check. */
+  /** The score of the worst check. */
   readonly score: number;
   readonly checks: readonly CheckScore[];
 }
 
-/** A part of the node that is silent although it runs, and since when; `rests`: it isn't there, or starts by itself. */
+/** `silent`: running but unresponsive for `milliseconds`. `rests`: absent, or being started automatically. */
 export type PartState =
   | { readonly state: "answers" }
   | { readonly state: "rests" }
   | { readonly state: "silent"; readonly milliseconds: number };
 
-/** All that is known of the node at one moment. */
+/** A snapshot of the node's state. */
 export interface HealthFacts {
   readonly at: number;
-  /** Why the store takes no writes; null where it does. Undefined while it isn't open. */
+  /** Why the store rejects writes; null if it accepts them, undefined until it is open. */
   readonly storeProblem: { readonly code: string; readonly message: string } | null | undefined;
   readonly engine: PartState;
   readonly p2p: PartState;
-  /** The engines of the workload, by name. */
+  /** The workload's engines, by name. */
   readonly engines: Readonly<Record<string, PartState>>;
   readonly loop: LoopDelay;
-  /** Mean time of the latest commits, in ms, where they stay slow; null where there were none. */
+  /** Mean latency of recent commits in ms, if they are consistently slow; null if there were none. */
   readonly commitMilliseconds: number | null;
-  /** Latest known values; those that are not known are left out. */
+  /** The latest known values. Unknown signals are omitted. */
   readonly signals: Readonly<Partial<Record<SignalName, number>>>;
-  /** The alarm that stops all writes of the cluster is up. */
+  /** The NOSPACE alarm is active, which blocks all writes in the cluster. */
   readonly noSpace: boolean;
-  /** Share of the database file that holds nothing; null where the engine doesn't tell. */
+  /** Unused fraction of the database file; null if the engine does not report it. */
   readonly reclaimable: number | null;
-  /** Most of a large database is empty, and writes don't fill it again. */
+  /** A large database is mostly free pages, and writes are not reusing them. */
   readonly hollow: boolean;
-  /** This node leads a cluster of several members. */
+  /** This node is the leader of a multi-member cluster. */
   readonly leads: boolean;
-  /** Other voters that are healthy. */
+  /** Number of other healthy voters. */
   readonly otherVoters: number;
   readonly predictions: readonly Prediction[];
   readonly suspicions: readonly Suspicion[];
 }
 
-/** What an action is. */
 interface ActionKind {
   readonly target: string;
   readonly strategy: Strategy;
-  /** Only with the cluster's budget. */
+  /** Requires the cluster's disruption budget. */
   readonly disruptive: boolean;
-  /** Whose absence the quorum has to bear: this node's member, or nobody's. */
+  /** Whether the quorum must tolerate the absence of this node's member. */
   readonly costs: "member" | "nothing";
 }
 
-/** What can be done, and what it is. */
+/** The built-in actions. */
 export const actionKinds = {
   "restart-etcd": { target: "etcd", strategy: "service_restart", disruptive: true, costs: "member" },
   "restart-p2p": { target: "p2p", strategy: "service_restart", disruptive: false, costs: "nothing" },
-  // While the alarm is up nothing can be written, the budget neither: the leader alone does it, member by member.
+  // The alarm blocks all writes, including the budget's. Only the leader runs this, one member at a time.
   "reclaim-space": { target: "space", strategy: "resource_reallocation", disruptive: false, costs: "nothing" },
   compact: { target: "history", strategy: "resource_reallocation", disruptive: false, costs: "nothing" },
   defragment: { target: "database", strategy: "resource_reallocation", disruptive: true, costs: "member" },
@@ -95,7 +93,7 @@ export const actionKinds = {
 export type BuiltInAction = keyof typeof actionKinds;
 export type ActionName = BuiltInAction | `restart-${string}`;
 
-/** The action that restarts an engine of the workload. */
+/** Returns the action that restarts a workload engine. */
 export function restartAction(engine: string): ActionName {
   return `restart-${engine.replaceAll("_", "-")}`;
 }
@@ -111,16 +109,16 @@ export function getActionKind(action: ActionName): ActionKind {
   return { target, strategy: "service_restart", disruptive: true, costs: "nothing" };
 }
 
-/** Something that could be done now. */
+/** An action that could run now. */
 export interface Candidate {
   readonly action: ActionName;
-  /** `health`: a check is below the threshold; `limit`: over its soft limit; `hollow`: see the fact. */
+  /** `health`: a check is below the threshold; `limit`: above its soft limit; `hollow`: see `HealthFacts.hollow`. */
   readonly cause: "health" | "limit" | "prediction" | "hollow";
   readonly score: number;
   readonly reason: string;
 }
 
-/** By the plan of the node itself. */
+/** Rejections by the node's own planner. */
 export type PlanRefusal = "cooldown" | "attempts" | "switched-off";
 export type RefusalReason = PlanRefusal | "budget" | "quorum";
 
@@ -130,12 +128,11 @@ export interface Refusal {
 }
 
 export interface HealingPlan {
-  /** At most one: what comes of it is seen before the next. */
+  /** At most one, so that its effect is observed before the next attempt. */
   readonly attempt: Candidate | null;
   readonly refused: readonly Refusal[];
 }
 
-/** What became of an attempt. */
 export interface HealingResult {
   readonly at: number;
   readonly action: ActionName;
@@ -143,7 +140,7 @@ export interface HealingResult {
   readonly strategy: Strategy;
   readonly outcome: "succeeded" | "failed" | "refused";
   readonly reason: string;
-  /** What came of it, or why not. */
+  /** The effect, or the reason for the failure. */
   readonly detail: string;
   readonly milliseconds: number;
 }

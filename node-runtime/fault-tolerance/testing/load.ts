@@ -1,7 +1,7 @@
-/** Load for tests of fault tolerance. */
+/** Load samples for the fault tolerance tests. */
 import type { LoadSample } from "../../load/sampler.ts";
 
-/** A node with little to do. */
+/** A lightly loaded node. */
 export const quietLoad: LoadSample = {
   at: 0,
   requestsPerSecond: 10,

@@ -1,4 +1,4 @@
-/** Changes of the cluster, asked of whichever node can make them. */
+/** Requests cluster changes from any node that can apply them. */
 import { setTimeout as delay } from "node:timers/promises";
 import { engineOfNode, type NodeConfig, parseDuration } from "@quorumkit/schema";
 import { freeSpace } from "../../../cluster/free-space.ts";
@@ -7,14 +7,14 @@ import { readPeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
 import { otherMembers, planEtcd } from "../../../etcd/plan.ts";
 import { detailOf, type NodeAsker, type Question, type Target } from "../../../cluster/ask.ts";
 
-/** An action failed. The message says what to do. */
+/** An action failed. The message describes the fix. */
 export class ActionError extends Error {
   override readonly name = "ActionError";
 }
 
 const changeMilliseconds = 30_000;
 
-/** Asks one node after the other until one does it. @throws ActionError with what the last one said */
+/** Tries each node in turn until one succeeds. @throws ActionError with the last error */
 export async function askAny(
   asker: NodeAsker,
   targets: readonly Target[],
@@ -26,19 +26,17 @@ export async function askAny(
     if (outcome.kind === "answer" && outcome.status < 300) return outcome.body;
     const said = outcome.kind === "silent" ? outcome.detail : detailOf(outcome);
     last = `${target.nodeId ?? target.url}: ${said}`;
-    // Who is no member stays none, whomever one asks.
+    // Every other node would give the same response.
     if (outcome.kind === "answer" && outcome.body["code"] === "not-a-member") throw new NotAMemberError(last);
   }
   throw new ActionError(last);
 }
 
-/** There is no such member (any more). */
 class NotAMemberError extends ActionError {}
 
 /**
- * Takes a node out of its cluster, through another one. The others judge it: never one that costs the quorum.
- * @returns whether it was a member
- * @throws ActionError
+ * Removes a node through another member, which rejects a removal that would lose the quorum. @returns whether the node was a
+ * member @throws ActionError
  */
 export async function removeNode(asker: NodeAsker, nodeId: string): Promise<boolean> {
   const others = asker.targets.filter((target) => target.nodeId !== nodeId && !target.gateway);
@@ -60,9 +58,8 @@ export async function moveLeadership(asker: NodeAsker, to: string): Promise<void
 }
 
 /**
- * Waits until this host's node is ready.
- * @param ended why its process is gone again
- * @throws ActionError with what it said last
+ * Waits until the local node is ready. @param ended resolves with the reason if its process exits @throws ActionError with
+ * the last status
  */
 export async function untilReady(
   asker: NodeAsker,
@@ -88,10 +85,7 @@ export async function untilReady(
   throw new ActionError(`the node was not ready within ${limitMilliseconds / 1000} s: ${last}`);
 }
 
-/**
- * Makes room in the databases of all members, as the cluster lists them, and takes the alarm back.
- * @throws ActionError
- */
+/** Reclaims space in the databases of all listed members and disarms the alarm. @throws ActionError */
 export async function freeEngineSpace(config: NodeConfig, tell: (text: string) => void): Promise<void> {
   if (engineOfNode(config) !== "etcd" || config.consensus.mode === "external") {
     throw new ActionError("the cluster has no etcd of its own: there is nothing to free here");
@@ -116,7 +110,7 @@ export async function freeEngineSpace(config: NodeConfig, tell: (text: string) =
   }
 }
 
-/** What opens clients with the node's own certificates. */
+/** Returns a function that opens clients with the node's certificates. */
 async function clientsOf(config: NodeConfig): Promise<ReturnType<typeof openWith>> {
   const { ca: [ca] = [], cert, key } = await readPeerTls(config);
   const tls =

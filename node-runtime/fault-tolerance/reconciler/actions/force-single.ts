@@ -1,4 +1,4 @@
-/** Makes the member of this host the whole cluster, while it is stopped. */
+/** Turns the stopped local member into a single-member cluster. */
 import { cp, mkdir, readdir, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -29,24 +29,23 @@ import { everything } from "../../../store/etcd/convert.ts";
 import type { Store } from "../../../store/store.ts";
 import { ActionError } from "./cluster-calls.ts";
 
-/** What the member had. */
 interface Survived {
   readonly revision: number;
   readonly keys: number;
 }
 
 interface SingleResult extends Survived {
-  /** Where the old data is now, as it was. */
+  /** The location of the unmodified old data. */
   readonly movedTo: string;
 }
 
 const endMilliseconds = 30_000;
 
 /**
- * Copies the data, has etcd give up all other members on the copy, and founds a new cluster of one on what it has: with
- * revisions far above those of the old one, so that none is given out twice. Then that takes the place of the old data,
- * which is moved aside as it was. The node must not run.
- * @throws BackupError while it runs or where it can't be made; ActionError with the reason. Nothing was changed then
+ * Copies the data, runs etcd with force-new-cluster on the copy, and bootstraps a single-member cluster from the result.
+ * Revisions are raised far above the old ones so that none is reused. The new data then replaces the old, which is moved
+ * aside unmodified. The node must be stopped. @throws BackupError if the node is running or the data cannot be built;
+ * ActionError with the reason. Nothing is changed on failure
  */
 export async function forceSingle(
   config: NodeConfig,
@@ -79,7 +78,7 @@ export async function forceSingle(
   }
 }
 
-/** Makes the data of the new cluster, beside the old. */
+/** Builds the new cluster's data next to the old data. */
 async function buildAlone(
   config: NodeConfig,
   plan: EtcdPlan,
@@ -120,7 +119,7 @@ async function copyData(plan: EtcdPlan, to: string): Promise<void> {
   const from = [plan.etcdDirectory, ...(plan.walDirectory === undefined ? [] : [plan.walDirectory])];
   const bytes = (await Promise.all(from.map(sizeOf))).reduce((sum, size) => sum + size, 0);
   const { bavail, bsize } = await statfs(to);
-  // The copy, its snapshot, and what is made of it.
+  // Space for the copy, its snapshot, and the data restored from that.
   if (bavail * bsize < bytes * 4) {
     throw new ActionError(
       `${plan.dataDirectory} has room for ${bavail * bsize} bytes, and this takes ${bytes * 4}: make space there`,
@@ -146,7 +145,7 @@ async function sizeOf(path: string): Promise<number> {
   return sizes.reduce((sum, size) => sum + size, 0);
 }
 
-/** A run of etcd on ports that nobody knows, which gives up the other members, and writes down what it has. */
+/** Runs etcd on private ports to drop the other members, and writes a snapshot. */
 async function runAlone(
   plan: EtcdPlan,
   { program, folder, snapshot, limit }: { program: string; folder: string; snapshot: string; limit: number },
@@ -157,7 +156,7 @@ async function runAlone(
   const config = {
     ...(parse(etcdConfigYaml({ ...alone, clientUrl: url })) as Record<string, unknown>),
     "force-new-cluster": true,
-    // There is nobody to compare with.
+    // There are no peers to compare hashes with.
     "feature-gates": "",
   };
   const file = join(folder, "etcd.yaml");

@@ -1,4 +1,4 @@
-/** Actions on the node of this host. */
+/** Actions on the local node. */
 import { spawn } from "node:child_process";
 import { appendFile, mkdir, open, readdir, realpath, rename } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
@@ -16,17 +16,17 @@ export interface LocalNode {
   config: NodeConfig;
   files: readonly string[];
   asker: NodeAsker;
-  /** What is run to start a node: the program and its words before `start`. */
+  /** The command that starts a node, up to but excluding `start`. */
   program: readonly string[];
-  /** Told of each step, for people. */
+  /** Prints a progress message for each step. */
   tell: (text: string) => void;
   now: () => number;
 }
 
-/** A node that drains is given this much longer than its drain_timeout. */
+/** Extra time for a stopping node beyond its drain_timeout. */
 const stopGraceMilliseconds = 15_000;
 
-/** @returns undefined where it didn't run */
+/** @returns undefined if the node was not running */
 export async function stopLocal(
   { config, files, tell }: LocalNode,
   hangs = false,
@@ -34,7 +34,7 @@ export async function stopLocal(
   const found = await findNodeProcess(config, files);
   if (found === undefined) return undefined;
   tell(`stops ${config.node.id} (process ${found.pid})`);
-  // One that hangs doesn't drain either.
+  // A hung node does not drain.
   const limit = hangs ? 5_000 : parseDuration(config.api.drainTimeout) + stopGraceMilliseconds;
   if (await signalAndWait(found, "SIGTERM", limit)) return "stopped";
   if (!(await signalAndWait(found, "SIGKILL", 10_000))) {
@@ -44,7 +44,7 @@ export async function stopLocal(
   return "killed";
 }
 
-/** Starts it, unless it runs, and waits for it. @throws ActionError */
+/** Starts the node unless it is running, and waits for it. @throws ActionError */
 export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = "ready"): Promise<"ready" | "waiting"> {
   const { config, files, asker, tell } = node;
   const limit = parseDuration(config.faultTolerance.recoveryTimeout);
@@ -82,9 +82,8 @@ export async function chooseLogFile(
 }
 
 /**
- * The node takes the state of the others: it leaves, its data is moved aside, and it joins empty.
- * @returns where its old data is
- * @throws ActionError: the others refuse, it can't be moved, it doesn't come back
+ * Resyncs the node from the other members: removes it, moves its data aside, and rejoins it empty. @returns the location of
+ * the old data @throws ActionError if the removal is rejected, the move fails, or the node does not come back
  */
 export async function replaceLocalData(
   node: LocalNode,
@@ -105,7 +104,7 @@ export async function replaceLocalData(
   return { movedTo, state };
 }
 
-/** The process that was started with these config files; undefined while there is none. */
+/** Finds the process that was started with these config files, if any. */
 export async function findNodeProcess(
   config: NodeConfig,
   files: readonly string[],
@@ -115,7 +114,7 @@ export async function findNodeProcess(
   const { dataDir } = config.storage;
   const holder = await holderOf(engineOfNode(config) === "etcd" ? dataDir : join(dataDir, "store"));
   if (holder !== undefined) candidates.add(holder);
-  // A node that waits for its cluster doesn't hold the data directory yet.
+  // A node that is waiting for its cluster has not locked the data directory yet.
   if (process.platform === "linux") {
     for (const name of await readdir("/proc").catch(() => [])) if (/^\d+$/.test(name)) candidates.add(Number(name));
   }
@@ -127,7 +126,7 @@ export async function findNodeProcess(
   return undefined;
 }
 
-/** `… start --config <one of the files>`; a wrapper that started it, as `ip netns exec`, has ended or is not node. */
+/** Matches `… start --config <one of the files>`. A wrapper such as `ip netns exec` has exited or is not node. */
 async function isNode({ pid, command }: ProcessIdentity, wanted: readonly string[]): Promise<boolean> {
   const start = command.indexOf("start");
   if (start < 1 || !/(?:^|\/)(?:node|nodejs|quorumkit-node)$/.test(command[0] ?? "")) return false;
@@ -143,13 +142,13 @@ async function isNode({ pid, command }: ProcessIdentity, wanted: readonly string
   return paths.some((path) => wanted.includes(path));
 }
 
-/** Whether this is a container of the node: it ends with the node, and whoever runs it starts it again. */
+/** Whether this is the node's container, which exits with the node and is restarted by its supervisor. */
 export async function isSupervised(): Promise<boolean> {
   const first = await identify(1);
   return first?.command.some((word) => /quorumkit-node/.test(word)) === true && first.command.includes("start");
 }
 
-/** Starts the node apart from this process, as the target `process` does. Its log goes on in `logFile`. */
+/** Starts the node as a detached process, like the `process` target. Its output is appended to `logFile`. */
 async function startProcess(
   files: readonly string[],
   { program, logFile, env }: { program: readonly string[]; logFile: string; env: NodeJS.ProcessEnv },
@@ -180,10 +179,9 @@ async function startProcess(
 }
 
 /**
- * Moves state, log and what says whose they are to `<recovery dir>/replaced-<time>`: nothing is ever deleted. The node
- * must not run: its lock is taken meanwhile.
- * @returns where the data is now; undefined where there was none
- * @throws StoreLockedError while the node runs; Error where it can't be moved
+ * Moves the state, WAL and identity files to `<recovery dir>/replaced-<time>`. Nothing is deleted. The node must be stopped,
+ * because this takes its lock. @returns the new location, or undefined if there was no data @throws StoreLockedError if the
+ * node is running; Error if the move fails
  */
 export async function setAside(config: NodeConfig, now: number): Promise<string | undefined> {
   const { dataDir, walDir } = config.storage;
@@ -198,7 +196,7 @@ export async function setAside(config: NodeConfig, now: number): Promise<string 
     for (const path of paths) if (await exists(path)) there.push(path);
     if (there.length === 0) return undefined;
     const to = await freeDirectory(join(recoveryDirectory(config), name));
-    // The records go first: a crash in between leaves data that no node takes for its own.
+    // Move the identity files first, so that a crash leaves data that no node treats as its own.
     for (const path of [...there].reverse()) await move(path, join(to, path.slice(path.lastIndexOf("/") + 1)));
     const log = walDir === undefined ? undefined : join(walDir, "etcd");
     if (etcd && log !== undefined && (await exists(log))) await rename(log, `${log}-${name}`);

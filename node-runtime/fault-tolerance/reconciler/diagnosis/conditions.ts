@@ -1,6 +1,6 @@
-/** What can be wrong with a cluster, and what is seen of it in one look. */
+/** The conditions that a cluster can have, and the symptoms that a single check observes. */
 
-/** The gravest first. */
+/** Most severe first. */
 export const conditionNames = [
   "quorum-lost",
   "split-brain",
@@ -16,7 +16,7 @@ export const conditionNames = [
 ] as const;
 export type ConditionName = (typeof conditionNames)[number];
 
-/** `slow-follower of node-3`: the same for the same trouble in two looks. */
+/** Returns a name such as `slow-follower of node-3`, which identifies a problem across checks. */
 export function nameFinding({ condition, node }: Pick<Symptom, "condition" | "node">): string {
   return node === null ? condition : `${condition} of ${node}`;
 }
@@ -26,13 +26,13 @@ export interface Symptom {
   readonly node: string | null;
   readonly confidence: number;
   readonly evidence: readonly string[];
-  /** How long it must last before it counts, in milliseconds; 0: it counts at once. */
+  /** How long the symptom must last before it counts, in milliseconds. 0 means immediately. */
   readonly patience: number;
 }
 
-/** How long what may pass by itself has to last. A node that is updated is away for some seconds. */
+/** How long a possibly transient symptom must last. A node is down for a few seconds during an update. */
 export const patience = {
-  /** Seen from another host, where a stop in order looks the same. */
+  /** From another host, a graceful stop looks like a crash. */
   remoteCrash: 20_000,
   localCrash: 2_500,
   contact: 4_000,

@@ -1,9 +1,9 @@
-/** Who answers whom, and who leads: crashes, cut networks, nodes that hang, lost quorums, split brains. Pure. */
+/** Derives symptoms from reachability and leadership: crashes, partitions, hangs, quorum loss, split brain. Pure. */
 import { majorityOf } from "../../../cluster/membership/quorum.ts";
 import { answering, type ClusterFacts, type NodeFacts, votersOf } from "../state/cluster-facts.ts";
 import { patience, type Symptom } from "./conditions.ts";
 
-/** A node that started less than this ago is still finding its feet. */
+/** A node that started more recently than this may still be initialising. */
 const startSeconds = 60;
 
 export function contactSymptoms(facts: ClusterFacts): Symptom[] {
@@ -14,12 +14,12 @@ export function contactSymptoms(facts: ClusterFacts): Symptom[] {
   ];
 }
 
-/** A node that starts says itself what it waits for. */
+/** A starting node reports what it is waiting for. */
 function isStarting({ phase, uptimeSeconds }: NodeFacts): boolean {
   return phase === "starting" && (uptimeSeconds ?? 0) < startSeconds;
 }
 
-/** Nodes that say that the etcd of this one answers them, and those that say that it doesn't. */
+/** Splits the other nodes by whether they can reach this node's etcd. */
 function witnesses(id: string, facts: ClusterFacts): { see: string[]; miss: string[] } {
   const seen = answering(facts)
     .filter(({ nodeId }) => nodeId !== id)
@@ -55,7 +55,7 @@ function silenceOf(node: NodeFacts, facts: ClusterFacts): Symptom[] {
     const evidence = [said, `${how}, and no answer comes: it hangs, or the machine is far too slow; ${others}`];
     return [{ condition: "deadlock", node: nodeId, confidence: 0.9, evidence, patience: patience.contact }];
   }
-  // What this host knows of its own node says more than that nobody listens.
+  // For the local node, `localSymptoms` has better evidence than a refused connection.
   if (own !== undefined) return [];
   if (contact.way === "nothing-listens") {
     const evidence = [
@@ -82,7 +82,7 @@ const damaged =
   /etcd-data-damaged|store_corrupt|is damaged|corrupt|panic: (?:assertion|page|freepages)|invalid database/i;
 const ended = /etcd ended|etcd-failed|ended with exit code|was ended by SIG/i;
 
-/** A node whose engine is not well says so among its reasons. */
+/** A node lists engine failures among its reasons for not being ready. */
 function engineOf(node: NodeFacts): Symptom[] {
   if (node.contact.kind !== "answers" || node.ready !== false) return [];
   const { nodeId } = node;
@@ -106,7 +106,7 @@ function engineOf(node: NodeFacts): Symptom[] {
   return [];
 }
 
-/** Nodes that run, and can't reach each other's etcd. */
+/** Finds running nodes that cannot reach each other's etcd. */
 function cutLinks(facts: ClusterFacts): Symptom[] {
   const up = answering(facts).filter(
     (node) => !node.gateway && !isStarting(node) && node.members.some((m) => m.nodeId === node.nodeId && m.reachable),
@@ -125,7 +125,7 @@ function cutLinks(facts: ClusterFacts): Symptom[] {
     }
   }
   if (missed.size === 0) return [];
-  // The one that most others miss is the one that is cut off; where two miss each other, each of them is named.
+  // The node with the most broken links is the partitioned one. In a tie, each is reported.
   const most = Math.max(...[...missed.values()].map((ends) => ends.length));
   return [...missed]
     .filter(([, ends]) => ends.length === most)
@@ -137,7 +137,7 @@ function cutLinks(facts: ClusterFacts): Symptom[] {
     });
 }
 
-/** Terms that may pass between two looks without something being wrong. */
+/** Number of term changes between two checks that is still normal. */
 const usualTerms = 2;
 
 export function consensusSymptoms(facts: ClusterFacts, before?: ClusterFacts): Symptom[] {
@@ -151,9 +151,9 @@ function lostQuorum(facts: ClusterFacts): Symptom[] {
   const known = facts.nodes.filter(({ nodeId }) => voters.includes(nodeId));
   const up = known.filter(({ contact }) => contact.kind === "answers");
   if (up.some(({ leader, quorum }) => leader !== null || quorum?.ok === true)) return [];
-  // Nodes that have just been started may be about to form their cluster.
+  // Nodes that have just started may be about to form their cluster.
   if (up.some(isStarting)) return [];
-  // Where no node has data yet there is no cluster that could have lost anything.
+  // If no node has data yet, there was never a quorum to lose.
   if (facts.local?.hasData === false && up.every(({ waitingForMembers }) => waitingForMembers)) return [];
   const gone = known.filter(({ contact }) => contact.kind === "silent" && contact.way === "nothing-listens");
   const without = up.filter(({ leader }) => leader === null);

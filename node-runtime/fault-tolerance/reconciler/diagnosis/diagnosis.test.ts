@@ -9,7 +9,7 @@ import { clusterFacts, memberSeen, silent } from "../testing/facts.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 
-/** Looks again and again at what stays as it is, or changes as `looks` say. */
+/** Runs repeated checks on facts that stay the same or change as listed in `looks`. */
 function lookAt(...looks: readonly ClusterFacts[]): Diagnosis {
   let memory = noMemory;
   let last: Diagnosis | undefined;
@@ -197,12 +197,12 @@ for (const [what, wanted, looks] of cases) {
   });
 }
 
-test("each condition can be found", () => {
+test("every condition is detectable", () => {
   const all = new Set(cases.flatMap(([, wanted]) => wanted.map((name) => name.split(" ")[0])));
   assert.deepEqual([...all].sort(), [...conditionNames].sort());
 });
 
-test("a cluster that is well, starts, or is updated one by one raises nothing, whatever its figures", () => {
+test("reports nothing for a healthy, starting or rolling cluster, whatever its numbers", () => {
   const cluster = fc.record({
     count: fc.integer({ min: 1, max: 9 }),
     term: fc.integer({ min: 1, max: 1e6 }),
@@ -220,7 +220,7 @@ test("a cluster that is well, starts, or is updated one by one raises nothing, w
         const term = Math.max(...looks.map((look) => look.term));
         let memory = noMemory;
         for (const [round, { lags, starting, away }] of looks.entries()) {
-          // More is written between the looks than anybody lags: each member moves.
+          // More is written between checks than any member lags by, so every member advances.
           const index = start + 1_000 * (round + 1);
           const members = Array.from({ length: count }, (_, at) =>
             memberSeen(`node-${at + 1}`, {
@@ -261,7 +261,7 @@ test("a cluster that is well, starts, or is updated one by one raises nothing, w
   );
 });
 
-test("the order of the nodes says nothing, every finding has evidence, and one look never takes what may pass for what lasts", () => {
+test("ignores node order, gives evidence for every finding, and never confirms a transient symptom in one check", () => {
   const trouble = fc.constantFrom(
     {},
     {},

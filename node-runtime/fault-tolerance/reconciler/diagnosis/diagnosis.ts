@@ -1,28 +1,28 @@
-/** Concludes from looks at a cluster what is wrong with it. Pure. */
+/** Diagnoses a cluster from successive checks. Pure. */
 import type { ClusterFacts } from "../state/cluster-facts.ts";
 import { type ConditionName, conditionNames, nameFinding, type Symptom } from "./conditions.ts";
 import { consensusSymptoms, contactSymptoms } from "./contact.ts";
 import { localSymptoms, resourceSymptoms, stateSymptoms } from "./symptoms.ts";
 
-/** A condition that was found. */
+/** A confirmed condition. */
 export interface Finding {
   readonly condition: ConditionName;
-  /** Node that it was found on; null where it is the cluster's. */
+  /** The affected node; null for a cluster-wide condition. */
   readonly node: string | null;
-  /** 0 to 1: how sure it is. Below 1 the evidence says what else it could be. */
+  /** From 0 to 1. Below 1, the evidence mentions the alternative explanations. */
   readonly confidence: number;
-  /** Sentences with figures. */
+  /** Sentences with the observed values. */
   readonly evidence: readonly string[];
-  /** Since when it is seen, milliseconds since the epoch. */
+  /** When it was first observed, in milliseconds since the epoch. */
   readonly since: number;
 }
 
-/** Position in {@link conditionNames}. */
+/** Returns the index in {@link conditionNames}; lower is more severe. */
 export function gravity({ condition }: Pick<Finding, "condition">): number {
   return conditionNames.indexOf(condition);
 }
 
-/** What was seen so far: since when each symptom lasts. */
+/** The previous facts, and when each symptom was first observed. */
 export interface Memory {
   readonly facts: ClusterFacts | undefined;
   readonly seen: ReadonlyMap<string, { readonly since: number; readonly looks: number }>;
@@ -31,14 +31,14 @@ export interface Memory {
 export const noMemory: Memory = { facts: undefined, seen: new Map() };
 
 export interface Diagnosis {
-  /** The gravest first. */
+  /** Most severe first. */
   readonly findings: readonly Finding[];
-  /** Symptoms that may pass: they count when they are still there after a while. */
+  /** Symptoms that may be transient. They become findings if they persist. */
   readonly pending: readonly Symptom[];
   readonly memory: Memory;
 }
 
-/** What counts as found: at once where it can't pass, else from the second look on, and not before its patience is over. */
+/** A symptom without a grace period is a finding immediately. Others need two checks and must outlast the period. */
 export function diagnose(facts: ClusterFacts, before: Memory): Diagnosis {
   const symptoms = symptomsOf(facts, before.facts);
   const seen = new Map(
@@ -61,12 +61,12 @@ export function diagnose(facts: ClusterFacts, before: Memory): Diagnosis {
   return { findings, pending: symptoms.filter((symptom) => !counts(symptom)), memory: { facts, seen } };
 }
 
-/** @param before the look before this one, for what only shows in two */
+/** @param before the previous check, for symptoms that need a comparison */
 function symptomsOf(facts: ClusterFacts, before?: ClusterFacts): readonly Symptom[] {
   const all = [localSymptoms, contactSymptoms, consensusSymptoms, stateSymptoms, resourceSymptoms].flatMap((look) =>
     look(facts, before),
   );
-  // Several looks may tell of the same: the surest says how sure it is, all say why.
+  // If several detectors report the same symptom, use the highest confidence and combine the evidence.
   const merged = new Map<string, Symptom>();
   for (const symptom of all) {
     const key = nameFinding(symptom);

@@ -1,4 +1,4 @@
-/** Whose data is damaged, who runs out of something, and whose state differs or lags. Pure. */
+/** Derives symptoms of corruption, resource exhaustion, divergence and lag. Pure. */
 import { majorityOf } from "../../../cluster/membership/quorum.ts";
 import { patience, type Symptom } from "./conditions.ts";
 import {
@@ -10,7 +10,7 @@ import {
   votersOf,
 } from "../state/cluster-facts.ts";
 
-/** What the disk and the processes of this host show of its own node. */
+/** Derives the local node's symptoms from this host's disk and processes. */
 export function localSymptoms(facts: ClusterFacts): Symptom[] {
   const { local } = facts;
   if (local === null || local.removed || !local.hasData) return [];
@@ -38,7 +38,7 @@ const diskFreeShare = 0.03;
 const memoryFreeShare = 0.02;
 const stuckMilliseconds = 1_000;
 
-/** What runs out: the quota, the disk, memory, the time of the event loop. */
+/** Detects exhaustion of the quota, disk, memory or event loop. */
 export function resourceSymptoms(facts: ClusterFacts): Symptom[] {
   return [
     ...quotaAlarms(facts),
@@ -47,7 +47,7 @@ export function resourceSymptoms(facts: ClusterFacts): Symptom[] {
   ];
 }
 
-/** One member without room stops the writes of all, and etcd raises the alarm for each of them. */
+/** One full member blocks writes on all, and etcd raises the alarm for each of them. */
 function quotaAlarms(facts: ClusterFacts): Symptom[] {
   const nodes = alarmed(facts);
   if (nodes.length === 0) return [];
@@ -94,14 +94,14 @@ function stuckLoop({ nodeId, loopDelayMilliseconds: delay }: NodeFacts): Symptom
   return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: patience.contact }];
 }
 
-/** Entries on their way to a follower, while the cluster works. */
+/** Number of entries that may be in flight to a follower in a healthy cluster. */
 const usualLag = 1_000;
-/** Entries are batches of up to 128 writes: a follower that stands still for seconds is behind with fewer. */
+/** An entry batches up to 128 writes, so a follower that stalls for seconds is behind by fewer entries. */
 const lagOfStandstill = 100;
-/** A follower that makes up less than this share of its lag between two looks does not catch up. */
+/** A follower that recovers less than this fraction of its lag between two checks is not catching up. */
 const catchesUp = 0.1;
 
-/** States that differ, followers that fall behind, members that apply nothing. */
+/** Detects diverged state, lagging followers, and members that have stopped applying entries. */
 export function stateSymptoms(facts: ClusterFacts, before?: ClusterFacts): Symptom[] {
   return [...divergence(facts), ...alarms(facts), ...lagging(facts, before)];
 }
@@ -112,7 +112,7 @@ function divergence(facts: ClusterFacts): Symptom[] {
   const at = integrity.revision === null ? "" : ` at revision ${integrity.revision}`;
   const why = integrity.reason ?? "the members hold different states";
   const voters = votersOf(facts).length;
-  // Only where more than half agree is it known who is wrong.
+  // The faulty members are known only if a majority agrees.
   const known = integrity.differing.length > 0 && voters - integrity.differing.length >= majorityOf(voters);
   const nodes: readonly (string | null)[] = known ? integrity.differing : [null];
   return nodes.map((node) => ({
@@ -124,11 +124,11 @@ function divergence(facts: ClusterFacts): Symptom[] {
   }));
 }
 
-/** How a node says that it takes no writes for the alarm CORRUPT. */
+/** Matches the reason that a node gives for rejecting writes under the CORRUPT alarm. */
 const corruptAlarm = /data of a member differs/;
 
 function alarms(facts: ClusterFacts): Symptom[] {
-  // The comparison takes the alarm into account, and may know better.
+  // The integrity check already accounts for the alarm and may be more specific.
   if (facts.integrity?.status === "divergent") return [];
   const named = answering(facts)
     .flatMap(({ members }) => members)
@@ -147,7 +147,7 @@ function alarms(facts: ClusterFacts): Symptom[] {
   }));
 }
 
-/** The first look only suspects: whether a lag shrinks shows in the second. */
+/** The first check can only suspect lag. The second shows whether it is shrinking. */
 function lagging(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom[] {
   const now = membersSeen(facts);
   const then = before === undefined ? undefined : membersSeen(before);

@@ -73,7 +73,7 @@ function watchOf(cluster: () => Seen) {
   return { metrics, look };
 }
 
-test("the leader finds what lasts, shows it as a metric, and forgets it when it is over", async () => {
+test("the leader reports a persistent condition as a metric and clears it once resolved", async () => {
   let reports = [report("node-1"), report("node-2"), report("node-3")];
   const { metrics, look } = watchOf(() => clusterOf(reports));
   assert.deepEqual(await look(), []);
@@ -91,7 +91,7 @@ test("the leader finds what lasts, shows it as a metric, and forgets it when it 
   assert.deepEqual(await look(), []);
 });
 
-test("a member that is away for a restart is no crash, one that stays away is", async () => {
+test("reports a crash for a member that stays down, but not for a restart", async () => {
   const away = report("node-3", { reachable: false, healthy: false, raftIndex: null, appliedIndex: null });
   let reports = [report("node-1"), report("node-2"), away];
   const { look } = watchOf(() => clusterOf(reports));
@@ -103,7 +103,7 @@ test("a member that is away for a restart is no crash, one that stays away is", 
   assert.deepEqual([await look(), await look(), await look()], [[], [], ["process-crash node-3"]]);
 });
 
-test("where nobody leads, every node says that the quorum is lost; a follower says nothing else", async () => {
+test("without a leader, every node reports the lost quorum; a follower reports nothing else", async () => {
   let cluster = clusterOf([report("node-1"), report("node-2", { reachable: false, healthy: false })], null);
   const { look } = watchOf(() => cluster);
   assert.deepEqual([await look(), await look()], [[], ["quorum-lost cluster"]]);

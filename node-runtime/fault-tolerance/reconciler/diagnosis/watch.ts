@@ -1,4 +1,4 @@
-/** Watches for conditions inside the node: the leader's last roll call, judged as `recover` judges a look. */
+/** Monitors conditions inside the node, by running the diagnosis of `recover` on the leader's latest member poll. */
 import type { Logger } from "pino";
 import { nodeMetrics } from "@quorumkit/schema";
 import type { Cluster } from "../../../cluster/cluster.ts";
@@ -35,7 +35,7 @@ export class RecoveryWatch {
     });
   }
 
-  /** What is found now, the gravest first. From memory. */
+  /** The findings of the latest check, most severe first. */
   get findings(): readonly Finding[] {
     return this.#findings;
   }
@@ -58,13 +58,13 @@ export class RecoveryWatch {
     this.#findings = [];
   }
 
-  /** One look. */
+  /** Runs one check. */
   async round(): Promise<void> {
     const { cluster: find, nodeId, now, quotaBytes, log } = this.#options;
     const cluster = find();
     if (cluster === undefined) return;
     const { leader } = cluster.standing();
-    // Others see no more than the leader; without one, everybody says so.
+    // Followers see no more than the leader. Without a leader, every node reports.
     if (leader !== null && leader !== nodeId) {
       this.#memory = noMemory;
       this.#findings = [];

@@ -38,12 +38,12 @@ const prediction: Prediction = {
   reason: "commits grow slower",
 };
 
-test("a node that is well does nothing", () => {
+test("plans nothing for a healthy node", () => {
   assert.equal(healthScore(calm).score, 1);
   assert.deepEqual(actionsOf({}), []);
 });
 
-test("each trouble has its remedy", () => {
+test("maps each problem to its remedy", () => {
   assert.deepEqual(actionsOf({ engine: { state: "silent", milliseconds: 6_000 } }), ["restart-etcd"]);
   assert.deepEqual(actionsOf({ engine: { state: "silent", milliseconds: 4_000 } }), []);
   assert.deepEqual(actionsOf({ p2p: { state: "silent", milliseconds: 6_000 } }), ["restart-p2p"]);
@@ -58,7 +58,7 @@ test("each trouble has its remedy", () => {
   assert.deepEqual(actionsOf({ ...stalled, otherVoters: 0 }), []);
 });
 
-test("what all nodes may suffer from at once takes nothing out of service", () => {
+test("takes nothing out of service for problems that may affect all nodes", () => {
   const busy = {
     loop: { meanMilliseconds: 900, maximumMilliseconds: 4_500 },
     commitMilliseconds: 5_000,
@@ -70,12 +70,12 @@ test("what all nodes may suffer from at once takes nothing out of service", () =
   assert.ok(stopping.every((action) => getActionKind(action).disruptive));
 });
 
-test("a database that is mostly empty is written anew, without any other trouble", () => {
+test("defragments a mostly empty database even without other problems", () => {
   assert.deepEqual(actionsOf({ hollow: true }), ["defragment"]);
   assert.deepEqual(actionsOf({ hollow: true }, { ...usual, proactive: false }), []);
 });
 
-test("soft limits and predictions only count where they are switched on", () => {
+test("acts on soft limits and predictions only if enabled", () => {
   const quota = { signals: { quota_used_share: 0.85 } };
   assert.deepEqual(actionsOf(quota), ["compact", "defragment"]);
   assert.deepEqual(actionsOf(quota, { ...usual, proactive: false }), []);
@@ -98,14 +98,14 @@ const candidate = (action: Candidate["action"], score = 0): Candidate => ({
   reason: "",
 });
 
-test("the way that helped more often comes first, then the one that disrupts nothing", () => {
+test("prefers the action with the higher success rate, then the non-disruptive one", () => {
   const candidates = [candidate("move-leadership"), candidate("collect-garbage")];
   assert.equal(planHealing({ ...input, candidates }).attempt?.action, "collect-garbage");
   const rate = (action: string) => (action === "move-leadership" ? 0.9 : 0.1);
   assert.equal(planHealing({ ...input, candidates, rate }).attempt?.action, "move-leadership");
 });
 
-test("a target that was tried three times in vain rests for recovery_timeout", () => {
+test("skips a target for recovery_timeout after three failed attempts", () => {
   const candidates = [candidate("restart-etcd")];
   const failed = (since: number): TargetHistory => ({ endedAt: input.now - since, failures: 3 });
   const planned = (since: number) => planHealing({ ...input, candidates, history: new Map([["etcd", failed(since)]]) });
@@ -114,7 +114,7 @@ test("a target that was tried three times in vain rests for recovery_timeout", (
   assert.equal(planned(300_000).attempt?.action, "restart-etcd");
 });
 
-test("a disruption that helped only for a while is not repeated before recovery_timeout is over", () => {
+test("does not repeat a disruption that helped only temporarily until recovery_timeout has passed", () => {
   const planned = (action: ActionName, since: number) => {
     const { target } = getActionKind(action);
     const history = new Map([[target, { endedAt: input.now - since, failures: 0 }]]);
@@ -125,7 +125,7 @@ test("a disruption that helped only for a while is not repeated before recovery_
   assert.equal(planned("compact", 60_000).attempt?.action, "compact", "it disrupts nothing");
 });
 
-test("whatever is due: one attempt at most, none that is switched off or too soon, and each other one has its reason", () => {
+test("always plans at most one attempt, respects switches and cooldowns, and gives a reason for each rejection", () => {
   const candidates = fc.uniqueArray(
     fc.record({
       action: fc.constantFrom(...(Object.keys(actionKinds) as ActionName[])),

@@ -1,4 +1,4 @@
-/** What could be done about what is unwell, and what of it is done, within the limits that a node has by itself. Pure. */
+/** Finds candidate actions for unhealthy components and selects one within the node's own limits. Pure. */
 import type { Strategy } from "../../settings.ts";
 import type { SignalName } from "../../types.ts";
 import { checkRetryLimits } from "../guards.ts";
@@ -17,7 +17,7 @@ import {
 } from "../types.ts";
 
 interface PlanSettings {
-  /** Between two attempts on one target, in ms. */
+  /** Minimum time between attempts on one target, in ms. */
   readonly interval: number;
   /** After this many consecutive failures, a target is skipped for `recoveryTimeout`. At least 1. */
   readonly attempts: number;
@@ -25,7 +25,7 @@ interface PlanSettings {
   readonly strategies: Readonly<Record<Strategy, boolean>>;
 }
 
-/** What has been tried on a target. Times by a clock that is never set back. */
+/** Times are monotonic. */
 export interface TargetHistory {
   readonly endedAt: number;
   /** Failures since the latest success. */
@@ -33,11 +33,11 @@ export interface TargetHistory {
 }
 
 export interface PlanInput {
-  /** The most pressing first. */
+  /** Most urgent first. */
   readonly candidates: readonly Candidate[];
   readonly settings: PlanSettings;
   readonly history: ReadonlyMap<string, TargetHistory>;
-  /** Chance that an action helps, as far as that was learned. */
+  /** The learned probability that an action succeeds. */
   readonly rate: (action: Candidate["action"]) => number;
   readonly now: number;
 }
@@ -83,15 +83,15 @@ interface CandidateSettings {
   readonly predictive: boolean;
 }
 
-/** Below this share of empty space a defragmentation isn't worth what it costs. */
+/** Below this fraction of free space, a defragmentation is not worth its cost. */
 const worthwhileShare = 0.2;
 
-/** What helps against a check, best first while nothing has been learned. */
+/** The actions for each failing check, in order of preference until success rates are learned. */
 const remedies: Readonly<Record<CheckName, readonly ActionName[]>> = {
   store: [],
   engine: ["restart-etcd"],
   p2p: ["restart-p2p"],
-  // Requests for models go by how soon each server answers: taking one away would help nobody while all nodes are busy.
+  // Model requests are routed by latency, so draining a server would not help while all nodes are busy.
   event_loop: ["move-leadership"],
   commits: ["move-leadership"],
   memory: ["collect-garbage"],
@@ -101,7 +101,7 @@ const remedies: Readonly<Record<CheckName, readonly ActionName[]>> = {
   suspicions: [],
 };
 
-/** What helps against trouble that is foreseen. */
+/** The actions for each predicted problem. */
 const precautions: Readonly<Partial<Record<SignalName, readonly ActionName[]>>> = {
   latency_p95_ms: ["fail-over"],
   event_loop_delay_ms: ["fail-over"],
@@ -113,7 +113,7 @@ const precautions: Readonly<Partial<Record<SignalName, readonly ActionName[]>>> 
   restarts: ["fail-over"],
 };
 
-/** Everything that could be done now, each action once, the most pressing first. */
+/** Returns all applicable actions without duplicates, most urgent first. */
 export function candidatesFor(facts: HealthFacts, health: HealthScore, settings: CandidateSettings): Candidate[] {
   const { threshold, proactive, predictive } = settings;
   const found: Candidate[] = health.checks.flatMap((check) => {
@@ -124,7 +124,7 @@ export function candidatesFor(facts: HealthFacts, health: HealthScore, settings:
   });
   if (predictive) {
     for (const { signal, confidence, reason } of facts.predictions) {
-      // It is there already: the checks judge that, and where it has passed nothing is to be done.
+      // The problem is already present, so the health checks handle it. If it has passed, no action is needed.
       if (confidence === 1) continue;
       for (const action of precautions[signal] ?? []) {
         found.push({ action, cause: "prediction", score: 1 - confidence * 0.5, reason });
@@ -139,7 +139,7 @@ export function candidatesFor(facts: HealthFacts, health: HealthScore, settings:
   return usable.filter(({ action }, place) => usable.findIndex((other) => other.action === action) === place);
 }
 
-/** Whether an action can do anything here. */
+/** Whether an action can have an effect on this node. */
 function applies(action: ActionName, facts: HealthFacts): boolean {
   switch (action) {
     case "move-leadership":
@@ -148,7 +148,7 @@ function applies(action: ActionName, facts: HealthFacts): boolean {
     case "reclaim-space":
       return facts.noSpace && facts.leads;
     case "compact":
-      // Compaction is the cluster's: one node asks for it.
+      // Compaction is cluster-wide, so only the leader requests it.
       return !facts.noSpace && facts.leads;
     case "defragment":
       return !facts.noSpace && (facts.reclaimable ?? 0) >= worthwhileShare;

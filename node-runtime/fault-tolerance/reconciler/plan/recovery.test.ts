@@ -44,7 +44,7 @@ function planOne(
 
 const crashed = clusterFacts(3, { "node-3": silent("nothing-listens") }, onHost("node-3"));
 
-test("a crashed node is started on its own host, within attempts and cooldown, unless something else does it", () => {
+test("restarts a crashed local node within the attempt limit and cooldown, unless it is supervised", () => {
   assert.deepEqual(planOne("process-crash", "node-3", crashed).action, { kind: "restart-node", node: "node-3" });
   const tried = (ago: number): Attempt => ({ node: "node-3", kind: "restart-node", at: crashed.at - ago });
   const cool = planOne("process-crash", "node-3", crashed, {}, [tried(10_000)]);
@@ -56,7 +56,7 @@ test("a crashed node is started on its own host, within attempts and cooldown, u
   assert.match(planOne("process-crash", "node-2", crashed).reason, /on the host of node-2/);
 });
 
-test("a hanging node that still votes is not ended where its vote is needed", () => {
+test("does not stop a hung node whose vote the quorum needs", () => {
   const members = clusterFacts(3).nodes[0]?.members ?? [];
   const gone = { "node-2": silent("nothing-listens") };
   const facts = clusterFacts(3, { ...gone, "node-1": { members }, "node-3": silent("hangs") }, onHost("node-3", 7));
@@ -68,7 +68,7 @@ test("a hanging node that still votes is not ended where its vote is needed", ()
   assert.equal(planOne("deadlock", "node-3", enough).action?.kind, "restart-node");
 });
 
-test("a lost quorum: says how many have to come back, and does nothing", () => {
+test("takes no action on a lost quorum and reports how many members must return", () => {
   const gone = { leader: null, ready: false, role: "candidate" } as const;
   const away = { "node-4": silent("no-way"), "node-5": silent("hangs"), "node-3": silent("nothing-listens") };
   const facts = clusterFacts(5, { "node-1": gone, "node-2": gone, ...away }, onHost("node-1", 7));
@@ -77,7 +77,7 @@ test("a lost quorum: says how many have to come back, and does nothing", () => {
   assert.match(guide[0] ?? "", /^bring back 1 of node-3, node-4, node-5 with their data/);
 });
 
-test("a node that answers is not started again, however slow it is", () => {
+test("does not restart a responding node, however slow", () => {
   const facts = clusterFacts(3, { "node-3": { loopDelayMilliseconds: 9_000 } }, onHost("node-3", 7));
   for (const condition of ["deadlock", "slow-follower", "term-divergence", "resource-exhaustion"] as const) {
     assert.equal(planOne(condition, "node-3", facts).action?.kind === "restart-node", false, condition);
@@ -87,7 +87,7 @@ test("a node that answers is not started again, however slow it is", () => {
   assert.equal(planOne("deadlock", "node-3", hangs).action?.kind, "restart-node", "its etcd answers nothing");
 });
 
-test("damaged data is given up only where every other copy is well, and is moved aside", () => {
+test("replaces corrupted data only if all other copies are healthy, and moves it aside", () => {
   assert.equal(planOne("log-corruption", "node-3", crashed).action?.kind, "replace-data");
   const two = clusterFacts(3, { "node-2": silent("no-way"), "node-3": silent("nothing-listens") }, onHost("node-3"));
   assert.match(planOne("database-corruption", "node-3", two).reason, /node-2 must be well first/);
@@ -99,7 +99,7 @@ test("damaged data is given up only where every other copy is well, and is moved
   assert.match(planOne("database-corruption", "node-1", alone).guide.join(), /restore-data/);
 });
 
-test("a leader whose state differs gives its leadership away first; an alarm that no comparison confirms does nothing", () => {
+test("moves leadership off a diverged leader first, and ignores an alarm that no comparison confirms", () => {
   const integrity = { status: "divergent", differing: ["node-1"], revision: 9, reason: null } as const;
   const facts = clusterFacts(3, {}, { ...onHost("node-1", 7), integrity });
   assert.deepEqual(planOne("state-divergence", "node-1", facts).action, {
@@ -111,7 +111,7 @@ test("a leader whose state differs gives its leadership away first; an alarm tha
   assert.deepEqual([alone.action, /could not be compared/.test(alone.reason)], [null, true]);
 });
 
-test("whatever is found: one action at most, none that costs the quorum or data, and always a reason or a way", () => {
+test("always plans at most one action, never risks the quorum or data, and gives a reason or a guide", () => {
   const findings = fc.uniqueArray(
     fc.tuple(fc.constantFrom(...conditionNames), fc.constantFrom("node-1", "node-2", "node-3", null)),
     { maxLength: 8, selector: ([condition, node]) => `${condition}${node ?? ""}` },

@@ -1,4 +1,4 @@
-/** Decides what is to be done about what was found, within the limits of the config. Pure. */
+/** Plans the recovery steps for the findings, within the configured limits. Pure. */
 import { lackingOf } from "../../../cluster/membership/quorum.ts";
 import { nameFinding } from "../diagnosis/conditions.ts";
 import { gravity, type Finding } from "../diagnosis/diagnosis.ts";
@@ -6,35 +6,35 @@ import { checkQuorum, checkRetryLimits, getRemainingVoters } from "../guards.ts"
 import { answering, votersOf, type ClusterFacts } from "../state/cluster-facts.ts";
 
 export type RecoveryAction =
-  /** The node of this host is started; one that hangs is ended first. */
+  /** Starts the local node, stopping it first if it hangs. */
   | { readonly kind: "restart-node"; readonly node: string }
-  /** The data of this host's node is moved aside, and the node comes back empty and takes the state of the others. */
+  /** Moves the local node's data aside. The node rejoins empty and syncs from the others. */
   | { readonly kind: "replace-data"; readonly node: string }
   | { readonly kind: "move-leadership"; readonly from: string; readonly to: string }
-  /** Old revisions go, the databases are defragmented one after the other, and the alarm is taken back. */
+  /** Compacts, defragments the databases one at a time, and disarms the alarm. */
   | { readonly kind: "free-space" };
 
 export interface Step {
   readonly finding: Finding;
-  /** What is done; null where nothing may be done from here by itself. */
+  /** Null if no automatic action is allowed from this host. */
   readonly action: RecoveryAction | null;
-  /** Why nothing is done, or for what the action is. One sentence. */
+  /** One sentence that explains the action, or why there is none. */
   readonly reason: string;
-  /** What a person can do, in this order. */
+  /** Manual steps for the operator, in order. */
   readonly guide: readonly string[];
 }
 
-/** `recovery` of the config, in milliseconds. */
+/** The config's `recovery` section, with durations in milliseconds. */
 export interface Limits {
   readonly autoRestart: boolean;
   readonly maxRestartAttempts: number;
   readonly restartCooldown: number;
   readonly backupBeforeRecovery: boolean;
-  /** Something else starts a node of this host again: systemd, Docker, Kubernetes. */
+  /** systemd, Docker or Kubernetes restarts the local node. */
   readonly supervised: boolean;
 }
 
-/** An action that was tried for a node, the latest last. */
+/** A past action on a node. Lists are ordered oldest first. */
 export interface Attempt {
   readonly node: string;
   readonly kind: RecoveryAction["kind"];
@@ -45,11 +45,11 @@ interface PlanInputs {
   readonly findings: readonly Finding[];
   readonly facts: ClusterFacts;
   readonly limits: Limits;
-  /** Those since the node, or the cluster, was last found well. */
+  /** The attempts since the node or cluster was last healthy. */
   readonly attempts: readonly Attempt[];
 }
 
-/** A step for each finding, in the order in which they matter. At most one has an action: one node at a time. */
+/** Returns one step per finding, most severe first. At most one has an action, so only one node is affected. */
 export function planRecovery(inputs: PlanInputs): readonly Step[] {
   const ordered = [...inputs.findings].sort((left, right) => gravity(left) - gravity(right));
   let taken: Step | undefined;
@@ -126,7 +126,7 @@ const slowGuide = [
   "see that its disk (commit latency), its processor and its network are well: quorumkit-node monitor --config node.yaml",
 ];
 
-/** A node that answers, and whose etcd does, is slow: it gets no faster by a restart. Undefined for one that is silent. */
+/** If the node and its etcd both respond, it is only slow and a restart does not help. Otherwise undefined. */
 function answersLate(finding: Finding, facts: ClusterFacts): Step | undefined {
   const own = answering(facts).find(({ nodeId }) => nodeId === finding.node);
   if (own === undefined || own.members.some(({ nodeId, reachable }) => nodeId === finding.node && !reachable)) {
@@ -135,7 +135,7 @@ function answersLate(finding: Finding, facts: ClusterFacts): Step | undefined {
   return refuse(finding, "it answers, if late, and a restart makes nothing faster", slowGuide);
 }
 
-/** etcd's leader takes itself for right: the member that its alarm names may be the one that is. */
+/** etcd's leader assumes that its own state is correct, so the member named by the alarm may be the correct one. */
 function notCompared(finding: Finding, { integrity }: ClusterFacts): Step | undefined {
   if (finding.node === null || integrity?.differing.includes(finding.node) === true) return undefined;
   return refuse(finding, "etcd's alarm alone doesn't say who is right, and the members could not be compared", [
@@ -143,7 +143,7 @@ function notCompared(finding: Finding, { integrity }: ClusterFacts): Step | unde
   ]);
 }
 
-/** Starts the node of this host again, or says where to do it. */
+/** Plans a restart of the local node, or names the host on which to run it. */
 function restart(finding: Finding, { facts, limits, attempts }: PlanInputs, why: string): Step {
   const { node } = finding;
   const own = facts.local;
@@ -170,7 +170,7 @@ function restart(finding: Finding, { facts, limits, attempts }: PlanInputs, why:
   return { finding, action: { kind: "restart-node", node }, reason: `${node} is started again: ${why}`, guide };
 }
 
-/** Attempts and cooldown. @returns why it may not be done now */
+/** Checks the attempt limit and cooldown. @returns why the action is not allowed now */
 function limitOf(
   node: string,
   kind: RecoveryAction["kind"],
@@ -186,12 +186,12 @@ function limitOf(
   return wait > 0 ? `the next attempt comes in ${Math.ceil(wait / 1000)} s (recovery.restart_cooldown)` : undefined;
 }
 
-/** Whether the others decide without this node. @returns why it may not be taken away */
+/** Checks that the others have a quorum without this node. @returns why it must not be stopped */
 function spare(node: string, facts: ClusterFacts): string | undefined {
   const voters = votersOf(facts);
   if (!voters.includes(node) || voters.length === 1) return undefined;
   const remaining = getRemainingVoters(facts, node);
-  // One whose etcd nobody reaches has no vote that could be lost.
+  // If no peer can reach its etcd, its vote is already lost.
   const votes = answering(facts).some(
     ({ nodeId, members }) => nodeId !== node && members.some((member) => member.nodeId === node && member.reachable),
   );
@@ -230,7 +230,7 @@ function replaceData(finding: Finding, inputs: PlanInputs): Step {
   return { finding, action: { kind: "replace-data", node }, reason, guide };
 }
 
-/** A leader that is not well gives its leadership to another one; undefined where the node doesn't lead. */
+/** Plans a leadership transfer away from an unhealthy leader. Returns undefined if the node is not the leader. */
 function leadsOff(finding: Finding, { facts }: PlanInputs): Step | undefined {
   const { node } = finding;
   const leader = answering(facts).find(({ role }) => role === "leader")?.nodeId;
@@ -248,7 +248,7 @@ function freeSpace(finding: Finding, { facts, attempts, limits }: PlanInputs): S
   ];
   const quota = finding.evidence.some((sentence) => /NOSPACE|consensus\.quota/.test(sentence));
   if (!quota) return refuse(finding, "room on a disk, or memory, can't be made from here", guide);
-  // Without room no node is ready; what counts is whether every member takes part.
+  // No node is ready while the quota is exhausted, so check instead that every member participates in Raft.
   const voters = votersOf(facts);
   const there = voters.filter((id) =>
     answering(facts).some(({ members }) =>

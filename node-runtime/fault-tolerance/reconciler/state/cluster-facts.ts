@@ -1,37 +1,37 @@
-/** What is known of a cluster at one moment, before anything is concluded of it. Values only. */
+/** The observed state of a cluster at one moment, before any diagnosis. Plain data. */
 import type { Cluster } from "../../../cluster/cluster.ts";
 import { nameOf } from "../../../cluster/membership/members.ts";
 import { majorityOf, type Quorum } from "../../../cluster/membership/quorum.ts";
 import type { RollCall } from "../../../cluster/membership/roll-call.ts";
 
-/** How a node took the question how it is. */
+/** The result of a node's status request. */
 export type Contact =
   | { readonly kind: "answers"; readonly milliseconds: number }
-  /** It is there, and this asker may not ask it. */
+  /** The node is up but rejects this client. */
   | { readonly kind: "refuses"; readonly detail: string }
   /**
-   * `nothing-listens`: its host says that there is no such process. `no-way`: nothing comes back from the host. `hangs`:
-   * the connection is taken, and no answer comes.
+   * `nothing-listens`: connection refused. `no-way`: the host is unreachable. `hangs`: the connection is accepted but there
+   * is no response.
    */
   | { readonly kind: "silent"; readonly way: "nothing-listens" | "no-way" | "hangs"; readonly detail: string };
 
-/** A member of the consensus as one node sees it. */
+/** A Raft member as observed by one node. */
 export interface MemberSeen {
   readonly nodeId: string;
-  /** Its etcd answered that node. */
+  /** Its etcd responded to the observing node. */
   readonly reachable: boolean;
   readonly voter: boolean;
-  /** It has been told that it will be stopped. */
+  /** It has announced that it will stop. */
   readonly stopping: boolean;
   readonly leaderSeen: string | null;
   readonly term: number | null;
   readonly raftIndex: number | null;
   readonly appliedIndex: number | null;
-  /** What its etcd says of itself: alarms, no leader. */
+  /** The errors in its etcd status, such as alarms or a missing leader. */
   readonly complaints: readonly string[];
 }
 
-/** A node, as it describes itself; null where it didn't. */
+/** A node's self-reported state. Unreported fields are null. */
 export interface NodeFacts {
   readonly nodeId: string;
   readonly url: string;
@@ -52,14 +52,14 @@ export interface NodeFacts {
   readonly revision: number | null;
   readonly members: readonly MemberSeen[];
   readonly quorum: Quorum | null;
-  /** Its event loop is late by this much on average. */
+  /** Mean event loop delay. */
   readonly loopDelayMilliseconds: number | null;
   readonly memoryFreeShare: number | null;
   readonly disk: { readonly freeBytes: number; readonly totalBytes: number } | null;
   readonly databaseBytes: number | null;
 }
 
-/** Of a node that says nothing of itself. */
+/** Defaults for a node that reports nothing. */
 export const unknownFacts = {
   ready: null,
   waitingForMembers: false,
@@ -82,18 +82,18 @@ export const unknownFacts = {
   databaseBytes: null,
 } as const satisfies Partial<NodeFacts>;
 
-/** What the disk of this host says of its node. */
+/** The local node's state as read from this host's disk. */
 export interface LocalFacts {
   readonly nodeId: string;
-  /** Process of the node; null while none runs. */
+  /** Null if the node is not running. */
   readonly process: { readonly pid: number } | null;
-  /** There is data of a member, or of a lone node. */
+  /** The data directory contains the data of a member or a single node. */
   readonly hasData: boolean;
-  /** It was taken out of its cluster. */
+  /** The node was removed from its cluster. */
   readonly removed: boolean;
-  /** It ended without an orderly stop. Means nothing while it runs. */
+  /** The node exited without a graceful shutdown. Meaningless while it is running. */
   readonly crashed: boolean;
-  /** A sentence each; empty while the node runs, since its files change then. */
+  /** Descriptions of any corruption. Null while the node is running, because its files are changing. */
   readonly damage: { readonly database: string | null; readonly log: string | null };
   readonly disk: { readonly freeBytes: number; readonly totalBytes: number } | null;
 }
@@ -111,35 +111,34 @@ export interface ClusterFacts {
   readonly at: number;
   readonly cluster: string;
   readonly engine: "embedded" | "etcd";
-  /** Node that the config is of; null where nodes were only named. */
+  /** The node that the config belongs to; null if only addresses were given. */
   readonly self: string | null;
-  /** Those that the config names, and this one. */
+  /** The local node and its configured peers. */
   readonly nodes: readonly NodeFacts[];
-  /** Null where this isn't the host of a node. */
+  /** Null if this host does not run a node. */
   readonly local: LocalFacts | null;
   readonly integrity: IntegrityFacts | null;
-  /** consensus.quota; null where there is none. */
+  /** consensus.quota; null if there is none. */
   readonly quotaBytes: number | null;
 }
 
-/** Those that answer. */
 export function answering(facts: ClusterFacts): readonly NodeFacts[] {
   return facts.nodes.filter(({ contact }) => contact.kind === "answers");
 }
 
-/** One that answers and knows who leads; undefined where nobody does. */
+/** Returns a responding node that knows the leader, if any. */
 export function ledNode(facts: ClusterFacts): NodeFacts | undefined {
   return answering(facts).find(({ leader }) => leader !== null);
 }
 
-/** The members as one node asked them at one moment: the leader where it answers. */
+/** Returns the reachable members from a single node's poll, preferably the leader's. */
 export function membersSeen(facts: ClusterFacts): readonly MemberSeen[] {
   const up = answering(facts).filter(({ members }) => members.length > 0);
   const best = up.find(({ role }) => role === "leader") ?? up[0];
   return best?.members.filter(({ reachable }) => reachable) ?? [];
 }
 
-/** Ids of the voters, as somebody who answers knows them, else as the config has them. */
+/** Returns the voter IDs as reported by a responding node, or else from the config. */
 export function votersOf(facts: ClusterFacts): readonly string[] {
   const [best] = [...answering(facts)].sort((left, right) => right.members.length - left.members.length);
   if (best !== undefined && best.members.length > 0) {
@@ -148,7 +147,7 @@ export function votersOf(facts: ClusterFacts): readonly string[] {
   return facts.nodes.filter(({ gateway }) => !gateway).map(({ nodeId }) => nodeId);
 }
 
-/** Voters that answer and know who leads. */
+/** Returns the voters that respond, are ready and know the leader. */
 export function healthyVoters(facts: ClusterFacts): readonly string[] {
   const voters = new Set(votersOf(facts));
   return answering(facts)
@@ -165,7 +164,7 @@ interface OwnView {
   quotaBytes: number | null;
 }
 
-/** What one node knows of its cluster without asking other APIs. Pure. */
+/** Builds the facts from one node's own view, without calling other nodes' APIs. Pure. */
 export function factsOfCluster({ cluster, call, nodeId, at, quotaBytes }: OwnView): ClusterFacts {
   const { leader, role, term } = cluster.standing();
   const entries = cluster.nodes();
@@ -215,7 +214,7 @@ export function factsOfCluster({ cluster, call, nodeId, at, quotaBytes }: OwnVie
   return { at, cluster: "", engine: cluster.engine, self: nodeId, nodes, local: null, integrity, quotaBytes };
 }
 
-/** A node that is cut off keeps its presence until its lease ends; one whose process is gone loses it then, too. */
+/** Both a partitioned node and a crashed node keep their presence until the lease expires. */
 function contactOf(reachable: boolean, present: boolean): Contact {
   if (reachable) return { kind: "refuses", detail: "it was not asked" };
   return present
@@ -227,17 +226,17 @@ function contactOf(reachable: boolean, present: boolean): Contact {
       };
 }
 
-/** Which nodes a split brain has put together. */
+/** The groups of nodes in a split brain. */
 export interface Sides {
   readonly all: readonly (readonly string[])[];
-  /** The side with more than half of the nodes that the config names; undefined where none has. */
+  /** The side with more than half of the configured nodes, if any. */
   readonly majority: readonly string[] | undefined;
   readonly minority: readonly string[];
-  /** They are different clusters, and not one that was cut. */
+  /** The sides are separate clusters, not one partitioned cluster. */
   readonly clusters: boolean;
 }
 
-/** Undefined where there is no split brain. */
+/** Returns undefined if there is no split brain. */
 export function sidesOf(facts: ClusterFacts): Sides | undefined {
   const up = answering(facts).filter(({ gateway, leader }) => !gateway && leader !== null);
   const byCluster = Map.groupBy(up, ({ clusterId }) => clusterId);

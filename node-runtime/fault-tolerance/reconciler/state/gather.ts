@@ -1,4 +1,4 @@
-/** One look at a whole cluster. */
+/** Gathers the facts about a whole cluster. */
 import { engineOfNode, type NodeConfig, quotaOf } from "@quorumkit/schema";
 import { z } from "zod";
 import {
@@ -13,7 +13,7 @@ import {
 import { detailOf, type NodeAsker, type Outcome, type Question, type Target } from "../../../cluster/ask.ts";
 import { gatherLocal } from "./local.ts";
 
-// What recovery reads of the API's answers; a node of another release may leave out what it doesn't know.
+// The response fields that recovery reads. A node of a different release may omit some of them.
 
 const role = z.enum(["leader", "follower", "candidate", "learner", "gateway"]);
 const nullable = <Schema extends z.ZodType>(schema: Schema) => schema.nullish().transform((value) => value ?? null);
@@ -96,7 +96,7 @@ const integrityAnswer = z.object({
   reason: nullable(z.string()),
 });
 
-/** Asks one node all that recovery wants to know of it. Never fails: a node that can't be asked is a fact. */
+/** Gathers one node's facts. Never throws: an unreachable node is also a fact. */
 async function gatherNode(asker: NodeAsker, target: Target): Promise<NodeFacts> {
   const first = await asker.ask(target, { path: "/api/v1/ready" });
   const ready = read(first, readyAnswer);
@@ -126,7 +126,7 @@ async function gatherNode(asker: NodeAsker, target: Target): Promise<NodeFacts> 
     phase: detailed?.phase ?? null,
     version: ready.version,
     uptimeSeconds: detailed?.uptime_seconds ?? null,
-    // A node whose etcd has not answered knows of no term, and says the cluster's name where its id belongs.
+    // A node whose etcd has not responded has no term, and reports the cluster name instead of the cluster ID.
     clusterId: (term ?? 0) > 0 ? (members?.cluster_id ?? null) : null,
     role: status?.role ?? consensus?.role ?? null,
     leader: consensus?.leader ?? status?.current_leader ?? ready.leader,
@@ -150,7 +150,7 @@ function contactOf(outcome: Outcome, understood: boolean): Contact {
   return { kind: "refuses", detail: detailOf(outcome) };
 }
 
-/** Asks, and gives the answer in its form; undefined for anything else. */
+/** Sends a request and parses the response. Returns undefined on any failure. */
 export async function askFor<Answer>(
   asker: NodeAsker,
   target: Target,
@@ -160,7 +160,7 @@ export async function askFor<Answer>(
   return read(await asker.ask(target, question), schema);
 }
 
-/** Readiness that says no has the form, too. */
+/** Ignores the status code, because a not-ready response has the same schema. */
 function read<Answer>(outcome: Outcome, schema: z.ZodType<Answer>): Answer | undefined {
   return outcome.kind === "silent" ? undefined : schema.safeParse(outcome.body).data;
 }
@@ -183,20 +183,19 @@ function seenOf(
   }));
 }
 
-/** What is looked at. */
 interface LookOptions {
   asker: NodeAsker;
-  /** The node of this host; undefined where nodes were only named. */
+  /** The local node's config; undefined if only addresses were given. */
   config?: NodeConfig;
-  /** The files that the config comes from: the process of the node is known by them. */
+  /** The config files, which identify the node's process. */
   files?: readonly string[];
   now?: () => number;
 }
 
-/** Reading the whole state of every member takes longer than the other answers. */
+/** Reading every member's whole state takes longer than the other requests. */
 const integrityMilliseconds = 10_000;
 
-/** Asks every node and looks at this host. Never fails: what can't be asked is a fact. */
+/** Queries every node and inspects this host. Never throws: failures are recorded as facts. */
 export async function lookAtCluster({ asker, config, files = [], now = Date.now }: LookOptions): Promise<ClusterFacts> {
   const [nodes, local] = await Promise.all([
     Promise.all(asker.targets.map((target) => gatherNode(asker, target))),
@@ -217,7 +216,7 @@ export async function lookAtCluster({ asker, config, files = [], now = Date.now 
   return { ...facts, integrity: engine === "etcd" ? await askIntegrity(asker, answering(facts)) : null };
 }
 
-/** The members compare themselves; the leader is asked, since it surely reaches the others. */
+/** The members run the comparison. Prefer the leader, which is known to reach the others. */
 async function askIntegrity(asker: NodeAsker, nodes: readonly NodeFacts[]): Promise<IntegrityFacts | null> {
   const able = nodes.filter(({ leader, gateway }) => leader !== null && !gateway);
   const best = able.find(({ role }) => role === "leader") ?? able[0];

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FactsReader } from "./health-facts.ts";
 
-test("commits that waited for a store that was away are no trouble once it is back; those that stay slow are", async () => {
+test("ignores commits delayed by a past store outage, but reports persistently slow ones", async () => {
   let [count, total] = [0, 0];
   const reader = new FactsReader({
     nodeId: "node-1",

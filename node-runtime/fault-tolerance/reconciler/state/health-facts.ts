@@ -1,4 +1,4 @@
-/** Reads what healing looks at, and says how well the node is. */
+/** Reads the inputs of self-healing and computes the node's health score. */
 import type { EngineCare } from "../../../cluster/engine-care.ts";
 import { within } from "../../../common/phases.ts";
 import type { P2pView } from "../../../p2p/view.ts";
@@ -21,16 +21,16 @@ interface FactSources extends Pick<FaultToleranceSources, "nodeId" | "engine" | 
 }
 
 const limitMilliseconds = 2_000;
-/** A signal that has said nothing new for so many samples isn't known. */
+/** A signal without a value in this many samples is unknown. */
 const recentSamples = 3;
 
-/** Nothing of it rejects: what can't be read isn't known. */
+/** Never rejects: values that cannot be read are reported as unknown. */
 export class FactsReader {
   readonly #sources: FactSources;
   readonly #silentSince = new Map<string, number>();
-  /** Bytes in use of the database at the look before. */
+  /** The database's in-use bytes at the previous check. */
   #inUse = Infinity;
-  /** Commits up to the look before, and the mean time of its latest. */
+  /** Commit totals at the previous check, and the mean latency of its new commits. */
   #commits = { count: 0, milliseconds: 0, mean: 0 };
 
   constructor(sources: FactSources) {
@@ -87,7 +87,7 @@ export class FactsReader {
     }
   }
 
-  /** Of two looks in a row the shorter: commits that waited for a store that is back are no trouble any more. */
+  /** Returns the lower mean of two consecutive checks, so commits delayed by a past outage do not count. */
   #commitTime({ count, meanMilliseconds }: StoreStatus["commitLatency"]): number | null {
     const before = this.#commits;
     if (count <= before.count) return null;
@@ -97,7 +97,7 @@ export class FactsReader {
     return Math.min(mean, before.mean);
   }
 
-  /** A worker that runs listens somewhere; one that hangs can't say where. */
+  /** A running worker reports its listen addresses. A hung one reports none. */
   async #p2p(): Promise<PartState> {
     const status = await this.#sources.p2p.status().catch(() => undefined);
     return this.#track("p2p", status?.worker?.phase === "running", status?.listening.length === 0);
@@ -122,7 +122,7 @@ export class FactsReader {
       const steady = Math.abs(inUse - this.#inUse) < empty * steadyShare;
       this.#inUse = inUse;
       return {
-        // A small file isn't worth a pause.
+        // A small file is not worth the pause of a defragmentation.
         reclaimable: size < smallBytes ? 0 : empty / size,
         hollow: steady && empty >= Math.max(hollowBytes, size * hollowShare),
       };
@@ -136,7 +136,7 @@ const unknownDatabase = { reclaimable: null, hollow: false };
 const smallBytes = 1024 * 1024;
 const hollowBytes = 64 * 1024 * 1024;
 const hollowShare = 0.75;
-/** What is in use may change by this share of the empty space from one look to the next. */
+/** The in-use size is steady if it changes by less than this fraction of the free space between checks. */
 const steadyShare = 0.02;
 
 function latestOf(samples: readonly SignalSample[]): Partial<Record<SignalName, number>> {
@@ -148,7 +148,7 @@ function latestOf(samples: readonly SignalSample[]): Partial<Record<SignalName, 
   return values;
 }
 
-/** A check's score falls from 1 at `from` to 0 at `to`; `soft` is where enable_proactive begins. */
+/** A check's score falls from 1 at `from` to 0 at `to`. enable_proactive acts above `soft`. */
 interface Scale {
   readonly from: number;
   readonly to: number;
@@ -156,9 +156,9 @@ interface Scale {
 }
 
 const scales = {
-  /** Mean lateness over a window, in ms. */
+  /** Mean delay over a window, in ms. */
   loopMean: { from: 100, to: 1_000, soft: 200 },
-  /** One stall, in ms: a second is an accident, five are an election timeout. */
+  /** Longest single stall, in ms. One second is incidental; five seconds are an election timeout. */
   loopMaximum: { from: 1_000, to: 5_000, soft: 2_000 },
   commits: { from: 200, to: 2_000, soft: 500 },
   memory: { from: 0.85, to: 1, soft: 0.85 },
@@ -166,10 +166,10 @@ const scales = {
   quota: { from: 0.8, to: 1, soft: 0.8 },
 } satisfies Record<string, Scale>;
 
-/** A part that runs and doesn't answer for so long is stuck. */
+/** A running component that is unresponsive for this long is stuck. */
 const stuckMilliseconds = 5_000;
 
-/** Predictions and suspicions take at most this: they are no failure of this node yet. */
+/** Predictions and suspicions lower the score by at most this much, because this node has not failed yet. */
 const forebodingShare = 0.25;
 
 export function healthScore(facts: HealthFacts): HealthScore {

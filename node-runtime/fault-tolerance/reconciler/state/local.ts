@@ -1,4 +1,4 @@
-/** What this host says of its own node, without asking it: its process, its files, its disk. */
+/** Inspects the local node's process, files and disk without calling its API. */
 import { execFile } from "node:child_process";
 import { copyFile, mkdtemp, rm, statfs } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -13,7 +13,7 @@ import { logDirectory } from "../../../etcd/plan.ts";
 import { findNodeProcess } from "../actions/local-node.ts";
 import type { LocalFacts } from "./cluster-facts.ts";
 
-/** Never fails: a directory that can't be read is a fact. */
+/** Never throws: an unreadable directory is also a fact. */
 export async function gatherLocal(config: NodeConfig, files: readonly string[]): Promise<LocalFacts> {
   const { dataDir } = config.storage;
   const etcd = engineOfNode(config) === "etcd";
@@ -31,7 +31,7 @@ export async function gatherLocal(config: NodeConfig, files: readonly string[]):
     return { ...base, hasData: true, removed: false, crashed: !running, damage: { database: own, log: null } };
   }
   const hasData = own.kind === "member" || own.kind === "started" || own.kind === "lost";
-  // The node takes the note of its etcd's process away when it stops in order.
+  // The node removes etcd's PID file on a graceful stop.
   const crashed = !running && (await exists(join(dataDir, "etcd.pid")));
   const [database, log] =
     running || own.kind === "removed" || !hasData
@@ -54,15 +54,15 @@ async function diskOf(directory: string): Promise<LocalFacts["disk"]> {
 const limitMilliseconds = 120_000;
 
 /**
- * Whether the database file of a node that is down is whole.
- * @returns a sentence that says what is wrong; null for a file that is whole, or that can't be checked here
+ * Checks the integrity of a stopped node's database file. @returns a description of the corruption, or null if the file is
+ * intact or cannot be checked here
  */
 async function checkDatabase(engine: "embedded" | "etcd", file: string, binary?: string): Promise<string | null> {
   if (!(await exists(file))) return engine === "etcd" ? `${file} is gone` : null;
   return engine === "etcd" ? checkEtcd(file, binary) : checkSqlite(file);
 }
 
-/** etcdutl reads every page and key; it lies beside etcd. */
+/** Uses etcdutl, which is next to the etcd binary and reads every page and key. */
 export async function checkEtcd(file: string, binary: string | undefined): Promise<string | null> {
   const etcd = await locateEtcd(binary).catch(() => undefined);
   const etcdutl = etcd === undefined ? undefined : join(dirname(etcd.path), "etcdutl");
@@ -80,7 +80,7 @@ export async function checkEtcd(file: string, binary: string | undefined): Promi
   }
 }
 
-/** SQLite's own check, on a copy: opening a database of a node that was killed writes to it. */
+/** Runs SQLite's integrity check on a copy, because opening a killed node's database writes to it. */
 async function checkSqlite(file: string): Promise<string | null> {
   const { DatabaseSync } = await import("node:sqlite");
   const folder = await mkdtemp(join(tmpdir(), "quorumkit-check-"));
@@ -98,7 +98,7 @@ async function checkSqlite(file: string): Promise<string | null> {
     }
   } catch (error) {
     const { errstr, message } = error as { errstr?: string; message: string };
-    // A full disk or a missing right says nothing of the file.
+    // A full disk or a permission error does not mean that the file is corrupted.
     const broken = /malformed|not a database|corrupt/i.test(`${errstr ?? ""} ${message}`);
     return broken ? `${file} is damaged: ${firstLine(message)}` : null;
   } finally {

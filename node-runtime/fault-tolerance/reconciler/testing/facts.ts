@@ -1,8 +1,8 @@
-/** Clusters as facts, for tests. */
+/** Builds cluster facts for tests. */
 import { majorityOf } from "../../../cluster/membership/quorum.ts";
 import { unknownFacts, type ClusterFacts, type MemberSeen, type NodeFacts } from "../state/cluster-facts.ts";
 
-/** A member that is well. */
+/** A healthy member. */
 export function memberSeen(nodeId: string, changes: Partial<MemberSeen> = {}): MemberSeen {
   return {
     nodeId,
@@ -18,7 +18,7 @@ export function memberSeen(nodeId: string, changes: Partial<MemberSeen> = {}): M
   };
 }
 
-/** A node that is well; node-1 leads. */
+/** A healthy node. node-1 is the leader. */
 function nodeFacts(nodeId: string, all: readonly string[], changes: Partial<NodeFacts> = {}): NodeFacts {
   const needed = majorityOf(all.length);
   return {
@@ -49,12 +49,12 @@ function nodeFacts(nodeId: string, all: readonly string[], changes: Partial<Node
   };
 }
 
-/** What a node is known of that does not answer. */
+/** The facts of a node that does not respond. */
 export function silent(way: "nothing-listens" | "no-way" | "hangs"): Partial<NodeFacts> {
   return { ...unknownFacts, contact: { kind: "silent", way, detail: way } };
 }
 
-/** A cluster of so many nodes that is well, but for what `changes` say of some. */
+/** A healthy cluster of `count` nodes, with per-node overrides in `changes`. */
 export function clusterFacts(
   count: number,
   changes: Readonly<Record<string, Partial<NodeFacts>>> = {},
