@@ -1,4 +1,4 @@
-/** The requests that an app is working on, so that shutdown can end each one with an error that its client understands. */
+/** Tracks in-flight requests, so that shutdown can end each one with an error that its client understands. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { FastifyReply } from "fastify";
 import { InFlight } from "../common/in-flight.ts";
@@ -12,7 +12,7 @@ declare module "fastify" {
 }
 
 export class ActiveRequests extends InFlight<FastifyReply> {
-  /** Routes that stream write their protocol's error record (see `onShutOut`). Every other request gets a 503. */
+  /** Streaming routes write their protocol's error record (see `onTerminate`). Every other request gets a 503. */
   async abort(): Promise<void> {
     const problem = new ApiProblem(
       "shutting-down",

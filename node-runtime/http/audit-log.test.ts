@@ -22,7 +22,7 @@ async function linesOf(path: string): Promise<Record<string, unknown>[]> {
     .map((line) => JSON.parse(line) as Record<string, unknown>);
 }
 
-test("the file says who did what from where, and is for its owner alone", async (t) => {
+test("records who did what from where, in a file that only its owner can access", async (t) => {
   const file = join(await temporaryDirectory(t), "audit.log");
   const node = await startTestNode(t, { security: { ...credentials, audit: { file } } });
   const post = (headers: Record<string, string>) =>
@@ -38,7 +38,7 @@ test("the file says who did what from where, and is for its owner alone", async 
     return line;
   });
   assert.deepEqual(lines, [
-    // A node that was started without a file has nothing to reload.
+    // A node that was started without a config file has nothing to reload.
     {
       ...common,
       outcome: "failed",
@@ -82,7 +82,7 @@ test("the file says who did what from where, and is for its owner alone", async 
   assert.ok(!node.records.some(({ audit }) => audit === true));
 });
 
-test("what comes often is counted, and none of it is lost nor hides anything else", async (t) => {
+test("aggregates frequent requests without losing any or hiding others", async (t) => {
   const file = join(await temporaryDirectory(t), "audit.log");
   const node = await startTestNode(t, { security: { ...credentials, auth: { enabled: true }, audit: { file } } });
   const write = (name: string, headers: Record<string, string>) =>
@@ -104,7 +104,7 @@ test("what comes often is counted, and none of it is lost nor hides anything els
   assert.doesNotMatch(await readFile(file, "utf8"), /secret/);
 });
 
-test("the log of operations names whoever submitted, and the address where nobody had to say", async (t) => {
+test("the operations log names the submitter, or the address if unauthenticated", async (t) => {
   const keys = { api_keys: [{ key, name: "Operator", permissions: ["data:*"] }] };
   for (const [enabled, actor] of [
     [true, "Operator"],
@@ -121,7 +121,7 @@ test("the log of operations names whoever submitted, and the address where nobod
   }
 });
 
-test("reads are written down where the config says so, and nothing where it is off", async (t) => {
+test("audits reads if configured, and nothing if auditing is disabled", async (t) => {
   const reading = await startTestNode(t, { security: { ...credentials, audit: { reads: true } } });
   await call(reading.url, "/api/debug/raft_log", { headers: asAdmin });
   const records = reading.records.filter(({ audit }) => audit === true);
@@ -134,7 +134,7 @@ test("reads are written down where the config says so, and nothing where it is o
   assert.ok(!off.records.some(({ audit }) => audit === true));
 });
 
-test("a file that was put aside is begun anew at a reload, also at one that is refused", async (t) => {
+test("reopens a rotated file on reload, even if the reload is rejected", async (t) => {
   const directory = await temporaryDirectory(t);
   const file = join(directory, "audit.log");
   const node = await startTestNode(t, { security: { ...credentials, audit: { file } } });
@@ -146,7 +146,7 @@ test("a file that was put aside is begun anew at a reload, also at one that is r
   await refuse();
   assert.equal((await linesOf(`${file}.1`)).length, 2);
   assert.equal((await linesOf(file)).length, 1);
-  // What can't be opened again does not stop the log.
+  // A failure to reopen the file does not stop the log.
   await rename(file, `${file}.2`);
   await mkdir(file);
   await node.config.reload();
@@ -155,7 +155,7 @@ test("a file that was put aside is begun anew at a reload, also at one that is r
   assert.ok(node.records.some(({ msg }) => String(msg).includes("can't be opened again")));
 });
 
-test("a file that can't be opened fails the start", async (t) => {
+test("startup fails if the file cannot be opened", async (t) => {
   const directory = await temporaryDirectory(t);
   const config = testConfig(directory, { security: { audit: { file: join(directory, "none", "audit.log") } } });
   const { log } = recordingLog();

@@ -1,7 +1,4 @@
-/**
- * Who did what: a line for each request that changes something and for each that was refused. What comes too often for that
- * is counted, and told in one line with its `count`.
- */
+/** The audit log: one line per mutating or rejected request. Frequent requests are aggregated into one line with a `count`. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyContextConfig, FastifyRequest } from "fastify";
 import type { Logger } from "pino";
@@ -9,10 +6,10 @@ import { LineFile } from "../common/line-file.ts";
 import { reasonOf } from "../config/file.ts";
 import { type AuditRecord, AuditTally } from "./audit-tally.ts";
 
-/** How often the counted requests are told. */
+/** How often the aggregated counts are written. */
 const periodMilliseconds = 60_000;
 
-/** Opens or makes the file; what is made is for this user alone. @throws Error that names the option */
+/** Opens the file, or creates it with access for this user only. @throws Error that names the option */
 function openFile(path: string): LineFile {
   try {
     return new LineFile(path, 0o600);
@@ -21,16 +18,14 @@ function openFile(path: string): LineFile {
   }
 }
 
-/** How a request ended. */
 interface AuditOutcome {
-  /** `ok`, the code of the problem that refused it, or `failed`. */
+  /** `ok`, `failed`, or the code of the problem that rejected the request. */
   outcome: string;
   status: number;
-  /** Name of who it was, where that is not the credential of the request. */
+  /** The principal's name, if it does not come from the request's credential. */
   holder?: string | null;
 }
 
-/** Where the log is written and for whom. */
 interface AuditSettings {
   nodeId: string;
   settings: () => NodeConfig["security"]["audit"];
@@ -39,7 +34,7 @@ interface AuditSettings {
   now: () => number;
 }
 
-/** What a line is about; each has a tally of its own, so that none drowns in the others. */
+/** Each category has its own limiter, so that one cannot crowd out the others. */
 type Subject = "admin request" | "data request" | "request refused";
 
 export class AuditLog {
@@ -47,10 +42,10 @@ export class AuditLog {
   readonly #settings: AuditSettings["settings"];
   readonly #log: Logger;
   readonly #now: () => number;
-  /** With the path that it is opened again by. */
+  /** The path is kept for reopening the file. */
   #file: { lines: LineFile; path: string } | undefined;
   #failing = false;
-  /** Lines that requests alike get in a period. */
+  /** The number of lines that similar requests get per period. */
   readonly #tallies: Readonly<Record<Subject, AuditTally>> = {
     "admin request": new AuditTally(100),
     "data request": new AuditTally(10),
@@ -65,13 +60,13 @@ export class AuditLog {
     this.#now = now;
   }
 
-  /** Opens the file, where the config has one. @throws Error that names the option */
+  /** Opens the file if one is configured. @throws Error that names the option */
   open(): void {
     const { enabled, file } = this.#settings();
     if (enabled && file !== undefined) this.#file ??= { lines: openFile(file), path: file };
   }
 
-  /** Opens the file again, after somebody has put it aside. */
+  /** Reopens the file after log rotation. */
   reopen(): void {
     if (this.#file === undefined) return;
     const { lines, path } = this.#file;
@@ -83,7 +78,7 @@ export class AuditLog {
     }
   }
 
-  /** Takes an answered request: it is written down where it changes something, was refused, or the config says so. */
+  /** Logs a completed request if it is mutating or was rejected, or if the config audits such reads. */
   answered(request: FastifyRequest, route: string, config: FastifyContextConfig, status: number): void {
     const { method, refusal } = request;
     const { access } = config;
@@ -91,7 +86,7 @@ export class AuditLog {
       if (method === "GET" || method === "HEAD") {
         if (access !== "admin" || !this.#settings().reads) return;
       }
-      // What is no route has changed nothing.
+      // A request without a route has changed nothing.
       if (config.audited === false || access === undefined) return;
     }
     if (request.audited) return;
@@ -99,7 +94,7 @@ export class AuditLog {
     this.#take(subject, request, route, { outcome: refusal ?? (status < 400 ? "ok" : "failed"), status });
   }
 
-  /** For a route that knows better than its request who it was. */
+  /** Logs a request for a route that identifies the principal itself. */
   write(request: FastifyRequest, outcome: AuditOutcome): void {
     request.audited = true;
     const subject = outcome.outcome === "ok" || outcome.outcome === "failed" ? "admin request" : "request refused";
@@ -132,7 +127,7 @@ export class AuditLog {
     this.#append(subject, { ...record, path: request.url.split("?")[0] ?? "", request_id: request.id });
   }
 
-  /** Tells what was counted. */
+  /** Writes the aggregated counts. */
   #endPeriod(): void {
     clearTimeout(this.#period);
     this.#period = undefined;
@@ -141,7 +136,7 @@ export class AuditLog {
     }
   }
 
-  /** Never throws: a full disk must not stop an administrator from making room. */
+  /** Never throws: a full disk must not stop an administrator from freeing space. */
   #append(subject: Subject, record: AuditRecord & ({ request_id: string } | { count: number })): void {
     if (this.#file === undefined) {
       if (subject === "request refused") this.#log.warn({ audit: true, ...record }, subject);
@@ -153,7 +148,7 @@ export class AuditLog {
       this.#file.lines.append(`${JSON.stringify({ time, node_id: this.#nodeId, ...record, msg: subject })}\n`);
       this.#failing = false;
     } catch (error) {
-      // Once, and not for each request: then the records go where the rest of the log goes.
+      // Log the error once, not per request. The records fall back to the main log.
       if (!this.#failing) this.#log.error({ reason: reasonOf(error) }, "the audit log can't be written");
       this.#failing = true;
       this.#log.warn({ audit: true, ...record }, subject);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AuditTally } from "./audit-tally.ts";
 
-test("more clients than are told apart lose their names, and none is lost from the count", () => {
+test("counts clients beyond the group limit anonymously, without losing any", () => {
   const tally = new AuditTally(2);
   let lines = 0;
   for (let client = 0; client < 1_000; client += 1) {

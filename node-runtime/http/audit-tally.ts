@@ -1,42 +1,42 @@
-/** Bounds what the audit log writes: of requests that are alike the first get a line each, and the others are counted. */
+/** Limits audit log volume: the first few of similar requests get a line each, and the rest are only counted. */
 
-/** What a line says of a request, or of many that are alike. */
+/** The content of a line, for one request or for a group of similar ones. */
 export interface AuditRecord {
-  /** `ok`, `failed`, or the code of the problem that refused it. */
+  /** `ok`, `failed`, or the code of the problem that rejected the request. */
   outcome: string;
-  /** Name of who it was; null where nobody had to say. */
+  /** The principal's name. Null for unauthenticated requests. */
   holder: string | null;
   credential: string | null;
-  /** Null where requests of several addresses are counted. */
+  /** Null if the count covers several addresses. */
   from: string | null;
   method: string | null;
-  /** Of requests that are counted the pattern of their route; null where they are of several. */
+  /** For counted requests, the route pattern. Null if the count covers several routes. */
   path: string | null;
   status: number;
 }
 
 interface Group {
-  /** What its last line says. */
+  /** The group's latest record. */
   record: AuditRecord;
-  /** Lines that its requests had. */
+  /** The number of lines written. */
   lines: number;
-  /** Requests without one. */
+  /** The number of requests that got no line. */
   counted: number;
 }
 
-/** Groups that are told apart in one period; what goes beyond is only told apart by how it ended. */
+/** Maximum number of distinct groups per period. Further requests are grouped only by outcome and status. */
 const groupsLimit = 250;
 
 export class AuditTally {
   readonly #linesLimit: number;
   readonly #groups = new Map<string, Group>();
 
-  /** @param linesLimit lines that requests alike get in a period */
+  /** @param linesLimit the number of lines that similar requests get per period */
   constructor(linesLimit: number) {
     this.#linesLimit = linesLimit;
   }
 
-  /** Counts one more of a group that has had its lines; false where there is something to write. */
+  /** Counts a request if its group has used up its lines. Otherwise returns false. */
   count(key: string): boolean {
     const group = this.#groups.get(key);
     if (group === undefined || group.lines < this.#linesLimit) return false;
@@ -44,7 +44,7 @@ export class AuditTally {
     return true;
   }
 
-  /** Takes a request that {@link count} has not. @returns whether it gets a line of its own */
+  /** Adds a request that {@link count} did not count. @returns whether it gets its own line */
   add(key: string, record: AuditRecord): boolean {
     const known = this.#groups.get(key);
     if (known !== undefined || this.#groups.size < groupsLimit) {
@@ -62,7 +62,7 @@ export class AuditTally {
     return false;
   }
 
-  /** Ends the period. @returns what was counted in it */
+  /** Ends the period. @returns the aggregated records */
   end(): (AuditRecord & { count: number })[] {
     const counted = [...this.#groups.values()].filter((group) => group.counted > 0);
     this.#groups.clear();

@@ -7,13 +7,13 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { startTestNode, testConfig } from "../node/testing/in-process-node.ts";
 import { taskSettings } from "../workloads/tasks/settings.ts";
 
-/** On a connection of its own, which the client would keep. */
+/** Sends a request on its own keep-alive connection. */
 async function ask(url: string): Promise<IncomingMessage> {
   const sent = request(url, { agent: new Agent({ keepAlive: true }) }).end();
   return ((await once(sent, "response")) as [IncomingMessage])[0];
 }
 
-test("watches can't use up the connections of probes and administrators; others are told to come again", async (t) => {
+test("watches cannot exhaust the connections reserved for probes and admins, and other clients must retry", async (t) => {
   const { url } = await startTestNode(t, { network: { max_concurrent_connections: 10 } });
   const watches = await Promise.all(Array.from({ length: 40 }, () => ask(`${url}/api/v1/kv-watch`)));
   const open = watches.filter(({ statusCode }) => statusCode === 200);
@@ -30,7 +30,7 @@ test("watches can't use up the connections of probes and administrators; others 
   assert.match(await text(refused), /10 connections are open, as many as network\.max_concurrent_connections allows/);
 
   for (const watch of watches) watch.destroy();
-  // There is room again once the node has noticed.
+  // A connection is available again once the node notices the disconnect.
   let again = refused;
   while (again.statusCode === 503) {
     await nextTurn();

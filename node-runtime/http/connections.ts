@@ -1,7 +1,7 @@
 /**
- * Keeps connections free for probes, administrators and other nodes, however many clients there are: a node that can't answer
- * its health check is restarted. What a connection is for shows only with its request, so a server accepts more than
- * network.max_concurrent_connections, and each one beyond that gets one answer.
+ * Connections reserved for probes, admins and other nodes regardless of client load, because a node that fails its health
+ * check is restarted. A connection's purpose is unknown until its request arrives, so the server accepts more than
+ * network.max_concurrent_connections and closes each extra connection after one response.
  */
 import { Socket } from "node:net";
 import type { FastifyReply, FastifyRequest } from "fastify";
@@ -9,7 +9,7 @@ import { ApiProblem } from "./problem.ts";
 
 export const reservedConnections = 256;
 
-/** The connections of one server that may stay. */
+/** Tracks the connections of a server that may stay open. */
 export class Connections {
   readonly #limit: number;
   readonly #kept = new Set<Socket>();
@@ -18,17 +18,17 @@ export class Connections {
     this.#limit = limit;
   }
 
-  /** @throws ApiProblem `overloaded` for a request that only the reserve has room for, and that it isn't for */
+  /** @throws ApiProblem `overloaded` if only reserved connections are left and the request may not use them */
   admit(request: FastifyRequest, reply: FastifyReply): void {
     const { socket } = request.raw;
-    // An injected request has no connection of its own.
+    // An injected request has no socket.
     if (this.#kept.has(socket) || !(socket instanceof Socket) || socket.destroyed) return;
     if (this.#kept.size < this.#limit) {
       this.#kept.add(socket);
       socket.once("close", () => this.#kept.delete(socket));
       return;
     }
-    // On the raw answer: some routes write theirs past fastify.
+    // Set on the raw response, because some routes bypass Fastify.
     reply.raw.setHeader("connection", "close");
     const { always, access, peers, waits } = request.routeOptions.config;
     if (waits !== true && (always === true || access === "admin" || peers === true)) return;

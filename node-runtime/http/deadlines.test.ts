@@ -6,7 +6,7 @@ import fastify from "fastify";
 import { Deadlines, provideClientSignal, registerPressure } from "./deadlines.ts";
 import { registerErrorHandlers } from "./error-handlers.ts";
 
-test("the signal of a POST aborts when the client leaves, and not when its body has been read", async (t) => {
+test("the signal of a POST aborts when the client disconnects, not when its body has been read", async (t) => {
   const app = fastify();
   t.after(() => app.close());
   const entered = Promise.withResolvers<AbortSignal>();
@@ -41,7 +41,7 @@ test("the signal of a POST aborts when the client leaves, and not when its body 
   await aborted;
 });
 
-test("a request that is not answered in time gets 504, a quick one its answer", async (t) => {
+test("a request that times out gets 504, and a fast one gets its response", async (t) => {
   const app = fastify();
   t.after(() => app.close());
   const deadlines = new Deadlines(app, 50);
@@ -61,7 +61,7 @@ test("a request that is not answered in time gets 504, a quick one its answer", 
   assert.deepEqual(soon.json(), { answered: true });
 });
 
-test("while the event loop can't keep up new requests get 503, probes do not", async (t) => {
+test("while the event loop lags, new requests get 503 but probes do not", async (t) => {
   const app = fastify();
   t.after(() => app.close());
   registerErrorHandlers(app);

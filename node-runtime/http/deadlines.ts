@@ -1,6 +1,6 @@
 /**
- * The time limit of requests. One look a second over those that are in flight costs the hot path next to nothing, where
- * a timer for each request costs several microseconds and keeps what it holds alive.
+ * Request timeouts. One sweep per second over the in-flight requests is almost free on the hot path. A timer per request
+ * would cost several microseconds and keep its references alive.
  */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { InFlight, type Place } from "../common/in-flight.ts";
@@ -9,10 +9,9 @@ import { ApiProblem } from "./problem.ts";
 
 const lookMilliseconds = 1_000;
 
-/** A request that is being answered. */
 interface Timed {
   readonly reply: FastifyReply;
-  /** When it came, as of `performance.now()`. */
+  /** The arrival time, from `performance.now()`. */
   readonly begin: number;
 }
 
@@ -20,7 +19,7 @@ export class Deadlines {
   readonly #limit: number;
   readonly #inFlight = new InFlight<Timed>();
 
-  /** @param limitMilliseconds from a request's headers to its answer; exceeded by up to a second */
+  /** @param limitMilliseconds time from request headers to response; may be exceeded by up to a second */
   constructor(app: FastifyInstance, limitMilliseconds: number) {
     this.#limit = limitMilliseconds;
     const timer = setInterval(
@@ -36,7 +35,7 @@ export class Deadlines {
     });
   }
 
-  /** @returns what {@link end} wants */
+  /** @returns the entry to pass to {@link end} */
   begin(reply: FastifyReply): Place<Timed> {
     return this.#inFlight.add({ reply, begin: performance.now() });
   }
@@ -59,8 +58,8 @@ export class Deadlines {
 }
 
 /**
- * Gives a request the `signal` that fastify means it to have. Fastify's own (5.12) follows the `close` of the incoming
- * message, which comes as soon as a body has been read; so a POST that waits would be told at once that nobody does.
+ * Replaces the request's `signal`. Fastify's own (5.12) follows the `close` event of the incoming message, which fires once
+ * the body is read. A long-polling POST would therefore be aborted immediately.
  */
 export function provideClientSignal(request: FastifyRequest, reply: FastifyReply): void {
   let signal: AbortSignal | undefined;
@@ -72,7 +71,7 @@ export function provideClientSignal(request: FastifyRequest, reply: FastifyReply
   });
 }
 
-/** Aborts when the connection ends before the answer has, or with the refusal of a holder who is shut out meanwhile. */
+/** Aborts if the connection closes before the response ends, or with the error if the request is terminated. */
 function signalOf(reply: FastifyReply): AbortSignal {
   const { raw } = reply;
   const left = new AbortController();
@@ -91,9 +90,8 @@ function signalOf(reply: FastifyReply): AbortSignal {
 const maximumDelay = 1_000;
 
 /**
- * Answers 503 while the node can't keep up, so that what it has taken on is finished. Routes with `config.always` are
- * answered in any case.
- * @param delay how late the event loop is, in milliseconds
+ * Responds with 503 while the node is overloaded, so that accepted requests can finish. Routes with `config.always` are
+ * exempt. @param delay returns the event loop lag in milliseconds
  */
 export function registerPressure(app: FastifyInstance, delay: () => number): void {
   app.addHook("onRequest", (request, _reply, done) => {

@@ -1,4 +1,4 @@
-/** Answers every error as a problem document, wherever it comes from. */
+/** Converts every error to a problem document response, whatever its source. */
 import { type IncomingMessage, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import { errorCodes, type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
@@ -20,7 +20,7 @@ import {
 import { ApiProblem, type ProblemCode, problemCodes, problemDocument } from "./problem.ts";
 import { requestIdHeader } from "./request.ts";
 
-// Which methods a path takes; fastify itself can't say, and a wrong method deserves another answer than an unknown path.
+// The methods that a path accepts. Fastify does not expose them, and they are needed to distinguish 405 from 404.
 
 interface TableEntry {
   pattern: RegExp;
@@ -29,7 +29,7 @@ interface TableEntry {
 
 const tables = new WeakMap<object, Map<string, TableEntry>>();
 
-/** Follows the routes of an app. Has to be called before the first route is added. */
+/** Records the routes of an app. Must be called before the first route is added. */
 export function followRoutes(app: FastifyInstance): void {
   const table = new Map<string, TableEntry>();
   tables.set(app, table);
@@ -40,7 +40,7 @@ export function followRoutes(app: FastifyInstance): void {
   });
 }
 
-/** The methods of all routes that match a path, sorted; none for an unknown path. */
+/** Returns the sorted methods of all routes that match a path. Empty for an unknown path. */
 function methodsOf(app: FastifyInstance, path: string): string[] {
   const found = [...(tables.get(app)?.values() ?? [])].filter(({ pattern }) => pattern.test(path));
   return [...new Set(found.flatMap(({ methods }) => [...methods]))].sort();
@@ -54,18 +54,19 @@ function patternOf(url: string): RegExp {
   return new RegExp(`^${source}$`);
 }
 
-// Every error that can reach a client, turned into one of the coded problems.
-
-/** One field of a request that is wrong. */
+/** An invalid field of a request. */
 interface FieldError {
   /** `body`, `query`, `path` or `headers`. */
   in: string;
-  /** Dotted, with positions in brackets; empty for the whole part. */
+  /** A dotted path with indexes in brackets. Empty if the whole part is invalid. */
   field: string;
   message: string;
 }
 
-/** The problem for any thrown value. What is not known becomes `internal-error` without its message, which may hold anything. */
+/**
+ * Converts any thrown value to a problem. Unknown errors become `internal-error` without their message, which may contain
+ * anything.
+ */
 export function toProblem(error: unknown): ApiProblem {
   if (error instanceof ApiProblem) return error;
   if (error instanceof StoreError) return fromStore(error);
@@ -132,7 +133,7 @@ function fromValidation(error: {
   return invalidFields(errors);
 }
 
-/** A 400 that locates each field. */
+/** Returns a 400 problem that lists each invalid field. */
 export function invalidFields(errors: readonly FieldError[]): ApiProblem {
   const detail = errors
     .map((item) => `${item.in}${item.field === "" ? "" : ` ${item.field}`}: ${item.message}`)
@@ -156,7 +157,7 @@ function fromFastify(error: unknown): ApiProblem | undefined {
     return new ApiProblem(known, "the body must be JSON, with the content type application/json", { cause: error });
   }
   if (known !== undefined) return new ApiProblem(known, error.message, { cause: error });
-  // Other refusals of plug-ins: their messages are made for clients.
+  // Other client errors from plugins. Their messages are intended for clients.
   if (typeof statusCode === "number" && statusCode >= 400 && statusCode < 500) {
     return new ApiProblem("invalid-request", error.message, { cause: error });
   }
@@ -169,22 +170,21 @@ function tooLarge({ routeOptions }: FastifyRequest): ApiProblem {
 
 const problemType = "application/problem+json";
 
-/** Sends a problem. */
 export function sendProblem(problem: ApiProblem, request: FastifyRequest, reply: FastifyReply): FastifyReply {
   for (const [name, value] of Object.entries(problem.headers)) void reply.header(name, value);
-  // Errors that come before the hooks, such as a path that can't be decoded, have no id in their answer yet.
+  // Errors that occur before the hooks, such as an undecodable path, have no request ID header yet.
   void reply.header(requestIdHeader, request.id);
-  // A string passes the serializer of the route by.
+  // A string bypasses the route's serializer.
   const text = JSON.stringify(problemDocument(problem, instanceOf(request)));
   return reply.code(problem.statusCode).type(problemType).send(text);
 }
 
-/** The id of the request names the occurrence: logs and answers can be joined by it. */
+/** The request ID identifies the occurrence, so responses can be correlated with logs. */
 function instanceOf(request: FastifyRequest): string {
   return `urn:quorumkit:request:${encodeURIComponent(request.id)}`;
 }
 
-/** States of the node, which it has logged once, and no failures of a request. */
+/** These codes describe a node state that has already been logged, not a failed request. */
 const unlogged: ReadonlySet<string> = new Set<ProblemCode>([
   "workload-unavailable",
   "not-ready",
@@ -215,12 +215,12 @@ export function registerErrorHandlers(app: FastifyInstance): void {
 
 const slowBodies = new WeakMap<Socket, IncomingMessage>();
 
-/** Lets the body of a request arrive later than api.request_timeout, which Node.js has for all routes alike. */
+/** Lets a request body arrive later than api.request_timeout, which Node.js applies to all routes. */
 export function allowSlowBody(request: IncomingMessage): void {
   slowBodies.set(request.socket, request);
 }
 
-/** For errors that come before there is a request: broken HTTP, headers too large or too slow. */
+/** Handles errors that occur before there is a request: malformed HTTP, or headers that are too large or too slow. */
 export function answerClientError(error: NodeJS.ErrnoException, socket: Socket): void {
   if (error.code === "ECONNRESET" || socket.destroyed) return;
   if (error.code === "ERR_HTTP_REQUEST_TIMEOUT" && slowBodies.get(socket)?.complete === false) return;

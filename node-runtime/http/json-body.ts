@@ -1,14 +1,14 @@
-/** Reads bodies as JSON, or says what keeps them from being that. */
+/** Parses request bodies as JSON and explains why a body is invalid. */
 import { isUtf8 } from "node:buffer";
 import type { FastifyBodyParser, FastifyInstance } from "fastify";
 import { describeJsonFault } from "@quorumkit/schema";
 import { type JsonText, splitJson } from "../common/json-text.ts";
 import { ApiProblem } from "./problem.ts";
 
-/** Parsers and writers that call themselves run out of stack not far beyond this, those of workers too. */
+/** Recursive parsers and serializers, including those of workers, overflow the stack not far beyond this depth. */
 const deepest = 1_000;
 
-/** The text of a body, without a byte-order mark. @throws ApiProblem where it isn't JSON in UTF-8 */
+/** Returns the body's text without a byte order mark. @throws ApiProblem if it is not JSON in UTF-8 */
 export function jsonTextOf(body: Buffer): JsonText {
   if (body.length === 0) throw invalid("must be a JSON value, got nothing");
   if (!isUtf8(body)) throw invalid("is not UTF-8");
@@ -21,19 +21,19 @@ export function jsonTextOf(body: Buffer): JsonText {
   return text as JsonText;
 }
 
-/** @param depth levels of lists and objects in a body. @throws ApiProblem */
+/** @param depth the nesting depth of arrays and objects in a body. @throws ApiProblem */
 export function checkDepth(depth: number): void {
   if (depth > deepest) throw invalid(`is nested ${depth} levels deep, more than the ${deepest} allowed`);
 }
 
-/** For the routes of this scope and those within. The members that a route names in `config.keepsText` stay text. */
+/** Adds the JSON parser to this scope and its children. Fields listed in a route's `config.keepsText` stay unparsed. */
 export function takeJson(scope: FastifyInstance): void {
   scope.addContentTypeParser("application/json", { parseAs: "buffer" }, parserOf(scope));
 }
 
 /**
- * Takes JSON from a plain `curl -d`, which names its content type a form. A browser could send such a body from any page
- * without asking first; it always names the page's origin then, and is refused.
+ * Accepts JSON from a plain `curl -d`, which sends a form content type. Any web page could send such a body without a CORS
+ * preflight, but browsers always include the origin, so those requests are rejected.
  */
 export function takeJsonFromCurl(scope: FastifyInstance): void {
   const parse = parserOf(scope);

@@ -1,4 +1,4 @@
-/** The servers of the API: plain HTTP, HTTPS, or HTTPS with a redirect from the plain port. */
+/** The API's servers: plain HTTP, HTTPS, or HTTPS with a redirect from the plain port. */
 import { once } from "node:events";
 import { createServer, type Server, type ServerOptions } from "node:http";
 import { createServer as createSecureServer } from "node:https";
@@ -10,7 +10,7 @@ import type { CertificateFiles } from "../tls/certificates.ts";
 import { followCertificates, secureContextOf } from "../tls/server-options.ts";
 import { reservedConnections } from "./connections.ts";
 
-/** Ports that take the place of those in the config; 0 takes a free one. */
+/** Ports that override those in the config. 0 selects a free port. */
 export interface PortOverrides {
   api?: number;
   tls?: number;
@@ -18,17 +18,15 @@ export interface PortOverrides {
   p2p?: number;
 }
 
-/** One port to listen on and what it does. */
 interface ListenerPlan {
   kind: "http" | "https" | "redirect";
   host: string;
   port: number;
 }
 
-/** The port of HTTPS where the config gives none. */
 const defaultTlsPort = 8443;
 
-/** What the config asks for. */
+/** Returns the listeners that the config requires. */
 export function planListeners({ api }: NodeConfig, ports: PortOverrides): ListenerPlan[] {
   const plain = { host: api.host, port: ports.api ?? api.port };
   if (!api.tls.enabled) return [{ kind: "http", ...plain }];
@@ -37,12 +35,12 @@ export function planListeners({ api }: NodeConfig, ports: PortOverrides): Listen
   return [secure, { kind: api.plainHttp === "serve" ? "http" : "redirect", ...plain }];
 }
 
-/** Whether the API can be reached from this machine only. */
+/** Whether the API is reachable only from this host. */
 export function boundToLoopback({ api }: NodeConfig): boolean {
   return listensOnLoopback(api.host);
 }
 
-/** Makes the servers of the API: with certificates, which may change while they listen, HTTPS; else HTTP. */
+/** Returns a factory for HTTPS servers if there are certificates (reloaded while listening), otherwise for HTTP. */
 export function serverFactoryFor(config: NodeConfig, certificates: CertificateFiles | undefined): FastifyServerFactory {
   const { api, network } = config;
   const options: ServerOptions = {
@@ -57,10 +55,10 @@ export function serverFactoryFor(config: NodeConfig, certificates: CertificateFi
     const server =
       certificates === undefined
         ? createServer(options, listener)
-        : // An HTTPS server has the whole interface of an HTTP one, which is what fastify wants here.
+        : // An HTTPS server implements the whole interface of the HTTP server that Fastify expects.
           (secureServer(config, certificates, options, listener) as unknown as Server);
     server.maxConnections = network.maxConcurrentConnections + reservedConnections;
-    // Asked for once, the address is still known when the client has gone: the audit log names it then.
+    // Reading the address caches it, so the audit log still has it after the client disconnects.
     server.on(certificates === undefined ? "connection" : "secureConnection", (socket: Socket) => socket.remoteAddress);
     return server;
   };
@@ -82,13 +80,13 @@ function secureServer(
   return server;
 }
 
-/** Starts an app on its port. @returns the port it got */
+/** Starts an app on its port. @returns the bound port */
 export async function listen(app: FastifyInstance, { host, port }: ListenerPlan): Promise<number> {
   await app.listen({ host: listenHost(host), port });
   return (app.server.address() as AddressInfo).port;
 }
 
-/** Sends plain HTTP to HTTPS, path and method kept. */
+/** Redirects plain HTTP to HTTPS, preserving the path and method. */
 export async function startRedirect({ host, port }: ListenerPlan, tlsPort: () => number): Promise<Server> {
   const server = createServer((request, response) => {
     const name = (request.headers.host ?? host).replace(/:\d+$/, "");

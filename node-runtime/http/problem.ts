@@ -55,14 +55,12 @@ export const problemCodes = {
   "deadline-exceeded": { status: 504, title: "The operation took too long" },
 } as const satisfies Record<string, ProblemType>;
 
-/** A stable error code. */
 export type ProblemCode = keyof typeof problemCodes;
 
-/** What a problem may carry beside its code and detail. */
 interface ProblemExtras {
   /** Response headers, for example `retry-after` in seconds. */
   headers?: Record<string, string>;
-  /** Further members of the document, snake_case; never a secret. */
+  /** Extension members of the document, in snake_case. Must not contain secrets. */
   members?: Record<string, unknown>;
   cause?: unknown;
 }
@@ -94,7 +92,7 @@ export function createProblemFactory<Code extends string>(
   return (code, detail, extras) => new ApiProblem({ code, ...types[code] }, detail, extras);
 }
 
-/** The document of RFC 9457 for a problem. */
+/** Returns the RFC 9457 document for a problem. */
 export function problemDocument(problem: ApiProblem, instance: string): Record<string, unknown> {
   return {
     type: `urn:quorumkit:problem:${problem.code}`,
@@ -107,9 +105,6 @@ export function problemDocument(problem: ApiProblem, instance: string): Record<s
   };
 }
 
-// Answers that many routes have in common, for the OpenAPI document.
-
-/** A problem document of RFC 9457. */
 const problemSchema = z
   .looseObject({
     type: z.string().describe("urn:quorumkit:problem:<code>"),
@@ -138,7 +133,7 @@ const descriptions: Readonly<Record<number, string>> = {
   503: "The node can't serve this now",
 };
 
-/** The `response` entries of these statuses, each a problem document. */
+/** Returns the OpenAPI `response` entries for these error statuses. */
 export function problemAnswers(...statuses: (keyof typeof descriptions)[]) {
   return Object.fromEntries(
     statuses.map((status) => [

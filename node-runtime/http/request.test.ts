@@ -4,7 +4,7 @@ import fastify, { LogController } from "fastify";
 import { recordingLog } from "../node/testing/in-process-node.ts";
 import { requestLog } from "./request.ts";
 
-test("lines of a request and of its children carry its id, those below the level are not written", async (t) => {
+test("a request's logger and its children include the request ID and respect the log level", async (t) => {
   const { log, records } = recordingLog("info");
   const app = fastify({
     loggerInstance: log,

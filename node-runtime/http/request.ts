@@ -1,4 +1,4 @@
-/** What routes say of themselves, and what a route learns of its request. */
+/** The route options and request properties that this API adds to Fastify. */
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import type { FastifyBaseLogger } from "fastify";
@@ -9,68 +9,64 @@ import type { Access } from "./access/permissions.ts";
 
 declare module "fastify" {
   interface FastifyContextConfig {
-    /** What a caller needs; `data` where nothing is said. */
+    /** The access level that a caller needs. Default: `data`. */
     access?: Access;
-    /** An answer without an end: not timed, not waited for. */
+    /** An endless response. It is neither timed nor counted as in flight. */
     stream?: boolean;
-    /** An answer that may wait for something to happen; how long it took says nothing about the node. */
+    /** A long poll. Its duration does not reflect the node's latency. */
     waits?: boolean;
-    /** Whether a request that waits is answered at once when its holder is shut out; settled at the entrance. */
+    /** Whether a long poll ends immediately if its principal's access is revoked. Set by the request hooks. */
     endsWithHolder?: boolean;
-    /** An answer that takes as long as it takes: api.request_timeout doesn't hold, and its length says nothing about the node. */
+    /** Exempt from api.request_timeout. Its duration does not reflect the node's latency. */
     untimed?: boolean;
-    /** False for a route that nodes call all the time: only refusals are written down. */
+    /** False for routes that nodes call constantly: only rejections are audited. */
     audited?: boolean;
-    /** Answered also before the node is ready, and while it drains or is overloaded. */
+    /** Served even before the node is ready, and while it drains or is overloaded. */
     always?: boolean;
-    /** A question to which 503 means no: that is no failure of the node. */
+    /** A check whose 503 means "no", and does not count as a failure of the node. */
     saysNo?: boolean;
-    /** A route of a workload that a standby answers too. */
+    /** A workload route that standby regions also serve. */
     anyRegion?: boolean;
-    /** The permission that is needed, where access and method don't say it: `search:execute`. */
+    /** The required permission if access level and method do not determine it, such as `search:execute`. */
     permission?: string;
     /** The route applies its own rules to the Origin header, instead of the node's. */
     checksOrigin?: true;
-    /** What the request uses up of its key's daily quota: one of these. It is given back where the request fails. */
+    /** The daily API key quota that the request uses one unit of. The unit is refunded if the request fails. */
     quota?: QuotaKind;
-    /** Whether a request signed with the join token is let in as if it had every permission. */
+    /** Whether a request signed with the join token is admitted with all permissions. */
     peers?: boolean;
-    /** Whether that signature leaves the body out, which is streamed on and has its digest in the path. */
+    /** Whether that signature excludes the body, which is streamed and has its digest in the path. */
     unsignedBody?: boolean;
-    /** Without the headers for browsers: only programs read these answers, and many of them. */
+    /** Omits the browser security headers, for high-volume responses that only programs read. */
     bare?: boolean;
-    /** Members of the body that the route gets as the JSON text that came. */
+    /** Body fields that the route receives as unparsed JSON text. */
     keepsText?: readonly string[];
   }
   interface FastifyRequest {
-    /** Name of the credential that opened the route; null where none was needed. */
+    /** The name of the authenticated principal. Null if no credential was required. */
     holder: string | null;
-    /** Kind of that credential. */
     credential: CredentialKind | null;
-    /** Code of the problem that it was refused with; null where it was not. */
+    /** The code of the problem that rejected the request, or null. */
     refusal: string | null;
-    /** Whether the audit log has it already. */
+    /** Whether the request is already in the audit log. */
     audited: boolean;
-    /** What that credential may ask of models; null where none was needed. */
+    /** The principal's limits. Null if no credential was required. */
     holderLimits: HolderLimits | null;
   }
 }
 
-// The id of a request: the caller's, if it is sane, so that logs of several services can be joined; else a new one.
-
-/** Header of requests and answers. */
 export const requestIdHeader = "x-request-id";
 
 const sane = /^[A-Za-z0-9][A-Za-z0-9._:@/+=-]{0,127}$/;
 
-/** What goes into the logs and back to the caller. */
+/** Returns the caller's request ID if it is valid, so logs can be correlated across services; otherwise a new ID. */
 export function requestIdOf(request: Pick<IncomingMessage, "headers">): string {
   const given = request.headers[requestIdHeader];
   return typeof given === "string" && sane.test(given) ? given : randomUUID();
 }
 
-// The log of a request: lines carry its id. Hardly any request writes a line, and a child of pino costs each of them more
-// than looking its key up, so the child is made with the first line.
+// Log lines carry the request ID. Few requests log anything, and a pino child logger costs more than a key lookup, so the
+// child is created on the first line.
 
 type Line = [first: unknown, ...rest: unknown[]];
 type Level = "fatal" | "error" | "warn" | "info" | "debug" | "trace" | "silent";
@@ -134,7 +130,7 @@ class RequestLog {
   }
 }
 
-/** For fastify's `childLoggerFactory`. */
+/** Fastify's `childLoggerFactory`. */
 export function requestLog(
   parent: FastifyBaseLogger,
   bindings: Bindings,

@@ -1,8 +1,8 @@
-/** The headers that keep a browser from misusing an answer. */
+/** Browser security headers. */
 import type { FastifyInstance } from "fastify";
 import helmet from "helmet";
 
-/** The status page is one page of this node: its own scripts and styles, its own API, and nothing from elsewhere. */
+/** The status page may use only this node's scripts, styles and API. */
 const contentPolicy = {
   useDefaults: false,
   directives: {
@@ -17,7 +17,7 @@ const contentPolicy = {
   },
 };
 
-/** For the routes that are added afterwards. Fastify's plug-in for helmet would build the headers anew for each request. */
+/** Applies to routes that are added afterwards. Fastify's helmet plugin would rebuild the headers for each request. */
 export function registerSecurityHeaders(app: FastifyInstance, tls: boolean): void {
   const setHeaders = helmet({ contentSecurityPolicy: contentPolicy, strictTransportSecurity: tls });
   app.addHook("onRequest", (request, reply, done) => {

@@ -1,6 +1,6 @@
 import type { FastifyReply } from "fastify";
 
-/** Answers with a body that was made field by field, or is JSON text already: a string passes fastify's serializer by. */
+/** Sends a hand-built object or existing JSON text. A string bypasses Fastify's serializer. */
 export function sendJson(reply: FastifyReply, body: string | Readonly<Record<string, unknown>>): FastifyReply {
   return reply
     .type("application/json; charset=utf-8")

@@ -11,12 +11,12 @@ function proxiesOf(t: TestContext, lookUp: LookUp, now = () => 0): TrustedProxie
   return proxies;
 }
 
-/** A request that says that it was forwarded. */
+/** Returns a request with an X-Forwarded-For header. */
 function from(remoteAddress: string) {
   return { headers: { "x-forwarded-for": "192.0.2.1" }, socket: { remoteAddress } };
 }
 
-test("only the addresses that a name has now are believed, beside the networks", async (t) => {
+test("trusts only the configured networks and the current addresses of a name", async (t) => {
   let addresses = ["172.18.0.5", "fd00::5"];
   const proxies = proxiesOf(t, () => Promise.resolve(addresses));
   await proxies.refresh();
@@ -28,12 +28,12 @@ test("only the addresses that a name has now are believed, beside the networks",
   assert.deepEqual(trusted(), [true, false, false, false, true]);
 });
 
-test("a request from a new address waits for a look-up that begins after it", async (t) => {
+test("a request from a new address waits for a lookup that starts after it", async (t) => {
   const asked: ((addresses: string[]) => void)[] = [];
   const proxies = proxiesOf(t, () => new Promise((resolve) => asked.push(resolve)));
   const settled = proxies.settle(from("172.18.0.5"));
   assert.ok(settled !== undefined);
-  // The look-up under way doesn't know the new address yet.
+  // The lookup in progress does not return the new address yet.
   asked[0]?.([]);
   while (asked.length < 2) await new Promise((resolve) => setImmediate(resolve));
   assert.ok(!proxies.trusts("172.18.0.5"));
@@ -43,7 +43,7 @@ test("a request from a new address waits for a look-up that begins after it", as
   assert.equal(proxies.settle(from("172.18.0.5")), undefined);
 });
 
-test("a stranger waits once, and those who forward nothing never", async (t) => {
+test("an untrusted address waits once, and a request that is not forwarded never waits", async (t) => {
   let now = 0;
   let lookUps = 0;
   const lookUp = (): Promise<string[]> => {
@@ -60,7 +60,7 @@ test("a stranger waits once, and those who forward nothing never", async (t) => 
   assert.notEqual(proxies.settle(from("172.18.0.9")), undefined);
 });
 
-test("an address holds for seconds while nobody can say where its name leads", async (t) => {
+test("keeps trusting an address for some seconds while DNS fails", async (t) => {
   let now = 0;
   let answers = true;
   const lookUp = () => (answers ? Promise.resolve(["172.18.0.5"]) : Promise.reject(new Error("EAI_AGAIN")));
@@ -75,7 +75,7 @@ test("an address holds for seconds while nobody can say where its name leads", a
   assert.ok(!proxies.trusts("172.18.0.5"));
 });
 
-test("clients behind a proxy that is named are seen as themselves", async (t) => {
+test("uses the client's own address behind a proxy that is configured by name", async (t) => {
   const security = { audit: { enabled: true } };
   const behind = await startTestNode(t, { api: { trusted_proxies: ["localhost"] }, security });
   const direct = await startTestNode(t, { api: { trusted_proxies: ["10.0.0.0/8"] }, security });

@@ -1,22 +1,21 @@
-/** Whose X-Forwarded-For is believed: networks of the config, and the addresses that its host names have now. */
+/** Decides whose X-Forwarded-For is trusted: the configured networks, and the current addresses of configured hostnames. */
 import { lookup } from "node:dns/promises";
 import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyInstance } from "fastify";
 import { inNetworks, type NetworkCheck } from "../common/networks.ts";
 
-/** Addresses of containers change hands: what is no longer found is no longer believed after a few seconds. */
+/** Container addresses are reused, so an address that no longer resolves loses trust within seconds. */
 const refreshMilliseconds = 5_000;
-/** While nobody can say where a name leads, its last addresses hold for this long. */
+/** If DNS fails, a name's last addresses stay trusted for this long. */
 const keptMilliseconds = 10_000;
-/** A look-up that takes longer is not waited for. */
 const lookUpMilliseconds = 2_000;
-/** Between two look-ups that unknown addresses ask for. */
+/** The pause between two lookups that unknown addresses trigger. */
 const pauseMilliseconds = 100;
-/** Unknown addresses that are remembered, so that they wait once and not with each request. */
+/** Untrusted addresses are cached, so that they wait for a lookup once and not on every request. */
 const strangersLimit = 1_000;
 
-/** All addresses of a name. @throws where it has none, or nobody can say */
+/** Returns all addresses of a name. @throws if it has none or the lookup fails */
 export type LookUp = (name: string) => Promise<readonly string[]>;
 
 const systemLookUp: LookUp = async (name) =>
@@ -32,7 +31,7 @@ export class TrustedProxies {
   readonly #found: Map<string, { addresses: readonly string[]; at: number }>;
   readonly #lookUp: LookUp;
   readonly #now: () => number;
-  /** Look-ups that were given up: a second one for the same name would only wait, too. */
+  /** Lookups that are still pending after their timeout. A second one for the same name would also hang. */
   readonly #asked = new Map<string, Promise<readonly string[]>>();
   readonly #strangers = new Map<string, number>();
   readonly #timer: NodeJS.Timeout;
@@ -53,14 +52,14 @@ export class TrustedProxies {
     void this.refresh();
   }
 
-  /** Whether an address is one of a proxy, as far as is known now. */
+  /** Whether an address currently belongs to a trusted proxy. */
   trusts(address: string): boolean {
     return this.#trusted(address);
   }
 
   /**
-   * Resolves once it is known whether a forwarded request comes from a proxy; undefined where it is. An address that is new
-   * waits for a look-up that begins after it came: one under way may have missed it.
+   * Resolves once it is known whether a forwarded request comes from a proxy, or returns undefined if that is already known.
+   * A new address waits for a lookup that starts after its request, because one in progress may miss it.
    */
   settle({ headers, socket }: ForwardedRequest): Promise<void> | undefined {
     const { remoteAddress: address } = socket;
@@ -73,7 +72,7 @@ export class TrustedProxies {
     });
   }
 
-  /** Looks all names up, from now on: all who ask during a look-up share the next. Never rejects. */
+  /** Starts a fresh lookup of all names. Calls made during a lookup share the next one. Never rejects. */
   refresh(): Promise<void> {
     if (this.#next !== undefined) return this.#next;
     if (this.#running === undefined) return this.#start();
@@ -126,7 +125,7 @@ export class TrustedProxies {
   }
 }
 
-/** Settles the address of each request before anything looks at it: from then on it stays, whatever is found meanwhile. */
+/** Pins the client address of each request before anything reads it, so that later lookups cannot change it. */
 export function followProxies(app: FastifyInstance, proxies: TrustedProxies): void {
   app.addHook("onRequest", (request, _reply, done) => {
     const settle = (): void => {

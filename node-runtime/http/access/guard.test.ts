@@ -8,7 +8,7 @@ import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 const token = "the-admin-token-of-this-test";
 const reload = { path: "/api/v1/config/reload", method: "POST" };
 
-test("admin routes without a credential are for this machine only", async (t) => {
+test("admin routes without a credential are open only to this host", async (t) => {
   const node = await startTestNode(t);
   const debug = await call(node.url, "/api/debug/raft_log");
   assert.equal(debug.status, 200);
@@ -26,7 +26,7 @@ test("admin routes without a credential are for this machine only", async (t) =>
   assert.ok(node.records.some(({ msg }) => String(msg).includes("open to everyone on this machine")));
 });
 
-test("admin routes of an API that others can reach are closed without a credential", async (t) => {
+test("admin routes are closed if the API is reachable remotely and no credential is configured", async (t) => {
   const node = await startTestNode(t, { api: { host: "0.0.0.0" } });
   const { status, body } = await call(node.url, reload.path, reload);
   assert.equal(status, 403);
@@ -35,7 +35,7 @@ test("admin routes of an API that others can reach are closed without a credenti
   assert.ok(node.records.some(({ msg }) => String(msg).includes("the admin routes are closed")));
 });
 
-test("the admin token opens them, and nothing else does", async (t) => {
+test("only the admin token or an admin key grants access to admin routes", async (t) => {
   const node = await startTestNode(t, {
     security: {
       admin_token: token,
@@ -59,19 +59,19 @@ test("the admin token opens them, and nothing else does", async (t) => {
   assert.ok(node.records.some(({ audit, outcome }) => audit === true && outcome === "forbidden"));
 });
 
-test("beside a token that was drawn, whoever is on the machine goes on without one", async (t) => {
+test("local clients need no credential if local_admin is set in addition to a token", async (t) => {
   const node = await startTestNode(t, { security: { admin_token: token, local_admin: true } });
   const status = async (headers: Record<string, string>) =>
     (await call(node.url, "/api/debug/raft_log", { headers })).status;
   assert.equal(await status({}), 200);
   assert.equal(await status({ authorization: `Bearer ${token}` }), 200);
-  // One that is shown has to be right, and others than this machine need one.
+  // A presented credential must be valid, and remote clients need one.
   assert.equal(await status({ authorization: "Bearer wrong-token-wrong-token" }), 401);
   assert.equal(await status({ "x-forwarded-for": "192.0.2.1" }), 401);
   assert.equal(await status({ origin: "https://example.com" }), 401);
 });
 
-test("authentication closes the data, not the probes", async (t) => {
+test("authentication protects the data but not the probes", async (t) => {
   const key = "sk-writer-0123456789abcdef";
   const node = await startTestNode(t, {
     security: {
@@ -107,7 +107,7 @@ test("authentication closes the data, not the probes", async (t) => {
   assert.equal((await call(node.url, "/nowhere")).status, 404);
 });
 
-test("a key's rate limit answers 429 with Retry-After", async (t) => {
+test("exceeding a key's rate limit returns 429 with Retry-After", async (t) => {
   const key = "sk-slow-0123456789abcdef";
   const rate_limits = { requests_per_second: 1, burst_size: 2 };
   const node = await startTestNode(
@@ -126,13 +126,13 @@ test("a key's rate limit answers 429 with Retry-After", async (t) => {
   assert.equal(answers[2].body["code"], "too-many-requests");
 });
 
-test("client_networks keeps others out", async (t) => {
+test("client_networks rejects clients from other networks", async (t) => {
   const node = await startTestNode(t, { security: { client_networks: ["10.0.0.0/8"] } });
   assert.equal((await call(node.url, "/api/v1/kv")).status, 403);
   assert.equal((await call(node.url, "/api/v1/ready")).status, 200);
 });
 
-/** Sends a request as it is: `fetch` sets Host itself. @returns its status and its body */
+/** Sends the headers unchanged, because `fetch` overrides Host. @returns the status and the body */
 function ask(port: number, method: string, path: string, headers: Record<string, string>): Promise<[number, string]> {
   return new Promise((resolve, reject) => {
     const sent = request({ host: "127.0.0.1", port, method, path, headers, agent: false }, (response) => {
@@ -147,7 +147,7 @@ function ask(port: number, method: string, path: string, headers: Record<string,
   });
 }
 
-test("foreign-host-header: a node on loopback without credentials answers to names of this machine only, on every route", async (t) => {
+test("foreign-host-header: a loopback node without credentials accepts only local hostnames, on every route", async (t) => {
   const node = await startTestNode(t, {
     node: { id: "node-1", address: "node-1.internal" },
     api: { allowed_hosts: ["quorum.example.com"] },
@@ -179,7 +179,7 @@ test("foreign-host-header: a node on loopback without credentials answers to nam
   }
 });
 
-test("a program that speaks HTTP/1.0 names no host, and is answered", async (t) => {
+test("serves an HTTP/1.0 request without a Host header", async (t) => {
   const { apiPort = 0, metricsPort = 0 } = await startTestNode(t);
   for (const [port, path] of [
     [apiPort, "/api/v1/ready"],
@@ -191,7 +191,7 @@ test("a program that speaks HTTP/1.0 names no host, and is answered", async (t) 
   }
 });
 
-test("pages of other sites change no data, those of this machine do", async (t) => {
+test("rejects writes from foreign origins and accepts them from local origins", async (t) => {
   const { apiPort = 0 } = await startTestNode(t, { api: { allowed_hosts: ["quorum.example.com"] } });
   const remove = async (origin: string) => (await ask(apiPort, "DELETE", "/api/v1/kv/a", { origin }))[0];
   for (const origin of ["https://example.net", "http://localhost.example.net", "null"]) {
@@ -203,7 +203,7 @@ test("pages of other sites change no data, those of this machine do", async (t) 
   assert.equal(read, 200, "the browser keeps the answer from that page");
 });
 
-test("where a credential is asked for, or others reach the node, any name will do", async (t) => {
+test("accepts any Host if authentication is required or the node is reachable remotely", async (t) => {
   const admin_token = token;
   for (const overrides of [{ security: { admin_token, auth: { enabled: true } } }, { api: { host: "0.0.0.0" } }]) {
     const { apiPort = 0 } = await startTestNode(t, overrides);
@@ -212,7 +212,7 @@ test("where a credential is asked for, or others reach the node, any name will d
   }
 });
 
-test("a node behind a published port answers to the names that it is given", async (t) => {
+test("a node behind a published port accepts its configured hostnames", async (t) => {
   const node = await startTestNode(t, { api: { host: "0.0.0.0", allowed_hosts: ["load-balancer"] } });
   const port = Number(new URL(node.url).port);
   const status = async (host: string) => (await ask(port, "GET", "/api/v1/kv", { host }))[0];

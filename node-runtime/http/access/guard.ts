@@ -1,4 +1,4 @@
-/** Decides for each request whether it may go on. */
+/** Authenticates, authorizes and rate-limits each request. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyRequest } from "fastify";
 import type { Logger } from "pino";
@@ -14,25 +14,24 @@ import { grants, permissionFor, type Access } from "./permissions.ts";
 import { TokenAuthenticator } from "./tokens/authenticator.ts";
 import { ProviderUnavailableError, TokenRefusedError } from "./tokens/token.ts";
 
-/** What the guard knows; asked anew after each change. */
+/** The guard's inputs. They are read again after each change. */
 interface GuardSettings {
   security: NodeConfig["security"];
   credentials: Credentials;
-  /** Whether the API listens on this machine's own address only. */
   boundToLoopback: boolean;
-  /** What it answers to while nobody has to show a credential; undefined where any name will do. */
+  /** The allowed hosts while authentication is disabled. Undefined if any host is allowed. */
   ownNames?: OwnNames | undefined;
 }
 
-/** Routes that need the admin permission though their own module doesn't say so. */
+/** Paths that require the admin permission even if their route does not declare it. */
 const adminPaths = ["/api/maintenance/", "/api/v1/maintenance/", "/api/debug/", "/admin/"];
 
-/** What a route needs, by its own word (`config.access`), else by its pattern. */
+/** Returns a route's declared access level (`config.access`), or derives it from the pattern. */
 export function accessOf(pattern: string, declared: Access | undefined): Access {
   return declared ?? (adminPaths.some((prefix) => pattern.startsWith(prefix)) ? "admin" : "data");
 }
 
-/** Everything that follows from the settings; made anew as a whole when they change. */
+/** State derived from the settings. It is rebuilt completely when they change. */
 interface Derived {
   settings: GuardSettings;
   keyring: Keyring;
@@ -40,7 +39,7 @@ interface Derived {
   headers: readonly string[];
   clients: NetworkCheck | undefined;
   addresses: BucketTable | undefined;
-  /** Where being on this machine is all that is asked for; undefined elsewhere. */
+  /** Set only if access depends solely on being on this host. */
   ownNames: OwnNames | undefined;
 }
 
@@ -54,29 +53,29 @@ export class Guard {
     this.#derived = derive(settings, now);
   }
 
-  /** Takes over changed credentials. Rate limits begin anew, and tokens are checked again. */
+  /** Applies changed credentials. Resets the rate limits and verifies tokens again. */
   update(settings: GuardSettings): void {
     this.#derived = derive(settings, this.#now);
     for (const listener of this.#listeners) listener();
   }
 
-  /** Told after each change. @returns what ends the subscription */
+  /** Calls the listener after each change. @returns a function that unsubscribes */
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Whether the admin routes are open to whoever is on this machine. */
+  /** Whether the admin routes are open to every client on this host. */
   get adminOpenOnLoopback(): boolean {
     return this.#asksNobodyHere && this.#derived.settings.boundToLoopback;
   }
 
-  /** Whether no admin route can be used at all. */
+  /** Whether the admin routes are unusable for every client. */
   get adminClosed(): boolean {
     return this.#hasNoCredential && !this.#derived.settings.boundToLoopback;
   }
 
-  /** Whether whoever is on this machine does admin work without a credential. */
+  /** Whether clients on this host may use admin routes without a credential. */
   get #asksNobodyHere(): boolean {
     return this.#derived.settings.security.localAdmin ?? this.#hasNoCredential;
   }
@@ -86,15 +85,15 @@ export class Guard {
   }
 
   /**
-   * Where being on this machine is all that is asked for, a web site must not get in by a name of its own that leads here.
-   * @throws ApiProblem for a request by such a name
+   * Prevents DNS rebinding if access depends solely on being on this host. @throws ApiProblem if the Host header is not
+   * allowed
    */
   requireOwnName({ headers }: Pick<FastifyRequest, "headers">): void {
     const { ownNames } = this.#derived;
     if (ownNames?.has(headers.host) === false) throw new ApiProblem("forbidden", ownNames.refusal(headers.host));
   }
 
-  /** Counts the request against the limit of its address. @throws ApiProblem when that is used up */
+  /** Counts the request against the rate limit of its address. @throws ApiProblem if the limit is exceeded */
   limitAddress(request: FastifyRequest): void {
     const { addresses } = this.#derived;
     if (addresses === undefined) return;
@@ -103,10 +102,9 @@ export class Guard {
   }
 
   /**
-   * Whose the request is; undefined where nobody had to say. Only where a token is shown that has to be checked does
-   * the answer come later.
-   * @param permission what the route needs, where its access and method don't say it
-   * @throws ApiProblem when the request may not go on (also by the promise)
+   * Returns the request's principal, or undefined if no credential is required. Returns a promise only if a token must be
+   * verified. @param permission the required permission, if access level and method do not determine it @throws ApiProblem
+   * (or rejects with it) if the request is denied
    */
   admit(request: FastifyRequest, access: Access, permission?: string): Holder | undefined | Promise<Holder> {
     const holder = this.check(request, access, permission);
@@ -114,7 +112,7 @@ export class Guard {
     return holder === undefined ? undefined : this.#count(holder);
   }
 
-  /** As {@link admit}, for a request that has been let in before, or asks for more: it takes nothing from a rate limit. */
+  /** Like {@link admit}, but without rate limiting. For admitted requests that are rechecked or need more permissions. */
   check(request: FastifyRequest, access: Access, permission?: string): Holder | undefined | Promise<Holder> {
     if (access === "public") return undefined;
     const { clients, settings } = this.#derived;
@@ -141,7 +139,7 @@ export class Guard {
     );
   }
 
-  /** Whether whoever asks could use the admin routes, too: then an answer may tell more. */
+  /** Whether the caller could also use the admin routes, and may therefore see more detail. */
   async mayAdminister(request: FastifyRequest): Promise<boolean> {
     try {
       await this.check(request, "admin");
@@ -172,7 +170,7 @@ export class Guard {
     return found;
   }
 
-  /** What holds for whoever was found. From here on the request has a name, for the audit log too. */
+  /** Checks expiry, source address and permissions. First names the principal on the request, for the audit log. */
   #allow(holder: Holder, request: FastifyRequest, wanted: string): Holder {
     request.holder = holder.name;
     request.credential = holder.kind;
@@ -195,7 +193,7 @@ export class Guard {
     return holder;
   }
 
-  /** A browser sends some changes for any page, and only keeps the answer from it. */
+  /** Browsers send some mutating cross-origin requests and only hide the response from the page. */
   #requireOwnPage(origin: string, method: string): void {
     if (method === "GET" || method === "HEAD" || this.#derived.ownNames?.hasOrigin(origin) !== false) return;
     const fix = "name its host in api.allowed_hosts if it is one of yours";
@@ -203,8 +201,8 @@ export class Guard {
   }
 
   /**
-   * Without a credential the admin routes are for people on this machine. A page in their browser, a name that was
-   * made to point here, or a proxy beside the node are not that: each of them shows in the headers.
+   * Without a credential, the admin routes are only for users on this host. That excludes a web page in their browser, a
+   * rebound DNS name and a local proxy, all of which show in the headers.
    */
   #isLocal(request: FastifyRequest): boolean {
     const { origin, host } = request.headers;
@@ -216,7 +214,7 @@ export class Guard {
       isLoopbackHost(host ?? "localhost") &&
       forwarded === undefined &&
       !foreignPage &&
-      // Where there are credentials, one that is shown counts: it has a name for the audit log, and may be wrong.
+      // If credentials are configured, a presented one is always checked: it may be wrong, and the audit log names it.
       (this.#hasNoCredential || credentialOf(request, this.#derived.headers) === undefined)
     );
   }
@@ -260,8 +258,8 @@ function tokenProblem(error: unknown): unknown {
 }
 
 /**
- * A guard that follows the config, and says at start what it means for the admin routes.
- * @param adminToken tells the admin tokens that count, those before the newest among them
+ * Creates a guard that tracks the config, and warns at startup if the admin routes are open or closed to all. @param
+ * adminToken reports the valid admin tokens, including previous ones
  */
 export function guardOf(
   live: LiveConfig,

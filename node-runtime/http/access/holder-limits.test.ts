@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 
-test("a key for some prefixes reads, writes, deletes and lists nothing else", async (t) => {
+test("an API key restricted to prefixes cannot read, write, delete or list other keys", async (t) => {
   const keys = { all: [], billing: ["billing/", "shared/rates"] };
   const api_keys = Object.entries(keys).map(([name, key_value_prefixes]) => {
     return { name, key: `sk-${name}-0123456789abcdef`, permissions: ["data:*"], key_value_prefixes };

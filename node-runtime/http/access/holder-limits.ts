@@ -1,21 +1,19 @@
-/** What a credential may ask for, beyond its permissions: routes look at it themselves. */
+/** Limits of a credential beyond its permissions. The routes enforce them. */
 import { ApiProblem } from "../problem.ts";
 import type { DataLimits, Holder, ModelLimits } from "./keyring.ts";
 import type { Quota } from "./quotas.ts";
 
-/** What a request may ask of models and data. */
 export interface HolderLimits extends ModelLimits, DataLimits {
-  /** Counted after the answer, so the route looks at it itself; undefined where there is no limit. */
+  /** Counted after the response, so the route checks it. Undefined if there is no limit. */
   tokens: Quota | undefined;
 }
 
 const allModels: ModelLimits = { models: [], priority: "normal" };
 const allData: DataLimits = { taskTypes: [], keyValuePrefixes: [] };
 
-/** Of each holder once: they are looked up with every request. */
+/** Cached per principal, because every request reads them. */
 const limits = new WeakMap<Holder, HolderLimits>();
 
-/** The limits of a holder. */
 export function limitsOf(holder: Holder): HolderLimits {
   const known = limits.get(holder);
   if (known !== undefined) return known;
@@ -27,9 +25,8 @@ export function limitsOf(holder: Holder): HolderLimits {
 }
 
 /**
- * Keeps a request to the keys that its credential is for.
- * @param start a key, or what all keys that are asked for start with
- * @throws ApiProblem `forbidden`, which names the prefixes
+ * Restricts a request to the key prefixes of its credential. @param start a key, or the prefix of all requested keys @throws
+ * ApiProblem `forbidden`, which names the allowed prefixes
  */
 export function requireOwnKeys(holder: HolderLimits | null, start: string): void {
   if (holder === null || holder.keyValuePrefixes.length === 0) return;

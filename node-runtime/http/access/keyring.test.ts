@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 import { Keyring } from "./keyring.ts";
 
-test("an admin token opens as long as other nodes have no newer one", () => {
+test("accepts a previous admin token while other nodes do not have the new one", () => {
   const find = (formerAdminTokens: readonly string[], token: string) => {
     const keyring = new Keyring({ adminToken: "the new token", formerAdminTokens, apiKeys: [] }, 0);
     return keyring.find(keyring.digest(token))?.kind;
@@ -14,7 +14,7 @@ test("an admin token opens as long as other nodes have no newer one", () => {
   assert.equal(find([], "the old token"), undefined);
 });
 
-test("a key opens by its hash, and the hash itself opens nothing", async (t) => {
+test("accepts a key that is configured by its hash, but not the hash itself", async (t) => {
   const key = "sk-hashed-0123456789abcdef";
   const key_hash = createHash("sha256").update(key).digest("hex");
   const node = await startTestNode(t, {

@@ -1,4 +1,4 @@
-/** Finds whom a credential belongs to. */
+/** Resolves a credential to its principal. */
 import { hash, randomBytes, timingSafeEqual } from "node:crypto";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyRequest } from "fastify";
@@ -6,43 +6,41 @@ import { inNetworks, type NetworkCheck } from "../../common/networks.ts";
 import type { ApiKey, Credentials } from "../../config/credentials.ts";
 import { TokenBucket } from "./rate-limits.ts";
 
-/** How a holder showed who it is; for the audit log. */
+/** How a principal authenticated, for the audit log. */
 export type CredentialKind = "admin-token" | "api-key" | "jwt" | "oauth2" | "join-token";
 
-/** What is counted in a day. */
+/** The resources that have a daily quota. */
 export type QuotaKind = "documents" | "searches" | "tokens";
 
-/** What a holder may ask of models. */
 export interface ModelLimits {
-  /** Names of models, where `*` stands for any characters. Empty: every model. */
+  /** Model names, with `*` as a wildcard. Empty means all models. */
   models: readonly string[];
-  /** Highest priority of its requests. */
+  /** The highest priority that requests may use. */
   priority: "high" | "normal" | "low";
 }
 
-/** Which part of the data a holder may use. Empty: all of it. */
+/** The data that a principal may access. An empty list means no restriction. */
 export interface DataLimits {
   taskTypes: readonly string[];
-  /** Starts of keys. */
   keyValuePrefixes: readonly string[];
 }
 
 export interface Holder {
-  /** For logs: the name of the key, the subject of the token. */
+  /** For logs: the key's name or the token's subject. */
   name: string;
   kind: CredentialKind;
   /** Roles and permissions. */
   permissions: readonly string[];
-  /** Milliseconds since the epoch; undefined for a credential that doesn't end. */
+  /** Milliseconds since the epoch. Undefined if the credential does not expire. */
   expiresAt: number | undefined;
-  /** Undefined: from anywhere. */
+  /** Undefined allows any address. */
   allowedFrom: NetworkCheck | undefined;
   bucket: TokenBucket | undefined;
-  /** How much of each in a day (UTC); nothing stands for no limit. */
+  /** Limits per UTC day. A missing entry means no limit. */
   quotas: Readonly<Partial<Record<QuotaKind, number>>>;
-  /** Undefined: every model, at normal priority. */
+  /** Undefined allows every model, at normal priority. */
   modelLimits?: ModelLimits;
-  /** Undefined: all data. */
+  /** Undefined allows all data. */
   dataLimits?: DataLimits;
 }
 
@@ -52,12 +50,12 @@ interface Entry {
 }
 
 /**
- * Credentials by their keyed digest. The key is made anew in each process, so how long a look-up takes says nothing
- * about the credential itself; the digests are then compared in constant time. What is digested is the SHA-256 of a
- * credential, since of some keys the config has no more.
+ * Credentials indexed by a keyed digest. Each process generates its own key, so lookup time reveals nothing about a
+ * credential; digests are then compared in constant time. The digest input is the credential's SHA-256, because the config
+ * has only that for some keys.
  */
 export class Keyring {
-  /** The secret, and room for the SHA-256 of a credential. That has a fixed length, so a plain hash of both is enough. */
+  /** The secret, followed by space for a credential's SHA-256. The length is fixed, so a plain hash of both is enough. */
   readonly #block = Buffer.concat([randomBytes(32), Buffer.alloc(32)]);
   readonly #entries = new Map<string, Entry>();
 
@@ -75,7 +73,7 @@ export class Keyring {
     return this.#entries.size === 0;
   }
 
-  /** The digest that a credential is looked up by. */
+  /** Returns the digest under which a credential is indexed. */
   digest(credential: string): Buffer {
     return this.#keyed(sha256(credential));
   }
@@ -133,7 +131,7 @@ function holderOf(key: ApiKey, now: number): Holder {
   };
 }
 
-/** Headers that keys may come in, lower-case. */
+/** Returns the lowercase names of the headers that may carry an API key. */
 export function keyHeaders({ auth }: NodeConfig["security"]): readonly string[] {
   const named = auth.providers.flatMap((provider) =>
     provider.type === "api_key" ? [provider.header.toLowerCase()] : [],
@@ -141,13 +139,12 @@ export function keyHeaders({ auth }: NodeConfig["security"]): readonly string[] 
   return [...new Set(["x-api-key", ...named])];
 }
 
-/** What was shown. Only a bearer credential may be a token of another issuer. */
+/** Only a bearer credential can be a token from another issuer. */
 interface ShownCredential {
   text: string;
   bearer: boolean;
 }
 
-/** The credential of a request; undefined where there is none. */
 export function credentialOf(request: FastifyRequest, headers: readonly string[]): ShownCredential | undefined {
   const text = /^Bearer +(\S+) *$/i.exec(request.headers.authorization ?? "")?.[1];
   if (text !== undefined) return { text, bearer: true };

@@ -1,17 +1,16 @@
 /**
- * Where each user has logged in from, for the whole cluster. Only a login that succeeded is written down, so strangers can't
- * fill the store; and as a digest with a secret of the cluster, so the store and its backups don't tell where people are.
+ * The addresses that each user has logged in from, cluster-wide. Only successful logins are recorded, so attackers cannot
+ * fill the store. Addresses are hashed with a cluster secret, so the store and its backups do not reveal them.
  */
 import { createHash, createHmac } from "node:crypto";
 import { z } from "zod";
 import type { Store } from "../../store/store.ts";
 
 const prefix = "logins/";
-/** Of one user; the latest ones. */
+/** Per user. The most recent ones are kept. */
 const mostAddresses = 8;
 const digests = z.array(z.string());
 
-/** A user at an address. */
 export interface Place {
   username: string;
   address: string;
@@ -24,7 +23,7 @@ export class KnownAddresses {
     this.#store = store;
   }
 
-  /** Whether the user has logged in from there. While the store can't say, nobody has. */
+  /** Whether the user has logged in from this address. Returns false if the store is unavailable. */
   async has(place: Place, secret: string): Promise<boolean> {
     try {
       return (await this.#read(place)).includes(digestOf(place, secret));
@@ -33,7 +32,7 @@ export class KnownAddresses {
     }
   }
 
-  /** Remembers a login. Never fails: what the store can't take now the next login tells it again. */
+  /** Records a login. Never fails: if the store is unavailable, the next login records it. */
   async add(place: Place, secret: string): Promise<void> {
     const digest = digestOf(place, secret);
     try {
@@ -42,7 +41,7 @@ export class KnownAddresses {
       const value = JSON.stringify([digest, ...known].slice(0, mostAddresses));
       await this.#store.txn({ then: [{ operation: "put", key: keyOf(place), value }] });
     } catch {
-      // Nobody waits for this, and the login itself went well.
+      // Best effort: the login itself has succeeded.
     }
   }
 
@@ -52,7 +51,7 @@ export class KnownAddresses {
   }
 }
 
-/** People type anything as their name, and a key of the store can't be anything. */
+/** Usernames are arbitrary input, so they are hashed to get a valid store key. */
 function keyOf({ username }: Place): string {
   return prefix + createHash("sha256").update(username).digest("hex");
 }

@@ -11,7 +11,7 @@ interface Where {
   now?: number;
 }
 
-/** Whether a failure is let happen. */
+/** Whether a failed attempt is allowed. */
 async function fails(limits: LoginLimits, username: string, where: Where = {}): Promise<boolean> {
   const { address = "10.0.0.1", isUser = true, known = false, now = 0 } = where;
   const isKnownThere = () => Promise.resolve(known);
@@ -21,14 +21,14 @@ async function fails(limits: LoginLimits, username: string, where: Where = {}): 
   );
 }
 
-/** How many of a hundred attempts at the same time. */
+/** Returns how many of a hundred simultaneous attempts are allowed. */
 async function burst(limits: LoginLimits, username: string, where: Where = {}): Promise<number> {
   let count = 0;
   for (let round = 0; round < 100; round += 1) count += Number(await fails(limits, username, where));
   return count;
 }
 
-test("user-locked-out: guesses at one user from one address keep out neither the user elsewhere nor others there", async () => {
+test("user-locked-out: guessing from one address locks out neither that user elsewhere nor other users there", async () => {
   const limits = new LoginLimits(() => 1);
   assert.equal(await burst(limits, "ada"), 20);
   assert.equal(await fails(limits, "ada", { address: "10.0.0.2" }), true);
@@ -36,7 +36,7 @@ test("user-locked-out: guesses at one user from one address keep out neither the
   assert.equal(await fails(limits, "ada", { now: 3 * minute }), true);
 });
 
-test("an address that tries many names waits for seconds", async () => {
+test("throttles an address that tries many usernames for a few seconds", async () => {
   const limits = new LoginLimits(() => 1);
   let count = 0;
   for (let name = 0; name < 60; name += 1) count += Number(await fails(limits, `user-${name}`, { isUser: false }));
@@ -46,7 +46,7 @@ test("an address that tries many names waits for seconds", async () => {
   assert.equal(await fails(limits, "ada", { now: 6_000 }), true);
 });
 
-test("an account fails a hundred times an hour in the whole cluster, from wherever", async () => {
+test("limits an account to a hundred failures an hour across the cluster and all addresses", async () => {
   for (const nodes of [1, 3, 5, 10]) {
     const cluster = Array.from({ length: nodes }, () => new LoginLimits(() => nodes));
     let count = 0;
@@ -62,7 +62,7 @@ test("an account fails a hundred times an hour in the whole cluster, from wherev
   }
 });
 
-test("strangers leave room for addresses that the user has logged in from; a name that is none is treated alike", async () => {
+test("reserves attempts for the user's known addresses, and treats unknown usernames the same", async () => {
   const limits = new LoginLimits(() => 1);
   const strangers = async (username: string, isUser: boolean) => {
     let count = 0;

@@ -1,16 +1,15 @@
 /**
- * How often logging in may fail. Each node has its share of what the cluster allows in an hour and counts by itself, so
- * people can log in without a quorum, and strangers write nothing into the store.
+ * Rate limits for failed logins. Each node enforces its share of the cluster's hourly limit locally, so users can log in
+ * without a quorum and attackers cause no writes to the store.
  *
- * - An account fails 100 times an hour, from anywhere; a fifth of that is kept for addresses that its user has logged in
- *   from before, so that strangers who guess don't keep the user out. Only who shares such an address could learn by it
- *   that there is that user.
- * - One address has half of what strangers have for an account, so it takes more than one to use that up.
- * - One address fails 50 times at once with all names, then once in six seconds.
+ * - An account may fail 100 times an hour in total. A fifth of that is reserved for addresses that its user has logged in
+ *   from, so guessing cannot lock the user out. Only a client at such an address could infer that the user exists.
+ * - One address gets half of an account's unreserved share, so it cannot exhaust that alone.
+ * - One address may fail 50 times in a burst across all usernames, then once every six seconds.
  *
- * An office behind one address: somebody there who keeps guessing at one password, or has forgotten it, is told to wait
- * before a half of the 50 is used, and what is refused so doesn't count; the others log in as ever. Only where many names
- * are tried does the whole office wait, until six seconds after that ends.
+ * In an office behind one address, a person who keeps failing on one account is throttled before half of the 50 is used.
+ * Throttled attempts do not count, so the others can still log in. The whole office is throttled only if many usernames are
+ * tried, until six seconds after that stops.
  */
 import { ApiProblem } from "../problem.ts";
 import { type BucketLimits, BucketTable, limitedAddress, type TokenBucket } from "./rate-limits.ts";
@@ -19,13 +18,13 @@ const failuresPerHour = 100;
 const partForKnownAddresses = 0.2;
 const addressLimits: BucketLimits = { perSecond: 1 / 6, burst: 50 };
 
-/** Half of it at once, half over the hour. Each node lets one be tried: with more than ten nodes it is somewhat more. */
+/** Half as a burst, half over the hour. Each node allows at least one attempt, so over ten nodes allow slightly more. */
 function inAnHour(failures: number): BucketLimits {
   return { perSecond: failures / 2 / 3600, burst: Math.max(1, failures / 2) };
 }
 
 interface Accounts {
-  /** Apart from names that are none, which are forgotten when there are many. */
+  /** Separate from unknown usernames, which are evicted if there are many. */
   users: BucketTable;
   others: BucketTable;
   atKnownAddresses: BucketTable;
@@ -43,13 +42,12 @@ function accountsOf(nodes: number): Accounts {
   };
 }
 
-/** Who tries to log in. */
 interface Attempt {
   username: string;
-  /** Of the client. */
+  /** The client's address. */
   address: string;
   isUser: boolean;
-  /** Whether the user has logged in from there before; asked only where that matters. */
+  /** Whether the user has logged in from this address before. Called only if needed. */
   isKnownThere: () => Promise<boolean>;
 }
 
@@ -59,15 +57,14 @@ export class LoginLimits {
   #sharedBy = 0;
   #accounts = accountsOf(1);
 
-  /** @param nodes how many nodes the cluster has */
+  /** @param nodes returns the number of nodes in the cluster */
   constructor(nodes: () => number) {
     this.#nodes = nodes;
   }
 
   /**
-   * Counts an attempt as a failure before it is known to be one: many at once don't get past the limits.
-   * @returns what takes that back
-   * @throws ApiProblem `too-many-requests` (by the promise)
+   * Counts an attempt as a failure in advance, so concurrent attempts cannot exceed the limits. @returns a function that
+   * refunds the attempt @throws ApiProblem `too-many-requests` (as a rejection)
    */
   async count({ username, address, isUser, isKnownThere }: Attempt, now: number): Promise<() => void> {
     const { users, others, atKnownAddresses, byAddress } = this.#accountsNow();
@@ -87,7 +84,7 @@ export class LoginLimits {
     };
   }
 
-  /** Counts begin anew when nodes come or go, which no client can bring about. */
+  /** The counts reset when the number of nodes changes, which a client cannot cause. */
   #accountsNow(): Accounts {
     const nodes = Math.max(1, this.#nodes());
     if (nodes !== this.#sharedBy) {

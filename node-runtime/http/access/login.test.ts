@@ -25,7 +25,7 @@ const users = [
 const jwt = { type: "jwt", secret, issuer: "us", audience: "api", token_lifetime: "10m", roles_claim: "groups" };
 const security = { auth: { enabled: true, providers: [{ ...jwt }] }, users };
 
-test("a password gets a token that opens what the roles of the user say", async (t) => {
+test("exchanges a password for a token with the user's roles", async (t) => {
   const node = await startTestNode(t, { security });
   const logIn = (username: string, password: string) =>
     call(node.url, "/api/v1/auth/login", { method: "POST", body: { username, password } });
@@ -53,7 +53,7 @@ test("a password gets a token that opens what the roles of the user say", async 
   ]);
 });
 
-test("an unknown user and a wrong password get the same answer", async (t) => {
+test("an unknown user and a wrong password get the same response", async (t) => {
   const node = await startTestNode(t, { security });
   const logIn = async (username: string, password: string) => {
     const { status, body } = await call(node.url, "/api/v1/auth/login", {
@@ -65,7 +65,7 @@ test("an unknown user and a wrong password get the same answer", async (t) => {
   const wrong = await logIn("ada", "wrong");
   assert.deepEqual([wrong.status, wrong.code], [401, "login-refused"]);
   assert.deepEqual(await logIn("my-pass-word", "x"), wrong);
-  // What somebody typed into the wrong field is not written down.
+  // A password typed into the username field is not logged.
   assert.doesNotMatch(JSON.stringify(node.records), /my-pass-word/);
   assert.ok(
     node.records.some(
@@ -74,7 +74,7 @@ test("an unknown user and a wrong password get the same answer", async (t) => {
   );
 });
 
-/** Logins over a store in memory; the thread says which hashes it was asked for. */
+/** Creates a Login with an in-memory store and a fake thread that records the hashes it checks. */
 function loginOf(now: () => number = Date.now) {
   const { security: config } = testConfig("/data", { security: { ...security, users: [users[0]] } });
   const checked: string[] = [];
@@ -100,14 +100,14 @@ function loginOf(now: () => number = Date.now) {
   return { attempt, checked, entries };
 }
 
-test("an unknown user costs the check of a user's hash, as a wrong password does", async () => {
+test("checks a real user's hash for an unknown user, as for a wrong password", async () => {
   const { attempt, checked } = loginOf();
   assert.equal(await attempt("ada", "10.0.0.1", "right"), "readonly");
   assert.equal(await attempt("eve", "10.0.0.1", "right"), "login-refused");
   assert.deepEqual(checked, [users[0]?.password_hash, users[0]?.password_hash]);
 });
 
-test("only failures count, and who guesses from everywhere doesn't keep the user out from where she was before", async () => {
+test("only failures count, and distributed guessing does not lock the user out of a known address", async () => {
   const { attempt, entries } = loginOf(() => 0);
   for (let round = 0; round < 60; round += 1) assert.equal(await attempt("ada", "10.0.0.1", "right"), "readonly");
   let refused = 0;
@@ -120,7 +120,7 @@ test("only failures count, and who guesses from everywhere doesn't keep the user
   assert.doesNotMatch(JSON.stringify([...entries]), /ada|10\.0\.0\.1/);
 });
 
-test("a node says when to try again", async (t) => {
+test("reports when to retry", async (t) => {
   const node = await startTestNode(t, { security: { ...security, users: [users[0]] } }, { now: () => 0 });
   const attempt = (username: string, password: string) =>
     call(node.url, "/api/v1/auth/login", { method: "POST", body: { username, password } });
@@ -130,7 +130,7 @@ test("a node says when to try again", async (t) => {
   assert.equal((await attempt("eve", "wrong")).status, 401);
 });
 
-test("bad bodies, no users, and networks that may not come here", async (t) => {
+test("rejects invalid bodies, logins without configured users, and disallowed networks", async (t) => {
   const node = await startTestNode(t, { security });
   for (const body of [{}, { username: "ada" }, { username: "ada", password: "x".repeat(1_025) }, "{"]) {
     assert.equal((await call(node.url, "/api/v1/auth/login", { method: "POST", body })).status, 400);
@@ -142,7 +142,7 @@ test("bad bodies, no users, and networks that may not come here", async (t) => {
   assert.equal((await call(far.url, "/api/v1/auth/login", { method: "POST", body })).status, 403);
 });
 
-test("checks hashes of both kinds, those of other programs too", () => {
+test("verifies bcrypt and scrypt hashes, including those from other programs", () => {
   for (const hash of [
     hashSync("pass wörd", 4),
     hashSync("pass wörd", 4).replace("$2b$", "$2a$"),
@@ -161,7 +161,7 @@ test("checks hashes of both kinds, those of other programs too", () => {
   assert.match(hashProblem(hash.replace("ln=14", "ln=40")) ?? "", /MiB/);
 });
 
-test("bcrypt-72-bytes: what bcrypt doesn't read to its end opens nothing; scrypt reads all of it", async (t) => {
+test("bcrypt-72-bytes: rejects passwords that bcrypt would truncate, while scrypt checks all bytes", async (t) => {
   const start = "ö".repeat(36);
   const long = [
     { username: "ada", password_hash: hashSync(start, 4) },

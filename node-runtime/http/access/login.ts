@@ -1,4 +1,4 @@
-/** Lets users of the config log in with a password for a token that the first HS256 provider accepts. */
+/** Exchanges the password of a configured user for a token that the first HS256 provider accepts. */
 import { createHmac, randomBytes } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import type { NodeConfig } from "@quorumkit/schema";
@@ -10,14 +10,12 @@ import { LoginLimits, tooManyLogins } from "./login-limits.ts";
 import { limitedAddress } from "./rate-limits.ts";
 import { type LoginToken, signToken } from "./tokens/own.ts";
 
-/** What the thread is asked. */
 export interface PasswordQuestion {
   id: number;
   password: string;
   hash: string;
 }
 
-/** What it answers. */
 export interface PasswordAnswer {
   id: number;
   matches: boolean;
@@ -32,19 +30,19 @@ interface Waiting {
   reject: (error: Error) => void;
 }
 
-/** Checks passwords in a thread that is there only while somebody logs in. */
+/** Checks passwords in a worker thread that runs only while there are logins. */
 class PasswordThread {
   readonly #waiting = new Map<number, Waiting>();
   #worker: Worker | undefined;
   #idle: NodeJS.Timeout | undefined;
   #latest = 0;
 
-  /** How many checks are under way. */
+  /** The number of checks in progress. */
   get pending(): number {
     return this.#waiting.size;
   }
 
-  /** Whether a password has a hash. @throws when the thread fails */
+  /** Whether a password matches a hash. @throws if the thread fails */
   check(password: string, hash: string): Promise<boolean> {
     clearTimeout(this.#idle);
     const worker = (this.#worker ??= this.#start());
@@ -56,7 +54,7 @@ class PasswordThread {
     });
   }
 
-  /** Ends the thread; checks under way fail. */
+  /** Terminates the thread. Checks in progress fail. */
   async close(): Promise<void> {
     clearTimeout(this.#idle);
     await this.#worker?.terminate();
@@ -85,23 +83,22 @@ class PasswordThread {
   }
 }
 
-/** An attempt. */
 interface LoginAttempt {
   username: string;
   password: string;
-  /** Of the client. */
+  /** The client's address. */
   address: string;
 }
 
 interface LoginParts {
   security: () => NodeConfig["security"];
   store: Pick<Store, "get" | "txn">;
-  /** How many nodes the cluster has. */
+  /** Returns the number of nodes in the cluster. */
   nodes: () => number;
   now: () => number;
 }
 
-/** Attempts that wait for the one thread; more are refused at once. */
+/** Maximum number of attempts that wait for the thread. Further attempts are rejected immediately. */
 const queueLimit = 16;
 
 export class Login {
@@ -123,14 +120,14 @@ export class Login {
     this.#addresses = new KnownAddresses(store);
   }
 
-  /** Whether a name is one of a user; others are not written down, since people type passwords there. */
+  /** Whether a user has this name. Other names are not logged, because people type passwords into that field. */
   isUser(username: string): boolean {
     return this.#security().users.some((user) => user.username === username);
   }
 
   /**
-   * An unknown user takes as long as a wrong password, and gets the same answer.
-   * @throws ApiProblem `login-refused`, `too-many-requests`, or `not-found` where nobody can log in
+   * An unknown user gets the same latency and response as a wrong password. @throws ApiProblem `login-refused`,
+   * `too-many-requests`, or `not-found` if login is not configured
    */
   async logIn({ username, password, address }: LoginAttempt): Promise<LoginToken> {
     const { users, auth } = this.#security();
@@ -164,7 +161,7 @@ export class Login {
       throw new ApiProblem("login-refused", `there is no user with this name and password${hint}`);
     }
     takeBack();
-    // Without a quorum that would take long, and the user waits for a token alone.
+    // Not awaited: without a quorum it would be slow, and the user only needs the token.
     void this.#addresses.add(place, secret);
     return signToken(user, provider, this.#now());
   }

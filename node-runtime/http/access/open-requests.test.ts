@@ -9,7 +9,7 @@ const headers = { "x-api-key": key };
 const watcher = { key, name: "Watcher", permissions: ["data:*"] };
 const other = { key: "sk-other-0123456789abcdef", name: "Other", permissions: ["data:*"] };
 
-/** A node whose `security` is replaced while it runs. */
+/** Starts a node whose `security` config can be replaced at runtime. */
 async function startGuarded(t: TestContext, apiKey: Record<string, unknown> = watcher, now = Date.now) {
   const dataDirectory = await temporaryDirectory(t);
   const configFile = join(dataDirectory, "node.json");
@@ -23,7 +23,7 @@ async function startGuarded(t: TestContext, apiKey: Record<string, unknown> = wa
   return { node, change };
 }
 
-/** Opens a watch. @returns what gives everything that was sent, once the node has ended it */
+/** Opens a watch. @returns a function that resolves to everything sent, once the node ends the watch */
 async function watch({ url }: TestNode): Promise<() => Promise<string>> {
   const answer = await fetch(`${url}/api/v1/kv-watch`, { headers });
   assert.equal(answer.status, 200);
@@ -43,7 +43,7 @@ for (const [what, security, reason] of [
     /event: error\ndata: .*"code":"forbidden".*client_networks/,
   ],
 ] as const) {
-  test(`a watch ends with ${what}, and says why`, async (t) => {
+  test(`ends a watch with a reason after ${what}`, async (t) => {
     const { node, change } = await startGuarded(t);
     const ended = await watch(node);
     await change(security);
@@ -59,12 +59,12 @@ test("a watch ends when its key expires", async (t) => {
   assert.match(await ended(), /"code":"unauthorized".*the API key Watcher has expired/);
 });
 
-test("whoever may stay goes on, and pays nothing for it", async (t) => {
+test("a watch that is still authorized continues, and rechecks do not use its rate limit", async (t) => {
   const limited = { ...watcher, rate_limits: { requests_per_second: 1, burst_size: 2 } };
   const { node, change } = await startGuarded(t, limited, () => 1_000);
   const ended = await watch(node);
   for (const port of [1, 2, 3]) await change({ api_keys: [limited], client_networks: [`127.0.0.0/${port + 7}`] });
-  // After the last change the limit began anew, and the watch has taken nothing of it.
+  // The last change reset the rate limit, and the watch has used none of it.
   for (const status of [200, 200, 429]) {
     assert.equal((await call(node.url, "/api/v1/kv/a", { method: "PUT", body: 1, headers })).status, status);
   }
@@ -73,7 +73,7 @@ test("whoever may stay goes on, and pays nothing for it", async (t) => {
   assert.match(said, /event: put[^]*event: put[^]*event: error/);
 });
 
-test("a claim that waits is refused when its key is removed", async (t) => {
+test("rejects a waiting claim when its key is removed", async (t) => {
   const { node, change } = await startGuarded(t);
   const body = { worker_id: "w", wait_seconds: 20 };
   const claim = call(node.url, "/api/v1/tasks/claim", { method: "POST", body, headers });
@@ -84,7 +84,7 @@ test("a claim that waits is refused when its key is removed", async (t) => {
   assert.deepEqual([status, problem["code"]], [401, "unauthorized"]);
 });
 
-test("HEAD of a watch answers at once and takes no place", async (t) => {
+test("HEAD on a watch responds immediately and does not use a watch slot", async (t) => {
   const node = await startTestNode(t, { tasks: { key_value: { max_watchers: 1 } } });
   for (let round = 0; round < 3; round += 1) {
     const answer = await fetch(`${node.url}/api/v1/kv-watch`, { method: "HEAD" });

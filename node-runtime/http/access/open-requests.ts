@@ -1,6 +1,6 @@
 /**
- * Requests that stay open for long, and end when their holder may no longer have them: after a change of the guard, or when
- * a credential or what it rests on comes to its end.
+ * Ends long-lived requests if their principal loses access: after a guard update, or when the credential or something it
+ * depends on expires.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { FastifyReply, FastifyRequest } from "fastify";
@@ -12,18 +12,18 @@ import type { Holder } from "./keyring.ts";
 
 const lookMilliseconds = 1_000;
 
-/** Nothing says when a token is withdrawn elsewhere, so each open request is looked at this often. */
+/** Token revocation at the issuer is not signaled, so each open request is rechecked at this interval. */
 const checkMilliseconds = 10_000;
 
-/** An event of an answer that is to end; it comes with the refusal. */
+/** Emitted on a response that must end. Its argument is the problem. */
 const shutOut = Symbol("shut out");
 
 interface OpenRequest {
   readonly request: FastifyRequest;
   readonly reply: FastifyReply;
-  /** When it is looked at again; milliseconds since the epoch. */
+  /** The time of the next check, in milliseconds since the epoch. */
   checkAt: number;
-  /** Its route has been told to end it, and has until then to do so. */
+  /** The route was notified to end the request, and has until `checkAt` to do so. */
   told: boolean;
 }
 
@@ -32,7 +32,7 @@ export function onShutOut({ raw }: Pick<FastifyReply, "raw">, listener: (refusal
   raw.once(shutOut, listener);
 }
 
-/** Tells a route that its open request has to end. */
+/** Notifies a route that it must end its open request. */
 export function shutOutWith({ raw }: Pick<FastifyReply, "raw">, refusal: ApiProblem): void {
   raw.emit(shutOut, refusal);
 }
@@ -56,7 +56,7 @@ export class OpenRequests {
     this.#timer.unref();
   }
 
-  /** @param expiresAt when the credential ends, where that is known; milliseconds since the epoch */
+  /** @param expiresAt when the credential expires, if known, in milliseconds since the epoch */
   follow(request: FastifyRequest, reply: FastifyReply, expiresAt: number | undefined): void {
     const checkAt = Math.min(expiresAt ?? Number.POSITIVE_INFINITY, this.#now() + checkMilliseconds);
     const place = this.#open.add({ request, reply, checkAt, told: false });
@@ -84,12 +84,12 @@ export class OpenRequests {
     open.checkAt = next;
     const stay = (holder: Holder | undefined): void => {
       open.checkAt = Math.min(next, holder?.expiresAt ?? next);
-      // The route looked at them when it began.
+      // The route checked the limits only when the request started.
       if (holder === undefined || isDeepStrictEqual(limitsOf(holder), open.request.holderLimits)) return;
       end(new ApiProblem("forbidden", `what ${holder.name} may ask for has changed; ask again`));
     };
     const end = (error: unknown): void => {
-      // What can't be asked now has refused nothing.
+      // An unavailable provider does not count as a denial.
       if (open.told || !(error instanceof ApiProblem) || error.statusCode >= 500) return;
       open.told = true;
       open.checkAt = this.#now() + lookMilliseconds;

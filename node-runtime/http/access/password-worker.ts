@@ -1,4 +1,4 @@
-/** The thread that checks passwords: that takes the processor for long on purpose, and the event loop must not wait. */
+/** The thread that checks passwords. Hashing is deliberately CPU-intensive and must not block the event loop. */
 import { parentPort } from "node:worker_threads";
 import { checkPassword } from "../../config/password-hash.ts";
 import type { PasswordAnswer, PasswordQuestion } from "./login.ts";

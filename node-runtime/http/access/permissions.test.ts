@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { testConfig } from "../../node/testing/in-process-node.ts";
 import { grants, permissionFor } from "./permissions.ts";
 
-test("a permission covers what it names, by itself, by its role and by a star", () => {
+test("grants a permission directly, through a role or through a wildcard", () => {
   const roles = [
     { name: "admin", permissions: ["*"] },
     { name: "writer", permissions: ["data:write", "data:read"] },
@@ -37,7 +37,7 @@ test("a permission covers what it names, by itself, by its role and by a star", 
   );
 });
 
-test("workers and submitters may do their part alone, and whoever writes or reads data may do both", () => {
+test("workers and submitters get only their own permissions, which data:write and data:read include", () => {
   const { roles } = testConfig("/nonexistent").security.rbac;
   const wanted = ["tasks:work", "tasks:submit", "tasks:read", "data:write", "data:read", "cluster:admin"];
   const allowed = (held: string) => wanted.filter((each) => grants([held], roles, each));
@@ -48,7 +48,7 @@ test("workers and submitters may do their part alone, and whoever writes or read
   assert.deepEqual(allowed("data:*"), wanted.slice(0, 5));
 });
 
-test("the roles of ollamamax and grape give what their names say", () => {
+test("the ollamamax and grape roles grant the permissions that their names imply", () => {
   const ollamamax = [
     { name: "admin", permissions: ["*"] },
     { name: "operator", permissions: ["read", "inference"] },
@@ -60,7 +60,7 @@ test("the roles of ollamamax and grape give what their names say", () => {
     { name: "reader", permissions: ["data:read", "search:execute"] },
     { name: "searcher", permissions: ["search:execute"] },
   ];
-  // Routes of models and searches name their permission themselves, in config.permission.
+  // Model and search routes declare their permission in config.permission.
   const wanted = ["cluster:admin", "data:write", "data:read", "search:execute", "model:inference"];
   const allowed = (roles: typeof grape) =>
     Object.fromEntries(roles.map(({ name }) => [name, wanted.filter((each) => grants([name], roles, each))]));

@@ -20,7 +20,7 @@ async function usedBy(store: Store, key: string): Promise<Record<string, unknown
   return Object.fromEntries(entries.map((entry) => [entry.key, JSON.parse(entry.value) as unknown]));
 }
 
-test("several nodes together never give out more than the limit, and all of it to whoever keeps asking", async (t) => {
+test("several nodes never grant more than the limit, and grant all of it if requests continue", async (t) => {
   const store = await openStore(t);
   let run = 0;
   await fc.assert(
@@ -57,7 +57,7 @@ test("several nodes together never give out more than the limit, and all of it t
           if (wait) await taking;
         }
         await Promise.all(running);
-        // What the nodes have leased is not lost while they run.
+        // Leased credit is not lost while the nodes run.
         for (const quotas of nodes) while (await quotas.take(quota)) given += 1;
         assert.equal(given, limit);
       },
@@ -65,7 +65,7 @@ test("several nodes together never give out more than the limit, and all of it t
   );
 });
 
-test("a node asks the store once for many requests, and not at all when it knows that nothing is left", async (t) => {
+test("a node queries the store once for many requests, and not at all once the quota is exhausted", async (t) => {
   const store = await openStore(t);
   let asked = 0;
   const counting = {
@@ -88,7 +88,7 @@ test("a node asks the store once for many requests, and not at all when it knows
   assert.equal(await quotas.take({ ...small, limit: 3 }), true, "a limit that was raised holds at once");
 });
 
-test("each day begins anew; counters older than yesterday are forgotten", async (t) => {
+test("quotas reset daily, and counters older than yesterday are deleted", async (t) => {
   const store = await openStore(t);
   let now = noon;
   const quotas = new Quotas(store, () => now);
@@ -99,7 +99,7 @@ test("each day begins anew; counters older than yesterday are forgotten", async 
     assert.equal(await quotas.take(quota), false);
     now += day;
   }
-  // Given back on another day: nothing.
+  // A refund for another day has no effect.
   quotas.giveBack(quota, now - day);
   assert.deepEqual(await usedBy(store, "service"), {
     "quota/service/2026-03-11/documents": { used: 1 },
@@ -107,7 +107,7 @@ test("each day begins anew; counters older than yesterday are forgotten", async 
   });
 });
 
-test("what is counted afterwards ends at the limit: several nodes never leave more than was there", async (t) => {
+test("usage that is counted afterwards stops at the limit across several nodes", async (t) => {
   const store = await openStore(t);
   const quota: Quota = { key: "tokens", kind: "tokens", limit: 5_000 };
   const nodes = [new Quotas(store, () => noon), new Quotas(store, () => noon)];
@@ -120,19 +120,19 @@ test("what is counted afterwards ends at the limit: several nodes never leave mo
       answered += 1;
     }
   }
-  // The last request of each node may use more than there was.
+  // The last request of each node may exceed the remaining quota.
   assert.ok(answered >= 7 && answered <= 9, `${answered} requests of 700 were answered`);
   for (const quotas of nodes) assert.equal(await quotas.hasLeft(quota), false);
   assert.deepEqual(await usedBy(store, "tokens"), { "quota/tokens/2026-03-10/tokens": { used: 5_000 } });
 });
 
-test("a store that fails takes nothing", async () => {
+test("takes nothing if the store fails", async () => {
   const quotas = new Quotas({ txn: () => Promise.reject(new Error("no quorum")) }, () => noon);
   const quota: Quota = { key: "service", kind: "documents", limit: 10 };
   await assert.rejects(Promise.resolve(quotas.take(quota)), /no quorum/);
 });
 
-test("a key whose quota is used up gets 429 with the time it begins anew; what fails is not counted", async (t) => {
+test("an exhausted quota returns 429 with its reset time, and failed requests are not counted", async (t) => {
   const key = "sk-limited-0123456789abcdef";
   const node = await startTestNode(
     t,

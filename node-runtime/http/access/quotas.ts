@@ -1,8 +1,8 @@
 /**
- * Quotas of API keys, counted for the whole cluster and by UTC day. Each node leases a part of the day's rest from the
- * store and counts against that in memory; so a quota is never overrun, however many nodes count. What a node leased and
- * did not use is lost when it stops: a sixteenth of what was left at most, and never more than 1000. A quota that is
- * lowered during a day does not touch what is leased already.
+ * API key quotas, counted cluster-wide per UTC day. Each node leases part of the day's remainder from the store and counts
+ * against it in memory, so a quota is never exceeded, however many nodes there are. A node that stops loses its unused
+ * lease: at most a sixteenth of the remainder, and never more than 1000. Lowering a quota during the day does not affect
+ * existing leases.
  */
 import { z } from "zod";
 import type { Compare, Operation, Store } from "../../store/store.ts";
@@ -10,12 +10,11 @@ import { ApiProblem } from "../problem.ts";
 import { StoreError } from "../../store/errors.ts";
 import type { QuotaKind } from "./keyring.ts";
 
-/** What is taken from. */
 export interface Quota {
   /** Name of the API key. */
   key: string;
   kind: QuotaKind;
-  /** In a day. */
+  /** Per day. */
   limit: number;
 }
 
@@ -25,17 +24,17 @@ const dayMilliseconds = 86_400_000;
 const largestLease = 1_000;
 const leasedShare = 16;
 
-/** What a node knows of one counter. */
+/** This node's view of one counter. */
 interface Count {
   day: string;
-  /** Leased and not used. */
+  /** Leased but not yet used. */
   credit: number;
-  /** As the store had it last: used or leased, by all nodes. */
+  /** The last value read from the store: used or leased by all nodes. */
   used: number;
-  /** Revision of that; 0 where the counter was not there. */
+  /** The revision of that value. 0 if the counter did not exist. */
   revision: number;
   leasing: Promise<void> | undefined;
-  /** Spent, and not taken from anything yet. */
+  /** Spent but not yet deducted. */
   owed: number;
   settling: Promise<void> | undefined;
 }
@@ -53,8 +52,8 @@ export class Quotas {
   }
 
   /**
-   * Takes an amount, all of it or nothing. @returns whether it was there: at once where this node knows
-   * @throws (by the promise) the store's errors; then nothing was taken
+   * Takes the whole amount or nothing. @returns whether it was available; synchronously if this node can decide locally
+   * @throws store errors (as a rejection), in which case nothing was taken
    */
   take(quota: Quota, amount = 1): boolean | Promise<boolean> {
     const count = this.#countOf(quota);
@@ -65,14 +64,14 @@ export class Quotas {
     return isPossible(count, quota, amount) && this.#takeLater(count, quota, amount);
   }
 
-  /** Gives back what was taken for something that was not done; nothing happens if that was on another day. */
+  /** Refunds an amount for work that was not done. Has no effect if it was taken on another day. */
   giveBack(quota: Quota, takenAt: number, amount = 1): void {
     if (dayOf(takenAt) === dayOf(this.#now())) this.#countOf(quota).credit += amount;
   }
 
   /**
-   * Whether anything is left of what is counted only after it was used ({@link spend}): at once where this node knows.
-   * While the store can't say, what this node has seen itself decides.
+   * Whether anything is left of a quota that is counted after use ({@link spend}). Synchronous if this node can decide
+   * locally. If the store is unavailable, the node decides from its own view.
    */
   hasLeft(quota: Quota): boolean | Promise<boolean> {
     const count = this.#countOf(quota);
@@ -92,7 +91,7 @@ export class Quotas {
     return true;
   }
 
-  /** Counts what was used, be it more than there was: then nothing is left. What the store can't take now stays owed. */
+  /** Records usage, even beyond the quota, which then leaves nothing. If the store is unavailable, it stays owed. */
   spend(quota: Quota, amount: number): void {
     const count = this.#countOf(quota);
     count.owed += amount;
@@ -106,7 +105,7 @@ export class Quotas {
     });
   }
 
-  /** Resolves when what a key owes has been taken from its quota, or can't be now. */
+  /** Resolves when the amount that a key owes has been deducted, or cannot be deducted now. */
   async settled(quota: Quota): Promise<void> {
     await this.#countOf(quota).settling;
   }
@@ -134,7 +133,7 @@ export class Quotas {
     }
   }
 
-  /** When the quotas of today end. */
+  /** Returns when today's quotas reset. */
   resetsAt(): Date {
     return new Date((Math.floor(this.#now() / dayMilliseconds) + 1) * dayMilliseconds);
   }
@@ -152,7 +151,7 @@ export class Quotas {
   async #takeLater(count: Count, quota: Quota, amount: number): Promise<boolean> {
     while (count.credit < amount) {
       if (!isPossible(count, quota, amount)) return false;
-      // Requests that wait share one lease; whoever still has too little then asks for the next.
+      // Waiting requests share one lease. A request that still lacks credit then requests the next.
       count.leasing ??= this.#lease(count, quota, amount).finally(() => {
         count.leasing = undefined;
       });
@@ -162,7 +161,7 @@ export class Quotas {
     return true;
   }
 
-  /** Adds to the credit, or learns that there is too little left. Each round that is lost was another node's gain. */
+  /** Adds credit, or finds that too little is left. Every failed compare means that another node made progress. */
   async #lease(count: Count, quota: Quota, amount: number): Promise<void> {
     const key = `${prefix}${quota.key}/${count.day}/${quota.kind}`;
     while (count.credit < amount && isPossible(count, quota, amount)) {
@@ -187,19 +186,19 @@ export class Quotas {
     }
   }
 
-  /** Yesterday's counters stay: on a node whose clock is behind it is still yesterday. */
+  /** Keeps yesterday's counters, which a node with a slow clock may still use. */
   #forgetOldDays(quota: Quota, day: string): Operation {
     const start = `${prefix}${quota.key}/`;
     return { operation: "deleteRange", start, end: `${start}${dayOf(Date.parse(day) - dayMilliseconds)}` };
   }
 }
 
-/** Whether an amount may still be there, by what this node knows: the counter of a day only grows. */
+/** Whether an amount may still be available in this node's view. A day's counter only increases. */
 function isPossible({ used, credit }: Count, { limit }: Quota, amount: number): boolean {
   return used + amount - credit <= limit;
 }
 
-/** The refusal of a request whose key has used its quota up. */
+/** Returns the error for a request whose API key has exhausted its quota. */
 export function quotaExceeded({ key, kind, limit }: Quota, resetsAt: Date, now: number): ApiProblem {
   const seconds = Math.ceil((resetsAt.getTime() - now) / 1000);
   return new ApiProblem(

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 import { BucketTable, limitedAddress, TokenBucket } from "./rate-limits.ts";
 
-test("a bucket gives a burst and then its rate", () => {
+test("a bucket allows a burst and then its sustained rate", () => {
   const bucket = new TokenBucket(10, 2, 0);
   assert.deepEqual([bucket.take(0), bucket.take(0), bucket.take(0)], [0, 0, 100]);
   assert.equal(bucket.take(100), 0);
@@ -26,7 +26,7 @@ test("a client has one bucket for its whole /64", () => {
   for (const address of ["10.0.0.1", "::ffff:10.0.0.1", "nonsense"]) assert.equal(limitedAddress(address), address);
 });
 
-test("the limit of an address answers 429, whatever is asked for; probes are exempt", async (t) => {
+test("exceeding an address's limit returns 429 on every route except probes", async (t) => {
   let now = 1_000;
   const node = await startTestNode(
     t,

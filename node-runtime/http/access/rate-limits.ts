@@ -1,7 +1,7 @@
-/** A rate limit for each of many names, such as client addresses, in bounded memory. */
+/** Per-key rate limits, such as per client address, in bounded memory. */
 import { isIPv6 } from "node:net";
 
-/** A rate limit: `burst` requests at once, `perSecond` in the long run. */
+/** Allows a burst of `burst` requests and a sustained rate of `perSecond`. */
 export class TokenBucket {
   readonly #perSecond: number;
   readonly #burst: number;
@@ -15,39 +15,36 @@ export class TokenBucket {
     this.#at = now;
   }
 
-  /** Takes one request. @returns 0 if it may go on, else the milliseconds until one may. */
+  /** Takes one token. @returns 0 if the request may proceed, otherwise the milliseconds until one may */
   take(now: number): number {
     const wait = this.wait(now);
     if (wait === 0) this.#tokens -= 1;
     return wait;
   }
 
-  /** What {@link take} would return. */
+  /** Returns the same as {@link take} without taking a token. */
   wait(now: number): number {
     this.#tokens = Math.min(this.#burst, this.#tokens + ((now - this.#at) / 1000) * this.#perSecond);
     this.#at = now;
     return this.#tokens >= 1 ? 0 : Math.ceil(((1 - this.#tokens) / this.#perSecond) * 1000);
   }
 
-  /** Takes back that one was taken. */
   giveBack(): void {
     this.#tokens += 1;
   }
 }
 
-/** How fast one name may go. */
 export interface BucketLimits {
   perSecond: number;
   burst: number;
 }
 
-/** Names that are remembered at least; up to twice as many are. */
+/** The table retains between this many names and twice as many. */
 const defaultSize = 16_384;
 
 /**
- * Two generations: a name that is used moves into the young one; when that is full, the old one is forgotten. A name that
- * is forgotten begins with a full burst, so whoever can use more than `size` names has no limit: it costs them that many
- * addresses.
+ * Keeps two generations. A name that is used moves to the young one; when that is full, the old one is dropped. An evicted
+ * name restarts with a full burst, so a client with more than `size` addresses can evade the limit.
  */
 export class BucketTable {
   readonly #limits: BucketLimits;
@@ -60,17 +57,15 @@ export class BucketTable {
     this.#size = size;
   }
 
-  /** How many names are remembered. */
   get size(): number {
     return this.#young.size + this.#old.size;
   }
 
-  /** Takes one. @returns 0 if it may go on, else the milliseconds until one may */
+  /** Takes one token. @returns 0 if the request may proceed, otherwise the milliseconds until one may */
   take(name: string, now: number): number {
     return this.bucketOf(name, now).take(now);
   }
 
-  /** The limit of one name. */
   bucketOf(name: string, now: number): TokenBucket {
     const known = this.#young.get(name);
     if (known !== undefined) return known;
@@ -85,7 +80,7 @@ export class BucketTable {
   }
 }
 
-/** The name of a client address in a table: of IPv6 its /64, since one client has as many addresses as it likes there. */
+/** Returns the rate limit key of an address. For IPv6 that is the /64, in which a client can use any address. */
 export function limitedAddress(address: string): string {
   if (!address.includes(":") || address.startsWith("::ffff:") || !isIPv6(address)) return address;
   const [head = "", tail] = (address.split("%")[0] ?? "").split("::");

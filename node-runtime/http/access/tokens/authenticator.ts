@@ -1,4 +1,4 @@
-/** Finds whose token was shown: the providers of the config, asked in their order. */
+/** Resolves a token to its principal by trying the configured providers in order. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Credentials } from "../../../config/credentials.ts";
 import type { Holder } from "../keyring.ts";
@@ -12,17 +12,15 @@ import {
   type VerifiedToken,
 } from "./token.ts";
 
-// What is known of tokens that were shown lately, in bounded memory.
-
-/** Either whose token it is, or why it is refused. */
+/** The token's principal, or the reason for its rejection. */
 type TokenFinding = Holder | TokenRefusedError;
 
-/** The least recently used entry goes first. Keys are digests; tokens themselves are not kept. */
+/** An LRU cache of recent results. Keys are digests; the tokens are not stored. */
 export class TokenCache {
   readonly #limit: number;
   readonly #entries = new Map<string, { finding: TokenFinding; until: number }>();
 
-  /** @param limit entries at most */
+  /** @param limit the maximum number of entries */
   constructor(limit = 4_096) {
     this.#limit = limit;
   }
@@ -57,7 +55,7 @@ export class TokenAuthenticator {
   readonly #revoked: { readonly subjects: ReadonlySet<string>; readonly ids: ReadonlySet<string> };
   readonly #now: () => number;
   readonly #cache = new TokenCache();
-  /** Checks under way, so that requests that come together share one. */
+  /** Checks in progress, so that concurrent requests share one. */
   readonly #checks = new Map<string, Promise<Holder>>();
 
   constructor(security: NodeConfig["security"], credentials: Credentials, now: () => number) {
@@ -73,15 +71,14 @@ export class TokenAuthenticator {
     });
   }
 
-  /** Whether there is no provider of tokens at all. */
+  /** Whether no token provider is configured. */
   get isEmpty(): boolean {
     return this.#providers.length === 0;
   }
 
   /**
-   * Whose token it is: at once where it was checked lately. Undefined where no provider has such tokens.
-   * @param digest keyed digest of the token
-   * @throws TokenRefusedError, ProviderUnavailableError (also by the promise)
+   * Returns the token's principal, synchronously if it is cached. Undefined if no provider handles such tokens. @param
+   * digest keyed digest of the token @throws TokenRefusedError, ProviderUnavailableError (or rejects with them)
    */
   find(token: string, digest: Buffer): Holder | Promise<Holder> | undefined {
     if (this.#providers.length === 0) return undefined;
@@ -110,7 +107,7 @@ export class TokenAuthenticator {
         else throw error;
       }
     }
-    // One that can't be asked might have accepted it.
+    // The unavailable provider might have accepted the token.
     if (unavailable !== undefined) throw unavailable;
     const kept = Math.min(...refusals.map(({ keptForMilliseconds }) => keptForMilliseconds));
     const reasons = [...new Set(refusals.map(({ message }) => message))].join("; ");
@@ -119,19 +116,19 @@ export class TokenAuthenticator {
     throw refusal;
   }
 
-  /** @throws TokenRefusedError where the config takes the token back */
+  /** @throws TokenRefusedError if the config revokes the token */
   #accept(token: VerifiedToken, kind: TokenProvider["type"], key: string): Holder {
     const now = this.#now();
     const name = shownSubject(token.subject);
     const { subjects, ids } = this.#revoked;
-    // The name in the log counts too: that is what people copy.
+    // The sanitized name also matches, because operators copy it from the log.
     if (subjects.has(token.subject) || subjects.has(name) || (token.id !== undefined && ids.has(token.id))) {
       throw new TokenRefusedError("the token was revoked (security.auth.revoked_tokens)");
     }
     const holder: Holder = {
       name,
       kind,
-      // Names that an issuer makes up must not be read as permissions.
+      // Arbitrary role names from an issuer must not be interpreted as permissions.
       permissions: token.roles.filter((role) => this.#knownRoles.has(role)),
       expiresAt: undefined,
       allowedFrom: undefined,

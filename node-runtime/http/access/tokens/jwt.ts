@@ -1,4 +1,4 @@
-/** Providers of type jwt: HS256 with a shared secret, RS256 with a key from a file or with published keys. */
+/** The jwt provider: HS256 with a shared secret, or RS256 with a key file or a JWKS URL. */
 import { createSecretKey, type KeyObject } from "node:crypto";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { errors as JoseErrors, JWTPayload, JWTVerifyGetKey } from "jose";
@@ -14,12 +14,9 @@ import {
   TokenRefusedError,
 } from "./token.ts";
 
-// Checks a JWT and says in a sentence why it is not accepted.
-
-/** Loaded with the first token that is checked: a node without tokens does without its memory. */
+/** Loaded on first use, to save memory on nodes that see no tokens. */
 const loadJose = () => import("jose");
 
-/** What a token has to be. */
 interface JwtRules {
   key: KeyObject | JWTVerifyGetKey;
   algorithms: readonly string[];
@@ -29,7 +26,6 @@ interface JwtRules {
   now: () => number;
 }
 
-/** A checked payload: it has an end. */
 type EndingPayload = JWTPayload & { exp: number };
 
 /** @throws TokenRefusedError, ProviderUnavailableError */
@@ -39,7 +35,7 @@ export async function verifyJwt(token: string, rules: JwtRules): Promise<EndingP
     algorithms: [...rules.algorithms],
     clockTolerance: clockToleranceSeconds,
     currentDate: new Date(rules.now()),
-    // A token without an end could never be taken back.
+    // A token without an expiry could never be invalidated.
     requiredClaims: ["exp"],
     ...(rules.issuer === undefined ? {} : { issuer: rules.issuer }),
     ...(rules.audience === undefined ? {} : { audience: rules.audience }),
@@ -71,7 +67,7 @@ function reasonOf(error: unknown, errors: typeof JoseErrors): string {
   return "the token is not a JWT that can be checked";
 }
 
-/** The published keys at a URL. Without them a token can't be checked, which is not the token's fault. */
+/** Resolves keys from a JWKS URL. A failed fetch is a provider outage, not an invalid token. */
 export function publishedKeys(url: string): JWTVerifyGetKey {
   let keys: JWTVerifyGetKey | undefined;
   return async (header, token) => {
@@ -94,10 +90,7 @@ export function publishedKeys(url: string): JWTVerifyGetKey {
 /** One entry of `security.auth.providers` of type jwt. */
 export type JwtProviderConfig = Extract<NodeConfig["security"]["auth"]["providers"][number], { type: "jwt" }>;
 
-/**
- * @param publicKeys the keys of the files that providers name, by path
- * @param users those who may log in now
- */
+/** @param publicKeys the keys from the providers' key files, by path @param users the users that may currently log in */
 export function jwtProvider(
   config: JwtProviderConfig,
   publicKeys: ReadonlyMap<string, KeyObject>,
@@ -140,7 +133,6 @@ function keyOf(
   throw new Error("a jwt provider has no key; the rules of the schema keep such a config out");
 }
 
-/** The key of HS256 signatures. */
 function hmacKey(secret: string): KeyObject {
   return createSecretKey(Buffer.from(secret, "utf8"));
 }

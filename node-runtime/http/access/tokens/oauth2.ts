@@ -1,4 +1,4 @@
-/** Providers of type oauth2: JWTs are checked with the provider's published keys, opaque tokens are looked up there. */
+/** The oauth2 provider: verifies JWTs with the provider's JWKS, and opaque tokens by introspection. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { JWTVerifyGetKey } from "jose";
 import { parseJson } from "../../../common/calls.ts";
@@ -15,7 +15,7 @@ import {
   type VerifiedToken,
 } from "./token.ts";
 
-// Asks an identity provider for a JSON document.
+// Limits for requests to an identity provider.
 
 const limitMilliseconds = 5_000;
 const limitBytes = 256 * 1024;
@@ -38,7 +38,7 @@ async function fetchJson(url: string, init: RequestInit = {}): Promise<Record<st
     throw unavailable("does not answer", error);
   }
   const value = parseJson(text);
-  // The text itself may hold claims of a token, so it goes nowhere.
+  // The text may contain token claims, so it is not reported.
   if (value === undefined) throw unavailable("answered with something that is not JSON");
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw unavailable("answered with something that is not a JSON object");
@@ -58,18 +58,15 @@ async function limitedText({ body }: Response): Promise<string> {
   return Buffer.concat(chunks).toString("utf8");
 }
 
-// OpenID Connect discovery: where a provider publishes its keys, and where opaque tokens are looked up.
-
-/** What a provider says of itself. */
+/** The result of OpenID Connect discovery. */
 interface ProviderMetadata {
   issuer: string;
   keys: JWTVerifyGetKey;
   algorithms: readonly string[];
-  /** Undefined where the provider has none. */
   introspectionEndpoint: string | undefined;
 }
 
-/** Algorithms with a public key; with any other, the published keys would be secrets. */
+/** Only public-key algorithms: with any other, the published keys would be secrets. */
 const asymmetric = [
   "RS256",
   "RS384",
@@ -84,9 +81,8 @@ const asymmetric = [
   "Ed25519",
 ];
 
-/** A provider's metadata is asked for again after this time, */
 const keptMilliseconds = 60 * 60_000;
-/** and a provider that failed is left alone for this long. */
+/** A provider that failed is not contacted again for this long. */
 const pauseMilliseconds = 5_000;
 
 class Discovery {
@@ -145,7 +141,7 @@ function readMetadata(document: Readonly<Record<string, unknown>>, providerUrl: 
   };
 }
 
-/** An endpoint of the provider; one that is asked over TLS doesn't send us to one that is not. */
+/** Validates an endpoint URL. A provider that uses TLS must not name an endpoint without TLS. */
 function endpointOf(name: string, value: unknown, providerUrl: string): string {
   const url = typeof value === "string" && URL.canParse(value) ? new URL(value) : undefined;
   const allowed = providerUrl.startsWith("https:") ? ["https:"] : ["https:", "http:"];
@@ -155,9 +151,6 @@ function endpointOf(name: string, value: unknown, providerUrl: string): string {
   return url.href;
 }
 
-// Looks opaque tokens up at the provider that issued them (RFC 7662).
-
-/** Who asks, and whom. */
 interface IntrospectionClient {
   endpoint: string;
   issuer: string;
@@ -165,14 +158,16 @@ interface IntrospectionClient {
   clientSecret: string;
 }
 
-/** A refusal is repeated for this long without asking again. */
 const refusalMilliseconds = 10_000;
 
-/** Look-ups at once; more would let anybody use this node against the provider. */
+/** Limits concurrency, so that clients cannot use this node to flood the provider. */
 const limitAtOnce = 32;
 let running = 0;
 
-/** The claims of a token that is good now. @throws TokenRefusedError, ProviderUnavailableError */
+/**
+ * Introspects an opaque token at its issuer (RFC 7662) and returns its claims if it is valid. @throws TokenRefusedError,
+ * ProviderUnavailableError
+ */
 async function introspect(
   token: string,
   { endpoint, issuer, clientId, clientSecret }: IntrospectionClient,
@@ -206,17 +201,17 @@ function refusalOf(
   if (typeof exp === "number" && exp <= seconds - clockToleranceSeconds) return "the token has expired";
   if (typeof nbf === "number" && nbf > seconds + clockToleranceSeconds) return "the token is not good yet";
   if (iss !== undefined && iss !== issuer) return "the iss of the token is not the one that is wanted";
-  // A token that was issued for somebody else's service must not open this one.
+  // A token that was issued for another service must not be accepted here.
   const audiences: unknown[] = aud === undefined ? [client] : [aud].flat();
   return audiences.includes(clientId) ? undefined : "the aud of the token is not the one that is wanted";
 }
 
 type OAuth2Config = Extract<NodeConfig["security"]["auth"]["providers"][number], { type: "oauth2" }>;
 
-/** A token that was looked up is looked up again after this time, since it may have been revoked. */
+/** An opaque token is introspected again after this time, because it may have been revoked. */
 const opaqueReliance = 60_000;
 
-/** The audience of tokens is the client id. */
+/** Tokens must have the client ID as their audience. */
 export function oauth2Provider(config: OAuth2Config, now: () => number): TokenProvider {
   const { clientId, clientSecret, rolesClaim } = config;
   const discovery = new Discovery(config.providerUrl, now);

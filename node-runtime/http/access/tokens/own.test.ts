@@ -10,7 +10,7 @@ const secret = "a-secret-of-the-tests-with-more-than-32-bytes";
 const adminToken = "the-admin-token-of-this-test";
 const ada = { username: "ada", password_hash: hashSync("correct horse", 4), roles: ["admin"] };
 
-/** A node whose users can be changed, with a token that ada has got from it and one of another issuer. */
+/** Starts a node whose users can be changed. Returns ada's login token and a token from another issuer. */
 async function loggedIn(t: TestContext) {
   const dataDirectory = await temporaryDirectory(t);
   const configFile = join(dataDirectory, "node.yaml");
@@ -35,7 +35,7 @@ async function loggedIn(t: TestContext) {
     .setProtectedHeader({ alg: "HS256" })
     .setExpirationTime("1h")
     .sign(Buffer.from(secret));
-  /** Statuses of a read and of an admin's call. */
+  /** Returns the statuses of a read and of an admin request. */
   const may = async (token: string) => {
     const headers = { authorization: `Bearer ${token}` };
     const answers = [
@@ -47,7 +47,7 @@ async function loggedIn(t: TestContext) {
   return { reload, may, own, foreign, jti: decodeJwt(own).jti };
 }
 
-test("a user's token follows the config: roles, password, and whether the user is there", async (t) => {
+test("a login token reflects changes to the user's roles, password and existence", async (t) => {
   const { reload, may, own, foreign } = await loggedIn(t);
   assert.deepEqual(await may(own), [200, 200]);
   await reload([{ ...ada, roles: ["readonly"] }]);
@@ -58,11 +58,11 @@ test("a user's token follows the config: roles, password, and whether the user i
   assert.deepEqual(await may(own), [200, 200]);
   await reload([]);
   assert.deepEqual(await may(own), [401, 401]);
-  // What others sign with the secret, and what former releases gave out, says itself what it is good for.
+  // Tokens that other issuers sign with the secret, or that older releases issued, keep their own claims.
   assert.deepEqual(await may(foreign), [200, 200]);
 });
 
-test("a token is revoked by its subject or its id, whoever issued it", async (t) => {
+test("revokes a token by subject or ID, regardless of its issuer", async (t) => {
   const { reload, may, own, foreign, jti } = await loggedIn(t);
   await reload([ada], { ids: ["foreign-1"] });
   assert.deepEqual(

@@ -1,4 +1,4 @@
-/** Tokens of users who logged in here: how they are signed, and what the config of now says about them. */
+/** Signs the tokens that login issues, and checks them against the current config. */
 import { createHmac, randomUUID } from "node:crypto";
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 import type { JWTPayload } from "jose";
@@ -7,17 +7,16 @@ import { TokenRefusedError } from "./token.ts";
 
 export type User = NodeConfig["security"]["users"][number];
 
-/** What a user gets. */
 export interface LoginToken {
   token: string;
   expiresAt: Date;
   roles: readonly string[];
 }
 
-/** The claim by which nodes know their own tokens: other issuers may sign with the same secret. */
+/** Identifies tokens that the nodes issued, because other issuers may sign with the same secret. */
 const markClaim = "quorumkit_login";
 
-/** Another one after a change of the password. Without the provider's secret it says nothing about the hash. */
+/** Changes with the password. Without the provider's secret it reveals nothing about the hash. */
 function markOf({ username, passwordHash }: User, secret: string): string {
   return createHmac("sha256", secret).update(`login\0${username}\0${passwordHash}`).digest("base64url");
 }
@@ -25,7 +24,7 @@ function markOf({ username, passwordHash }: User, secret: string): string {
 /** @param now milliseconds since the epoch */
 export async function signToken(user: User, provider: JwtProviderConfig, now: number): Promise<LoginToken> {
   const { secret = "", rolesClaim, tokenLifetime, issuer, audience } = provider;
-  // Loaded with the first login: a node that nobody logs in to does without its memory.
+  // Loaded on the first login, to save memory on nodes without logins.
   const { SignJWT } = await import("jose");
   const issued = Math.floor(now / 1000);
   const expires = issued + Math.floor(parseDuration(tokenLifetime) / 1000);
@@ -41,9 +40,9 @@ export async function signToken(user: User, provider: JwtProviderConfig, now: nu
 }
 
 /**
- * The roles that the user of a checked token has now; undefined for a token of another issuer, or of a release that
- * didn't mark its own: those are good for what they say.
- * @throws TokenRefusedError where the user is gone or has another password
+ * Returns the current roles of a verified token's user. Returns undefined for tokens from other issuers or from releases
+ * without the login claim, whose own claims apply. @throws TokenRefusedError if the user was removed or the password has
+ * changed
  */
 export function rolesOfUser(
   payload: JWTPayload,

@@ -1,32 +1,30 @@
-/** Bearer tokens of other issuers: what a provider finds in one, and how it refuses. */
+/** Types and helpers that the bearer token providers share. */
 
-/** A token that was checked. */
 export interface VerifiedToken {
-  /** Whose it is. */
   subject: string;
-  /** Its `jti`; undefined where it has none. */
+  /** The `jti` claim, if present. */
   id: string | undefined;
-  /** As the token has them; only those that `rbac.roles` knows count. */
+  /** As listed in the token. Only roles defined in `rbac.roles` take effect. */
   roles: readonly string[];
   /** Milliseconds since the epoch. */
   expiresAt: number;
-  /** How long the check may be relied on without asking again, in milliseconds. */
+  /** How long the result may be cached. */
   goodForMilliseconds: number;
 }
 
-/** Checks tokens of one entry of `security.auth.providers`. */
+/** Verifies tokens for one entry of `security.auth.providers`. */
 export interface TokenProvider {
   readonly type: "jwt" | "oauth2";
-  /** Whether a token looks like one of this provider's. */
+  /** Whether a token has a format that this provider handles. */
   takes: (token: string) => boolean;
   /** @throws TokenRefusedError, ProviderUnavailableError */
   verify: (token: string) => Promise<VerifiedToken>;
 }
 
-/** The provider doesn't accept the token. The message is shown to the client and holds nothing of the token. */
+/** The provider rejects the token. The message is shown to the client and contains no part of the token. */
 export class TokenRefusedError extends Error {
   override readonly name = "TokenRefusedError";
-  /** How long the refusal may be repeated without asking again. */
+  /** How long the rejection may be cached. */
   readonly keptForMilliseconds: number;
 
   constructor(message: string, keptForMilliseconds = 0) {
@@ -35,23 +33,23 @@ export class TokenRefusedError extends Error {
   }
 }
 
-/** The token can't be checked now. */
+/** The token cannot be verified at the moment. */
 export class ProviderUnavailableError extends Error {
   override readonly name = "ProviderUnavailableError";
 }
 
-/** Whether a credential has the form of a JWT: three parts of base64url. */
+/** Whether a credential has the form of a JWT: three base64url segments. */
 export function looksLikeJwt(credential: string): boolean {
   return /^[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+$/.test(credential);
 }
 
-/** Clocks of an issuer and of this node may differ by this much. */
+/** The allowed clock skew between an issuer and this node. */
 export const clockToleranceSeconds = 5;
 
-/** A check is relied on for this long at most, so that a key or token that was withdrawn stops working. */
+/** Results are cached for at most this long, so that a revoked key or token stops working. */
 export const longestReliance = 5 * 60_000;
 
-/** The roles in a claim: a list, or names with spaces between. The claim's name may be a path (`realm_access.roles`). */
+/** Reads roles from a claim that is an array or a space-separated string. `claim` may be a path (`realm_access.roles`). */
 export function rolesOf(claims: Readonly<Record<string, unknown>>, claim: string): string[] {
   const value = Object.hasOwn(claims, claim) ? claims[claim] : ownValueAt(claims, claim.split("."));
   if (typeof value === "string") return value.split(" ").filter((role) => role !== "");
@@ -69,13 +67,13 @@ function ownValueAt(value: unknown, path: readonly string[]): unknown {
   );
 }
 
-/** The first of the candidates that names somebody. */
+/** Returns the first candidate that is a non-empty string. */
 export function subjectOf(...candidates: readonly unknown[]): string {
   const found = candidates.find((candidate): candidate is string => typeof candidate === "string" && candidate !== "");
   return found ?? "(no subject)";
 }
 
-/** A subject as it may stand in logs and answers. */
+/** Sanitizes a subject for use in logs and responses. */
 export function shownSubject(subject: string): string {
   return subject.replace(/[^\x20-\x7e]/g, "?").slice(0, 128);
 }

@@ -31,7 +31,7 @@ test("HS256: signature, algorithm, issuer, audience, expiry and roles", async (t
   assert.match(String(put.body["detail"]), /data:write, which ada doesn't have/);
   const admin = await hs256({ ...good, realm_access: { roles: ["admin"] } });
   assert.equal((await call(node.url, "/api/debug/raft_log", bearer(admin))).status, 200);
-  // The name of a permission in a token is not a permission.
+  // A permission name in a token's roles grants nothing.
   const made = await hs256({ ...good, realm_access: { roles: ["*", "read", "cluster:admin"] } });
   assert.equal((await read(made)).status, 403);
 
@@ -57,7 +57,7 @@ test("HS256: signature, algorithm, issuer, audience, expiry and roles", async (t
     assert.match(String(body["detail"]), reason);
     assert.equal(headers.get("www-authenticate"), 'Bearer realm="quorumkit", error="invalid_token"');
   }
-  // Only a bearer credential is a token.
+  // Only a bearer credential is treated as a token.
   assert.equal((await call(node.url, "/api/v1/kv", { headers: { "x-api-key": await hs256(good) } })).status, 401);
 });
 
@@ -73,7 +73,7 @@ test("RS256 with a key from a file; the key can't be used as a secret", async (t
   assert.equal((await call(node.url, "/api/v1/kv", bearer(confused))).status, 401);
 });
 
-test("a file without a good public key is refused", async (t) => {
+test("rejects a file without a valid public key", async (t) => {
   const directory = await temporaryDirectory(t);
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
   const { publicKey } = generateKeyPairSync("ed25519");
@@ -93,7 +93,7 @@ test("a file without a good public key is refused", async (t) => {
   }
 });
 
-test("address-with-query: published keys are asked for with it", async (t) => {
+test("address-with-query: keeps the query string when fetching the JWKS", async (t) => {
   const provider = await startTestProvider(t);
   const jwt = { type: "jwt", algorithm: "RS256", jwks_url: `${provider.url}/keys?appid=1234&p=a%20b` };
   const node = await startTestNode(t, { security: { auth: { enabled: true, providers: [jwt] } } });
@@ -102,7 +102,7 @@ test("address-with-query: published keys are asked for with it", async (t) => {
   assert.deepEqual([...provider.asked.keys()], ["/keys?appid=1234&p=a%20b"]);
 });
 
-test("RS256 with published keys: fetched once, again for a new key, and an outage is not the token's fault", async (t) => {
+test("RS256 with JWKS: fetches once, refetches for a new key, and does not treat an outage as an invalid token", async (t) => {
   const provider = await startTestProvider(t);
   const jwt = { type: "jwt", algorithm: "RS256", jwks_url: `${provider.url}/keys` };
   const overrides = { security: { auth: { enabled: true, providers: [jwt] } } };
@@ -115,7 +115,7 @@ test("RS256 with published keys: fetched once, again for a new key, and an outag
     [200, 200, 200],
   );
   assert.equal(provider.asked.get("/keys"), 1);
-  // A checked token needs no provider until it is checked again.
+  // A cached token does not need the provider until it is verified again.
   provider.broken = true;
   assert.equal(await read(node.url, first), 200);
   const other = await startTestNode(t, overrides);
@@ -154,7 +154,7 @@ test("oauth2: discovery, audience, opaque tokens", async (t) => {
   assert.equal(provider.clients[0], `Basic ${Buffer.from(basic).toString("base64")}`);
 });
 
-test("a provider that names another issuer is not believed", async (t) => {
+test("does not trust a provider that reports a different issuer", async (t) => {
   const provider = await startTestProvider(t);
   const wrong = provider.url.replace("127.0.0.1", "localhost");
   const oauth2 = { type: "oauth2", client_id: "us", provider_url: wrong };
@@ -165,7 +165,7 @@ test("a provider that names another issuer is not believed", async (t) => {
   assert.match(String(body["detail"]), /says that it is another issuer/);
 });
 
-test("providers are asked in their order, keys first of all and at once", async (t) => {
+test("checks API keys first and synchronously, then the providers in order", async (t) => {
   const provider = await startTestProvider(t);
   const other = "another-secret-of-the-tests-of-32-bytes-and-more";
   const node = await startTestNode(t, {
@@ -190,7 +190,7 @@ test("providers are asked in their order, keys first of all and at once", async 
   assert.equal(await read(await provider.sign({ ...claims, iss: provider.url, aud: "us" })), 200);
 });
 
-test("a token that was checked is known at once, until it ends", async () => {
+test("returns a verified token from the cache until it expires", async () => {
   let now = Date.now();
   const { security } = testConfig("/nonexistent", { security: { auth: { providers: [{ type: "jwt", secret }] } } });
   const tokens = new TokenAuthenticator(security, { adminToken: undefined, apiKeys: [] }, () => now);
@@ -205,7 +205,7 @@ test("a token that was checked is known at once, until it ends", async () => {
   assert.equal(tokens.find("no-token", digest), undefined);
 });
 
-test("the cache holds no more than its limit, and drops what was not used", () => {
+test("the cache stays within its limit and evicts the least recently used entry", () => {
   const cache = new TokenCache(2);
   const holder = { name: "ada" } as Holder;
   cache.set("a", holder, 100);
@@ -216,7 +216,7 @@ test("the cache holds no more than its limit, and drops what was not used", () =
   assert.equal(cache.get("a", 100), undefined);
 });
 
-test("reads roles and subjects as they come", () => {
+test("parses roles and subjects in their various formats", () => {
   assert.deepEqual(rolesOf({ roles: ["a", 1, "b"] }, "roles"), ["a", "b"]);
   assert.deepEqual(rolesOf({ scope: "a  b" }, "scope"), ["a", "b"]);
   assert.deepEqual(rolesOf({ "https://us/roles": ["a"] }, "https://us/roles"), ["a"]);

@@ -1,23 +1,22 @@
-/** An identity provider for tests: discovery, published keys and token introspection on the loopback address. */
+/** An identity provider for tests: discovery, JWKS and token introspection on loopback. */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { exportJWK, exportSPKI, generateKeyPair, SignJWT, type JWTPayload } from "jose";
 
-/** A running provider. */
 export interface TestProvider {
   url: string;
   publicKey: string;
-  /** Requests by path. */
+  /** Request counts by path. */
   asked: Map<string, number>;
-  /** Answers of token introspection, by token. */
+  /** Introspection responses by token. */
   opaque: Map<string, Record<string, unknown>>;
-  /** `authorization` headers that introspection was asked with. */
+  /** The `authorization` headers of introspection requests. */
   clients: string[];
-  /** While true every request is answered with 500. */
+  /** While true, every request gets a 500. */
   broken: boolean;
   sign: (claims: JWTPayload, alg?: string) => Promise<string>;
-  /** Publishes another key, which signs from then on. */
+  /** Publishes a new key and signs with it from then on. */
   rotate: () => Promise<void>;
 }
 
