@@ -3,7 +3,7 @@ import { test } from "node:test";
 import * as runtime from "./index.ts";
 import type * as published from "./published.ts";
 
-test("what is published of the runtime is what it exports", () => {
+test("the published types match the runtime's exports", () => {
   const typed: typeof published = runtime;
   assert.deepEqual(Object.keys(typed).sort(), [
     "ConfigError",

@@ -1,35 +1,35 @@
 /**
- * The types of the runtime as programs see them that import the published one, which is bundled. They name nothing that a
- * project has to install; published.test.ts holds them to what index.ts exports.
+ * Type declarations for the published, bundled runtime. They reference no package that a project would have to install.
+ * published.test.ts checks them against the exports of index.ts.
  */
 import type { NodeConfig, Problem } from "@quorumkit/schema";
 
-/** A problem and where it is: `node.yaml:12:3`, `environment variable PORT`, or the file alone. */
+/** A config problem and its location: `node.yaml:12:3`, `environment variable PORT`, or just the file. */
 export interface LocatedProblem extends Problem {
   where: string;
 }
 
-/** The config can't be used. Carries every problem. */
+/** The config is invalid. Contains all problems. */
 export declare class ConfigError extends Error {
   readonly problems: readonly LocatedProblem[];
   constructor(problems: readonly LocatedProblem[]);
 }
 
-/** The start failed in one phase; the phases before it have been stopped again. */
+/** A startup phase failed. The earlier phases have been stopped. */
 export declare class StartError extends Error {
   readonly phase: string;
-  /** The stable code of what went wrong, where it has one. */
+  /** The stable error code, if there is one. */
   readonly code: string | undefined;
   constructor(phase: string, cause: unknown);
 }
 
-/** Where a config comes from: files, each laid over those before it, and variables over them. */
+/** Config files, each overriding the previous ones, and environment variables that override the files. */
 export interface ConfigSource {
   file: string | readonly string[];
   environment?: Readonly<Record<string, string | undefined>>;
 }
 
-/** Ports that take the place of those in the config; 0 takes a free one. */
+/** Overrides the ports in the config. 0 selects a free port. */
 export interface PortOverrides {
   api?: number;
   tls?: number;
@@ -37,37 +37,37 @@ export interface PortOverrides {
   p2p?: number;
 }
 
-/** What differs from the config. */
+/** Options that are not part of the config. */
 export interface StartOptions {
-  /** The files that reloads read. Without one there are no reloads. */
+  /** The files to read on a reload. If unset, reloads are disabled. */
   configFile?: string | readonly string[];
   environment?: Readonly<Record<string, string | undefined>>;
   ports?: PortOverrides;
   drainNoticeMilliseconds?: number;
   /** How long a keep-alive connection must be idle before a stopping node closes it. Default 1,000. */
   idleGraceMilliseconds?: number;
-  /** Aborts when the node is to stop, for a start that waits for other members. */
+  /** Aborts a startup that is waiting for other members. */
   stop?: AbortSignal;
 }
 
-/** A node that runs. */
+/** A running node. */
 export interface RunningNode {
-  /** Of the API, for example `http://127.0.0.1:8080`. */
+  /** The URL of the API, for example `http://127.0.0.1:8080`. */
   url: string;
   apiPort: number | undefined;
   tlsPort: number | undefined;
-  /** Undefined where monitoring is off. */
+  /** Undefined if monitoring is disabled. */
   metricsPort: number | undefined;
   config: { readonly current: NodeConfig; readonly checksum: string; reload: () => Promise<{ outcome: string }> };
-  /** Drains and stops; can be called twice. */
+  /** Drains and stops the node. Idempotent. */
   stop: () => Promise<void>;
 }
 
 export declare const version: string;
 export declare function describeLocated(problem: LocatedProblem): string;
-/** @throws ConfigError with every problem at once */
+/** @throws ConfigError with all problems */
 export declare function loadConfig(source: ConfigSource): Promise<{ config: NodeConfig; checksum: string }>;
-/** Checks the files alone, without the credential files. @throws ConfigError with every problem at once */
+/** Validates the config files without reading the credential files. @throws ConfigError with all problems */
 export declare function checkConfig(
   source: ConfigSource,
 ): Promise<{ config: NodeConfig; warnings: readonly LocatedProblem[] }>;
