@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { intervalSeconds, LoadSampler, windowSeconds, type LoadSources } from "./sampler.ts";
 
-/** Sources that stand still until a test moves them. */
+/** Creates sources that change only when the test updates them. */
 function fixture() {
   const state = { elapsed: 0, cpu: 0, commits: 0 as number | undefined, activity: {} as Record<string, unknown> };
   const sources: LoadSources = {
@@ -17,7 +17,7 @@ function fixture() {
   return { state, sources, sampler: new LoadSampler(sources) };
 }
 
-test("a sample covers the time since the one before", async () => {
+test("a sample covers the time since the previous sample", async () => {
   const { state, sampler } = fixture();
   await sampler.sample();
   for (let index = 0; index < 19; index += 1) sampler.answered(200, 10);
@@ -51,7 +51,7 @@ test("a sample covers the time since the one before", async () => {
   assert.ok(Math.abs((p95 ?? 0) - 10) < 0.25);
 });
 
-test("without answers there is no latency and no error share, and the counts begin anew", async () => {
+test("resets the counts after each sample, and reports no latency or error ratio without responses", async () => {
   const { state, sampler } = fixture();
   sampler.answered(500, 1);
   await sampler.sample();
@@ -64,7 +64,7 @@ test("without answers there is no latency and no error share, and the counts beg
   assert.equal(second.latencyP50Milliseconds, null);
 });
 
-test("a store that is not open and a workload without counts leave null", async () => {
+test("reports null for a store that is not open and for a workload without counts", async () => {
   const { state, sampler } = fixture();
   state.commits = undefined;
   await sampler.sample();
@@ -78,7 +78,7 @@ test("a store that is not open and a workload without counts leave null", async 
   );
 });
 
-test("sources that throw, reject or hang cost their own figures only", async () => {
+test("a source that throws, rejects or hangs affects only its own stats", async () => {
   const { sources } = fixture();
   const throwing = (): never => {
     throw new Error("closed");

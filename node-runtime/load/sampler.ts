@@ -1,56 +1,54 @@
-/** Keeps what the node had to do over the last minutes, in memory: for the status page, where no Prometheus is at hand. */
+/** Keeps the node's recent load in memory, so that the status page works without Prometheus. */
 import type { LoopDelay } from "../common/event-loop.ts";
 import { within } from "../common/phases.ts";
 import { LatencyHistogram, Ring } from "../common/series.ts";
 
-/** Time between two samples. */
 export const intervalSeconds = 5;
 
-/** How far the samples reach back. */
+/** How long samples are retained. */
 export const windowSeconds = 15 * 60;
 
-/** A source that takes longer than this is left out of its sample. */
+/** A source that takes longer is omitted from the sample. */
 const sourceLimitMilliseconds = 2_000;
 
-/** What is sampled beside the requests. */
+/** The sampled sources other than requests. */
 export interface LoadSources {
-  /** Durable commits of the store since the process started; undefined while it is not open. */
+  /** Durable store commits since the process started; undefined while the store is not open. */
   commits: () => Promise<number | undefined>;
-  /** What the workload is doing; its `counts` are the tasks by state. */
+  /** The workload's activity. Its `counts` are the tasks by state. */
   activity: () => Promise<Record<string, unknown>>;
-  /** Delay of the event loop in the latest window. */
+  /** Event loop delay in the latest window. */
   loopDelay: () => LoopDelay;
   /** CPU time of the process since it started, in microseconds. */
   cpuMicroseconds: () => number;
-  /** Memory of the process. */
   rssBytes: () => number;
   /** Milliseconds since the epoch. */
   now: () => number;
-  /** Milliseconds of a clock that is never set back. */
+  /** Milliseconds on a monotonic clock. */
   elapsed: () => number;
 }
 
-/** The load between the sample before and this one. Null: nothing is known, or nothing was there to be measured. */
+/** The load since the previous sample. Null means unknown, or that there was nothing to measure. */
 export interface LoadSample {
-  /** End of the time that it covers, in milliseconds since the epoch. */
+  /** End of the sampled interval, in milliseconds since the epoch. */
   at: number;
-  /** Answers sent, those of the status page itself among them. */
+  /** Responses sent, including those for the status page. */
   requestsPerSecond: number;
-  /** Answers of status 500 and above among all answers, 0 to 1. */
+  /** Fraction of responses with status 500 or above, 0 to 1. */
   errorShare: number | null;
   latencyP50Milliseconds: number | null;
   latencyP95Milliseconds: number | null;
   commitsPerSecond: number | null;
-  /** CPU time per time; 1 is one core used in full. */
+  /** CPU usage; 1 is one fully used core. */
   cpuShare: number;
   rssBytes: number;
   loopMeanDelayMilliseconds: number;
   loopMaximumDelayMilliseconds: number;
-  /** Tasks by state; null where the workload has none. */
+  /** Tasks by state; null if the workload has none. */
   tasks: Readonly<Record<string, number>> | null;
 }
 
-/** What is counted from one sample to the next. */
+/** Cumulative counters from which the next sample's rates are computed. */
 interface Marks {
   elapsed: number;
   cpuMicroseconds: number;
@@ -71,7 +69,7 @@ export class LoadSampler {
     this.#marks = { elapsed: sources.elapsed(), cpuMicroseconds: sources.cpuMicroseconds(), commits: null };
   }
 
-  /** Begins to sample; the timer keeps no process alive. */
+  /** Starts sampling. The timer does not keep the process alive. */
   start(): void {
     this.#timer ??= setInterval(() => {
       void this.sample();
@@ -84,8 +82,8 @@ export class LoadSampler {
   }
 
   /**
-   * Counts an answer. On the hot path: it allocates nothing.
-   * @param milliseconds undefined where the length says nothing about the node: streams and long polls
+   * Counts a response without allocating (hot path). @param milliseconds undefined for streams and long polls, whose
+   * duration does not reflect the node's latency
    */
   answered(status: number, milliseconds: number | undefined): void {
     this.#answers += 1;
@@ -93,12 +91,12 @@ export class LoadSampler {
     if (milliseconds !== undefined) this.#latency.record(milliseconds);
   }
 
-  /** The samples, oldest first. */
+  /** Returns the samples, oldest first. */
   samples(): LoadSample[] {
     return this.#samples.items();
   }
 
-  /** Takes one sample. A source that fails or hangs leaves null behind and fails nothing. */
+  /** Takes one sample. A source that fails or hangs yields null instead of an error. */
   async sample(): Promise<void> {
     const { now, elapsed, cpuMicroseconds, rssBytes, loopDelay } = this.#sources;
     const before = this.#marks;
@@ -138,13 +136,13 @@ export class LoadSampler {
       const asked = this.#sources[name]() as Promise<Awaited<ReturnType<LoadSources[Name]>>>;
       return await within(asked, sourceLimitMilliseconds);
     } catch {
-      // That the store or the workload doesn't answer is told by the health checks.
+      // The health checks already report an unresponsive store or workload.
       return undefined;
     }
   }
 }
 
-/** Makes a sampler of this process and starts it. */
+/** Creates and starts a sampler for this process. */
 export function startLoadSampler(
   sources: Pick<LoadSources, "commits" | "activity" | "loopDelay" | "now">,
 ): LoadSampler {

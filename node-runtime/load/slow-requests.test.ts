@@ -8,7 +8,7 @@ import { loadConfig } from "../config/load.ts";
 import { recordingLog, temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { followSlowRequests, SlowRequests, slowRequestsOf } from "./slow-requests.ts";
 
-test("keeps the latest 200 that took as long as the threshold, newest first", () => {
+test("keeps the latest 200 requests that reach the threshold, newest first", () => {
   const slow = new SlowRequests(10);
   const at = new Date();
   for (let milliseconds = 0; milliseconds < 300; milliseconds += 1) {
@@ -22,7 +22,7 @@ test("keeps the latest 200 that took as long as the threshold, newest first", ()
   assert.equal(slow.latest(3).length, 3);
 });
 
-test("notes the route of a request, not its path; streams, waits and unknown paths not at all", async (t) => {
+test("records the route instead of the path, and skips streams, long polls and unknown paths", async (t) => {
   const slow = new SlowRequests(0);
   const app = fastify();
   t.after(() => app.close());
@@ -37,7 +37,7 @@ test("notes the route of a request, not its path; streams, waits and unknown pat
   );
 });
 
-test("takes over another monitoring.slow_request_time at a reload, and keeps what it has", async (t) => {
+test("applies a reloaded monitoring.slow_request_time and keeps the existing entries", async (t) => {
   const file = join(await temporaryDirectory(t), "node.yaml");
   const base = "system: coordinator\nnode: { id: node-1 }\n";
   await writeFile(file, base);

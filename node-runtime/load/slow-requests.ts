@@ -1,4 +1,4 @@
-/** The latest requests that took long: route, time and status; no keys, no bodies. */
+/** Recent slow requests: route, duration and status, without keys or bodies. */
 import { parseDuration } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import { Ring } from "../common/series.ts";
@@ -7,7 +7,7 @@ import type { LiveConfig } from "../config/live-config.ts";
 interface SlowRequest {
   readonly at: Date;
   readonly method: string;
-  /** The pattern of the route, never the path. */
+  /** The route pattern, never the path. */
   readonly route: string;
   readonly status: number;
   readonly milliseconds: number;
@@ -17,7 +17,7 @@ const kept = 200;
 
 export class SlowRequests {
   readonly #ring = new Ring<SlowRequest>(kept);
-  /** A change holds for the requests that end after it. */
+  /** A change applies to requests that finish after it. */
   thresholdMilliseconds: number;
 
   constructor(thresholdMilliseconds: number) {
@@ -34,7 +34,7 @@ export class SlowRequests {
   }
 }
 
-/** A list that follows `monitoring.slow_request_time`. */
+/** Creates a log whose threshold tracks `monitoring.slow_request_time`. */
 export function slowRequestsOf(live: LiveConfig): SlowRequests {
   const threshold = (): number => parseDuration(live.current.monitoring.slowRequestTime);
   const slow = new SlowRequests(threshold());
@@ -44,7 +44,7 @@ export function slowRequestsOf(live: LiveConfig): SlowRequests {
   return slow;
 }
 
-/** Measures all routes that are added to the app afterwards, those apart that wait or never end by their nature. */
+/** Measures all routes added to the app afterwards, except streams and long polls. */
 export function followSlowRequests(app: FastifyInstance, slow: SlowRequests): void {
   app.addHook("onResponse", (request, reply, done) => {
     const { config, url } = request.routeOptions;
