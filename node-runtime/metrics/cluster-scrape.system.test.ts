@@ -1,4 +1,4 @@
-/** The metrics of a cluster of processes: all that the registry declares, and what they say when something happens. */
+/** Metrics of a multi-process cluster: all declared metrics exist and reflect events. */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ class Scrape {
     return new Scrape(await (await fetch(`${nodes.place(id).metricsUrl}/metrics`)).text());
   }
 
-  /** The value of a series; undefined where there is none. */
+  /** Returns the value of a series, or undefined if it is missing. */
   value(series: string): number | undefined {
     const line = this.text.split("\n").find((candidate) => candidate.startsWith(`${series} `));
     return line === undefined ? undefined : Number(line.slice(series.length + 1));
@@ -37,7 +37,7 @@ class Scrape {
 
 const healing = (what: string) => `coordinator_fault_tolerance_${what}{target="etcd"}`;
 
-test("a cluster gives every metric of the registry, and tells of clocks, healing and failures", async (t) => {
+test("a cluster exposes every registered metric and reports clock skew, healing and failures", async (t) => {
   const nodes = await RunningCluster.start(t, 3, { p2p: { enabled: true } });
   const scrape = () => Scrape.of(nodes, "node-1");
   const reach = (what: string, wanted: (now: Scrape) => boolean) =>
@@ -60,7 +60,7 @@ test("a cluster gives every metric of the registry, and tells of clocks, healing
       memory("process_resident_memory_bytes") / 2 + memory("etcd_process_resident_memory_bytes") / 2,
   );
 
-  // etcd ends: the node heals itself.
+  // etcd exits and the node heals itself.
   for (const what of ["healing_attempts_total", "healing_successes_total", "recovery_time_seconds_count"]) {
     assert.equal(first.value(healing(what)), 0, what);
   }
@@ -70,7 +70,7 @@ test("a cluster gives every metric of the registry, and tells of clocks, healing
   assert.ok((healed.value(healing("recovery_time_seconds_count")) ?? 0) > 0);
   assert.ok((healed.value(healing("recovery_time_seconds_sum")) ?? 0) > 0.01);
 
-  // A node leaves, and comes back.
+  // A node leaves and rejoins.
   await nodes.readiness("node-1", ({ ready }) => ready);
   const failures = (now: Scrape) => now.value("coordinator_fault_tolerance_node_failures_total") ?? NaN;
   const before = failures(await scrape());
@@ -82,14 +82,14 @@ test("a cluster gives every metric of the registry, and tells of clocks, healing
   await nodes.ready(["node-3"]);
   await reach("node-3 is asked at once", (now) => skew(now, "node-3") !== undefined);
 
-  // Nothing is missing, and nothing else is there.
+  // The scrape contains exactly the declared metrics.
   const declared = new Map(
     listMetrics("coordinator")
-      // Only a cluster with regions tells of them.
+      // Only a multi-region cluster exposes these.
       .filter(({ from, name }) => from === "node" && !name.startsWith("coordinator_region_"))
       .map(({ name, definition }) => [name, definition]),
   );
-  // etcd measures the way to its peers twice a minute.
+  // etcd measures the round-trip time to its peers twice a minute.
   const all = await until("every metric is there", 2 * limit, async () => {
     const now = await scrape();
     for (const [name, { help, type }] of declared) {
@@ -109,7 +109,7 @@ test("a cluster gives every metric of the registry, and tells of clocks, healing
   await reach("node-3 has failed", (now) => failures(now) > before);
 });
 
-/** Kills the etcd of node-1 alone. */
+/** Kills only the etcd process of node-1. */
 async function killEtcd(nodes: RunningCluster): Promise<void> {
   const text = await readFile(join(nodes.place("node-1").dataDirectory, "etcd.pid"), "utf8");
   process.kill((JSON.parse(text) as { pid: number }).pid, "SIGKILL");

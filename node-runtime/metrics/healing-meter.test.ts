@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { HealingMeter } from "./healing-meter.ts";
 import { Metrics } from "./metrics.ts";
 
-test("counts attempts, what came of them, and the time from the first failure until the part served", async () => {
+test("counts attempts and successes, and measures the time from the first failure to recovery", async () => {
   let now = 0;
   const metrics = new Metrics("test_");
   const healing = new HealingMeter(metrics, () => now);

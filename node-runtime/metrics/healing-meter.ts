@@ -1,11 +1,11 @@
-/** Counts how the node heals parts of itself: the supervisors of etcd and of the worker of peer-to-peer tell it. */
+/** Self-healing metrics, reported by the supervisors of etcd and of the peer-to-peer worker. */
 import { nodeMetrics } from "@quorumkit/schema";
 import type { CounterOf, HistogramOf, Metrics } from "./metrics.ts";
 
-/** A part of the node that is healed when it fails. */
+/** A component that is healed when it fails. */
 type HealedPart = "etcd" | "p2p";
 
-/** A part was well again, or an attempt to heal it began. */
+/** A healing attempt has started, or a component has recovered. */
 export type HealingSign =
   | { readonly kind: "attempt"; readonly target: string }
   | { readonly kind: "success"; readonly target: string; readonly seconds: number };
@@ -17,7 +17,7 @@ export class HealingMeter {
   readonly #now: () => number;
   readonly #listeners = new Set<(sign: HealingSign) => void>();
 
-  /** @param now milliseconds of a clock that never goes back */
+  /** @param now milliseconds on a monotonic clock */
   constructor(metrics: Metrics, now: () => number = () => performance.now()) {
     this.#attempts = metrics.counter(nodeMetrics.healingAttempts);
     this.#successes = metrics.counter(nodeMetrics.healingSuccesses);
@@ -25,7 +25,7 @@ export class HealingMeter {
     this.#now = now;
   }
 
-  /** What the part's supervisor tells what happens. The part's series are there from then on. */
+  /** Creates a tracker for the component's supervisor and initializes the component's series to zero. */
   of(target: HealedPart | (string & {})): HealingRecord {
     this.#attempts.inc({ target }, 0);
     this.#successes.inc({ target }, 0);
@@ -44,7 +44,7 @@ export class HealingMeter {
     });
   }
 
-  /** Told of all parts. @returns what ends it */
+  /** Subscribes to the events of all components. @returns a function that unsubscribes */
   subscribe(listener: (sign: HealingSign) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -61,7 +61,7 @@ interface HealingListener {
   onSuccess: (seconds: number) => void;
 }
 
-/** One part: from its failure, over the attempts, to the one after which it was well again. */
+/** Tracks one component from its failure through the healing attempts to its recovery. */
 export class HealingRecord {
   readonly #listener: HealingListener;
   #failedAt: number | undefined;
@@ -70,17 +70,16 @@ export class HealingRecord {
     this.#listener = listener;
   }
 
-  /** The part has failed, or an attempt to heal it has. */
+  /** Records a failure of the component or of a healing attempt. */
   failed(): void {
     this.#failedAt ??= this.#listener.now();
   }
 
-  /** The part starts. Only after a failure that is healing. */
+  /** A start counts as a healing attempt only after a failure. */
   started(): void {
     if (this.#failedAt !== undefined) this.#listener.onAttempt();
   }
 
-  /** The part serves. */
   serves(): void {
     const failedAt = this.#failedAt;
     if (failedAt === undefined) return;

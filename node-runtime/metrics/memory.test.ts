@@ -13,7 +13,7 @@ function limitOf(files: Readonly<Record<string, string>>): Promise<number | unde
   return memoryLimit((file) => Promise.resolve(files[file]));
 }
 
-test("looks at the group of the process and at all around it, in both versions of cgroups", () => {
+test("checks the process's cgroup and all its ancestors, in cgroup v1 and v2", () => {
   assert.deepEqual(limitFiles(unit), [
     "/sys/fs/cgroup/system.slice/quorumkit.service/memory.max",
     "/sys/fs/cgroup/system.slice/memory.max",
@@ -28,12 +28,12 @@ test("looks at the group of the process and at all around it, in both versions o
   assert.deepEqual(limitFiles("nothing of the kind"), []);
 });
 
-test("knows what is no limit", () => {
+test("recognizes values that mean unlimited", () => {
   assert.equal(limitIn("536870912\n"), 536_870_912);
   for (const none of ["max\n", "9223372036854771712\n", "0\n", "", "x"]) assert.equal(limitIn(none), undefined);
 });
 
-test("the smallest limit counts", async () => {
+test("uses the smallest limit", async () => {
   const own = { "/proc/self/cgroup": unit };
   assert.equal(await limitOf(own), undefined);
   assert.equal(await limitOf({}), undefined);
@@ -46,7 +46,7 @@ test("the smallest limit counts", async () => {
     }),
     gibibyte,
   );
-  // A container that sees its own group as the root, under the name that the host has for it.
+  // A container whose cgroup is mounted as the root but listed under its host path.
   const container = { "/proc/self/cgroup": "4:memory:/docker/4f\n" };
   assert.equal(
     await limitOf({ ...container, "/sys/fs/cgroup/memory/memory.limit_in_bytes": String(gibibyte) }),
@@ -54,7 +54,7 @@ test("the smallest limit counts", async () => {
   );
 });
 
-test("the memory of the engine counts too, while it runs", async (t) => {
+test("includes the engine's memory while it runs", async (t) => {
   const metrics = new Metrics("test_");
   const engine: { pid?: number | undefined } = {};
   registerMemoryGauges(metrics, () => engine.pid);
@@ -62,7 +62,7 @@ test("the memory of the engine counts too, while it runs", async (t) => {
     Number(new RegExp(`^test_${name} (\\S+)$`, "m").exec(await metrics.text())?.[1]);
   const alone = await valueOf("db_memory_usage_bytes");
   assert.ok(alone > 10_000_000, String(alone));
-  // It holds more memory than this process can come to need between two scrapes.
+  // The child allocates more memory than this process can grow by between two scrapes.
   const hold = 'const held = Buffer.alloc(400_000_000, 1); process.stdout.write("."); setInterval(() => held, 1e6)';
   const child = spawn(process.execPath, ["-e", hold], { stdio: ["ignore", "pipe", "inherit"] });
   t.after(() => child.kill("SIGKILL"));
@@ -77,7 +77,7 @@ test("the memory of the engine counts too, while it runs", async (t) => {
   assert.ok(limit > alone && limit <= totalmem(), String(limit));
 });
 
-test("reads what a process has in memory", () => {
+test("parses the resident memory of a process", () => {
   assert.equal(residentIn("VmPeak:\t  900 kB\nVmRSS:\t    1024 kB\nRssAnon:\t 5 kB\n"), 1_048_576);
   assert.equal(residentIn("Name:\tnode\nState:\tZ (zombie)\n"), 0);
 });

@@ -1,4 +1,4 @@
-/** Memory that the node and the process of its consensus engine use, and may use. */
+/** Memory usage and limit of the node and its consensus engine process. */
 import { readFile } from "node:fs/promises";
 import { totalmem } from "node:os";
 import { dirname, join } from "node:path";
@@ -6,15 +6,14 @@ import { nodeMetrics } from "@quorumkit/schema";
 import { tryReadText } from "../common/files.ts";
 import type { Metrics } from "./metrics.ts";
 
-// Reads the memory limit that the system sets on this process: of its container, its unit, or anything around them.
+// Reads this process's cgroup memory limit, from its container, its systemd unit or any parent group.
 
-/** From here on a limit is none: cgroup v1 has no word for that, and gives the largest number of pages. */
+/** Values from here up mean unlimited: cgroup v1 reports that as the maximum number of pages. */
 const unlimitedBytes = 2 ** 60;
 
 /**
- * Files that may hold a limit, from the text of `/proc/self/cgroup`: the one of its own group and those of all groups
- * around it, since the smallest counts. In a container the group may be called as on the host, where only the outermost
- * file is there.
+ * Returns the limit files of the process's cgroup and all its ancestors (the smallest limit applies), given the text of
+ * `/proc/self/cgroup`. In a container the cgroup may have its host path, and only the root file exists.
  */
 export function limitFiles(ownGroups: string, root = "/sys/fs/cgroup"): string[] {
   const files: string[] = [];
@@ -28,14 +27,14 @@ export function limitFiles(ownGroups: string, root = "/sys/fs/cgroup"): string[]
   return files;
 }
 
-/** The limit in a file's text; undefined where there is none. */
+/** Parses a limit file. Returns undefined if it sets no limit. */
 export function limitIn(text: string): number | undefined {
   if (!/^\d+\s*$/.test(text)) return undefined;
   const bytes = Number(text);
   return bytes > 0 && bytes < unlimitedBytes ? bytes : undefined;
 }
 
-/** The smallest limit in bytes; undefined without any, and where the system has no cgroups. */
+/** Returns the smallest limit in bytes, or undefined if there is none or the system has no cgroups. */
 export async function memoryLimit(
   read: (file: string) => Promise<string | undefined> = tryReadText,
 ): Promise<number | undefined> {
@@ -50,7 +49,7 @@ function upwards(path: string): string[] {
   return groups;
 }
 
-/** Declares the gauges. @param enginePid the process of the engine; undefined while there is none */
+/** Registers the gauges. @param enginePid returns the engine's PID, or undefined while it is not running */
 export function registerMemoryGauges(metrics: Metrics, enginePid: () => number | undefined): void {
   metrics.gauge(nodeMetrics.memoryUsage, async (gauge) => {
     const pid = enginePid();
@@ -61,7 +60,7 @@ export function registerMemoryGauges(metrics: Metrics, enginePid: () => number |
   });
 }
 
-/** Resident memory in the text of `/proc/<pid>/status`; 0 for a process that has just ended. */
+/** Parses the RSS from `/proc/<pid>/status`. Returns 0 for a process that has just exited. */
 export function residentIn(status: string): number {
   const kibibytes = /^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1];
   return kibibytes === undefined ? 0 : Number(kibibytes) * 1024;

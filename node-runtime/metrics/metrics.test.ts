@@ -15,7 +15,7 @@ async function scrape(port: number | undefined, path = "/metrics"): Promise<stri
   return (await fetch(`http://127.0.0.1:${port ?? 0}${path}`)).text();
 }
 
-/** The value of a series; undefined where there is none. */
+/** Returns the value of a series, or undefined if it is missing. */
 function valueOf(text: string, series: string): number | undefined {
   const line = text.split("\n").find((candidate) => candidate.startsWith(`${series} `));
   return line === undefined ? undefined : Number(line.slice(series.length + 1));
@@ -24,7 +24,7 @@ function valueOf(text: string, series: string): number | undefined {
 /** Metrics of the vectors workload, which no node has yet. */
 const notYet = /^[a-z]+_search_/;
 
-/** Only a node in this mode has those of regions. Nobody can listen on port 0. */
+/** Only a node in this mode exposes the region metrics. Nothing can listen on port 0. */
 const standby = {
   security: { admin_token: "the-token-that-these-regions-share-0123" },
   multi_region: {
@@ -34,14 +34,14 @@ const standby = {
   },
 };
 
-test("every metric of the registry is seen in a scrape as it is declared, and nothing else is", async (t) => {
+test("a scrape contains exactly the registered metrics, as declared", async (t) => {
   for (const system of ["coordinator", "grape", "ollamamax", "maif"] as const) {
-    // A node without a cluster has no engine beside it, and here no peer-to-peer: the cluster's scrape has those.
+    // This single node has no engine process and no peer-to-peer. The cluster scrape test covers those metrics.
     const elsewhere: readonly object[] = [...Object.values(engineMetrics), ...Object.values(p2pMetrics)];
     const declared = listMetrics(system)
       .filter(({ from, name }) => from === "node" && !notYet.test(name))
       .filter(({ definition }) => !elsewhere.includes(definition));
-    // Without the option those of OpenTelemetry are not there.
+    // The OpenTelemetry metrics require this option.
     const node = await startTestNode(t, {
       system,
       p2p: { enabled: false },
@@ -58,7 +58,7 @@ test("every metric of the registry is seen in a scrape as it is declared, and no
   }
 });
 
-test("counts requests by the pattern of their route, never by their path", async (t) => {
+test("counts requests by route pattern, never by path", async (t) => {
   const node = await startTestNode(t);
   for (const key of ["a", "b", "c/d"]) await call(node.url, `/api/v1/kv/${key}`, { method: "PUT", body: 1 });
   for (const path of ["/one", "/two"]) await call(node.url, path);
@@ -73,7 +73,7 @@ test("counts requests by the pattern of their route, never by their path", async
   assert.doesNotMatch(text, /"\/one"/);
 });
 
-test("says what the node and its store are doing", async (t) => {
+test("reports the activity of the node and its store", async (t) => {
   const node = await startTestNode(t);
   await call(node.url, "/api/v1/kv/a", { method: "PUT", body: 1 });
   const { body } = await call(node.url, "/api/health/db");
@@ -99,7 +99,7 @@ test("says what the node and its store are doing", async (t) => {
   assert.ok((valueOf(text, "nodejs_eventloop_lag_p99_seconds") ?? 0) > 0);
 });
 
-test("labels-not-in-metrics: each label of the node is a series, also where Prometheus would not take its name", async (t) => {
+test("labels-not-in-metrics: exposes each node label as a series, even if its name is invalid in Prometheus", async (t) => {
   const labels = { disk: "nvme", "topology.kubernetes.io/zone": "a", "2-a": "", "2.a": "b", job: "mine" };
   const node = await startTestNode(t, { node: { id: "node-1", labels } });
   const lines = (await scrape(node.metricsPort)).split("\n");
@@ -111,7 +111,7 @@ test("labels-not-in-metrics: each label of the node is a series, also where Prom
   );
 });
 
-test("the metrics have a port of their own and nothing else on it", async (t) => {
+test("serves metrics on a dedicated port", async (t) => {
   const node = await startTestNode(t);
   assert.equal((await call(node.url, "/metrics")).status, 404);
   const base = `http://127.0.0.1:${node.metricsPort ?? 0}`;
@@ -128,9 +128,9 @@ test("the metrics have a port of their own and nothing else on it", async (t) =>
   await assert.rejects(scrape(node.metricsPort));
 });
 
-// What the registry doesn't have can't be emitted: most of these tests are done by the compiler.
+// Unregistered metrics cannot be emitted. The compiler checks most of these cases.
 
-test("only metrics of the registry can be made, each as what it is", () => {
+test("only registered metrics can be created, and only with their declared type", () => {
   const metrics = new Metrics("");
   metrics.counter(loadBalancerMetrics.checks).inc({ node_id: "node-1", outcome: "ready" });
   // @ts-expect-error -- the registry has no such metric
@@ -141,7 +141,7 @@ test("only metrics of the registry can be made, each as what it is", () => {
   metrics.counter(nodeMetrics.clusterSize);
 });
 
-test("series have the labels of the registry: all of them, and no others", async () => {
+test("series have exactly the declared labels", async () => {
   const metrics = new Metrics("test_");
   const members = metrics.gauge(nodeMetrics.clusterMembers);
   const size = metrics.gauge(nodeMetrics.clusterSize);
@@ -164,7 +164,7 @@ test("series have the labels of the registry: all of them, and no others", async
   runs.observe(1);
 });
 
-test("some of the metrics alone", async () => {
+test("renders a subset of the metrics", async () => {
   const metrics = new Metrics("test_");
   metrics.counter(nodeMetrics.healingAttempts).inc({ target: "etcd" });
   metrics.gauge(nodeMetrics.clusterSize).set(3);
@@ -177,7 +177,7 @@ test("some of the metrics alone", async () => {
   );
 });
 
-test("takes whole families, under the names and with the help that are given", () => {
+test("selects whole families and applies the given names and help", () => {
   const text = [
     "# HELP process_open_fds Number.",
     "# TYPE process_open_fds gauge",

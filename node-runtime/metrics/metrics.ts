@@ -1,4 +1,7 @@
-/** The metrics of a program: prom-client behind the registry. Nothing else in the runtime imports prom-client. */
+/**
+ * Wraps prom-client so that only metrics declared in the registry can be emitted. No other runtime module imports
+ * prom-client.
+ */
 import {
   genAiMetrics,
   type loadBalancerMetrics,
@@ -10,15 +13,14 @@ import {
 } from "@quorumkit/schema";
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from "prom-client";
 
-// Takes families of metrics out of Prometheus' text format.
+// Extracts metric families from the Prometheus text format.
 
-/** What a family is called, and what is said of it. */
 export interface Family {
   name: string;
   help: string;
 }
 
-/** The families that are wanted, by their names in the text; they get the names and the help that stand here. */
+/** Keeps the families whose names are keys of `wanted`, and replaces their names and help with the mapped values. */
 export function selectFamilies(text: string, wanted: ReadonlyMap<string, Family>): string {
   const kept: string[] = [];
   for (const line of text.split("\n")) {
@@ -39,11 +41,11 @@ function familyOf(name: string, wanted: ReadonlyMap<string, Family>): [Family | 
   return [wanted.get(name.slice(0, name.length - suffix.length)), suffix];
 }
 
-// What sets the values of metrics. All labels of a metric have to be given, and no other ones. Types only.
+// Types of the instruments. Callers must pass exactly the labels that a metric declares.
 
 type Labels<Label extends string> = Readonly<Record<Label, string>>;
 
-/** The labels of a series, where the metric has any, and what comes after them. */
+/** An argument list: the labels, if the metric has any, followed by `Rest`. */
 type Series<Label extends string, Rest extends unknown[]> = [Label] extends [never]
   ? Rest
   : [labels: Labels<Label>, ...rest: Rest];
@@ -60,34 +62,34 @@ export interface HistogramSeries {
 }
 
 export interface CounterOf<Label extends string> {
-  /** Raises it, by 1 where no value is given. By 0, the series is there from then on. */
+  /** Increments by 1 by default. Incrementing by 0 initializes the series. */
   inc: (...values: Series<Label, [value?: number]>) => void;
   labels: (labels: Labels<Label>) => CounterSeries;
 }
 
 export interface GaugeOf<Label extends string> {
   set: (...values: Series<Label, [value: number]>) => void;
-  /** Takes all series away; one without labels is 0 then. */
+  /** Removes all series. A gauge without labels becomes 0. */
   reset: () => void;
-  /** Takes one series away. */
+  /** Removes one series. */
   remove: (...values: Series<Label, []>) => void;
 }
 
 export interface HistogramOf<Label extends string> {
   observe: (...values: Series<Label, [value: number]>) => void;
   labels: (labels: Labels<Label>) => HistogramSeries;
-  /** The series is there from then on. */
+  /** Initializes the series with zero counts. */
   zero: (labels: Labels<Label>) => void;
 }
 
-// Which metrics the runtime can emit: those of the registry that are its own. Types only.
+// Types for the registry's metrics that the runtime can emit.
 
 type Workloads = typeof workloadMetrics;
 
-/** The declarations of a group, or of each of several. */
+/** The declarations in a group or a union of groups. */
 type Members<Group> = Group extends unknown ? Group[keyof Group] : never;
 
-/** A declaration of the registry. A metric that isn't one of them can't be made. */
+/** A declaration from the registry. No other metric can be created. */
 type RegisteredDefinition =
   | Members<typeof nodeMetrics | typeof p2pMetrics | typeof loadBalancerMetrics | typeof genAiMetrics>
   | { [Name in keyof Workloads]: Members<Workloads[Name]> }[keyof Workloads];
@@ -95,24 +97,24 @@ type RegisteredDefinition =
 /** Declarations of one type. */
 export type DefinitionOf<Type extends MetricDefinition["type"]> = Extract<RegisteredDefinition, { type: Type }>;
 
-/** The names of a metric's labels; never for one without labels. */
+/** A metric's label names; `never` if it has no labels. */
 export type LabelOf<Definition extends { labels: readonly string[] }> = Definition["labels"][number];
 
 /** Declarations of one type without labels. */
 export type Unlabelled<Type extends MetricDefinition["type"]> = Extract<DefinitionOf<Type>, { labels: readonly [] }>;
 
-/** Names that others have made up: they have no prefix of a system. */
+/** Externally defined metric names, which get no system prefix. */
 const foreignNames = new Set<string>(Object.values(genAiMetrics).map(({ name }) => name));
 
 type Collect<Instrument> = (instrument: Instrument) => void | Promise<void>;
 
 const processFamilies = new Map(Object.values(processMetrics).map(({ name, help }) => [name, { name, help }]));
 
-/** Gives out the instruments of metrics of the registry, each made once, and their text. */
+/** Creates the instruments for the registry's metrics (each once) and renders them. */
 export class Metrics {
   readonly #registry = new Registry();
   readonly #prefix: string;
-  /** Of the process; prom-client gives more of them than the registry has. */
+  /** Process metrics are kept separately, because prom-client provides more than the registry declares. */
   #process: Registry | undefined;
 
   /** @param prefix the system's prefix, for example `coordinator_`; empty for the load balancer. */
@@ -120,12 +122,12 @@ export class Metrics {
     this.#prefix = prefix;
   }
 
-  /** The type of `text`, for the header of an answer. */
+  /** The Content-Type for the output of `text`. */
   get contentType(): string {
     return this.#registry.contentType;
   }
 
-  /** A counter; `collect` brings it up to date at each scrape. */
+  /** Creates a counter. `collect` updates it on each scrape. */
   counter<Definition extends DefinitionOf<"counter">>(
     definition: Definition,
     collect?: Collect<CounterOf<LabelOf<Definition>>>,
@@ -138,7 +140,7 @@ export class Metrics {
     return instrument;
   }
 
-  /** A gauge; `collect` sets it at each scrape. */
+  /** Creates a gauge. `collect` sets it on each scrape. */
   gauge<Definition extends DefinitionOf<"gauge">>(
     definition: Definition,
     collect?: Collect<GaugeOf<LabelOf<Definition>>>,
@@ -151,26 +153,26 @@ export class Metrics {
     return instrument;
   }
 
-  /** A histogram with the declared buckets. */
+  /** Creates a histogram with the declared buckets. */
   histogram<Definition extends DefinitionOf<"histogram">>(definition: Definition): HistogramOf<LabelOf<Definition>> {
     const histogram = new Histogram({ ...this.#options(definition), buckets: [...definition.buckets] });
     return histogram as HistogramOf<string> as HistogramOf<LabelOf<Definition>>;
   }
 
-  /** From now on the metrics of the process (processor, memory, files, event loop, garbage collection) are there too. */
+  /** Enables the process metrics (CPU, memory, files, event loop, garbage collection). */
   collectProcess(): void {
     if (this.#process !== undefined) return;
     this.#process = new Registry();
     collectDefaultMetrics({ register: this.#process });
   }
 
-  /** Everything, in Prometheus' text format. */
+  /** Renders all metrics in the Prometheus text format. */
   async text(): Promise<string> {
     const [own, process] = await Promise.all([this.#registry.metrics(), this.#process?.metrics() ?? ""]);
     return own + selectFamilies(process, processFamilies);
   }
 
-  /** Some of the metrics; those that were not made are left out. */
+  /** Renders the given metrics, skipping those that were not created. */
   async textOf(definitions: readonly RegisteredDefinition[]): Promise<string> {
     const names = definitions
       .map(({ name }) => this.#nameOf(name))
@@ -193,7 +195,7 @@ export class Metrics {
   }
 }
 
-/** A reading that is shared by all who ask before it is done: a scrape begins all gauges at once. */
+/** Shares one in-flight read between concurrent callers, because a scrape collects all gauges at once. */
 export function onceAScrape<Reading>(read: () => Promise<Reading>): () => Promise<Reading> {
   let running: Promise<Reading> | undefined;
   return () => {

@@ -1,4 +1,4 @@
-/** Counts and times requests, by the pattern of their route. */
+/** Counts and times requests by route pattern. */
 import { nodeMetrics } from "@quorumkit/schema";
 import type { HistogramOf, HistogramSeries, LabelOf, Metrics } from "./metrics.ts";
 
@@ -6,7 +6,7 @@ interface Series {
   readonly labels: Readonly<Record<"method" | "route" | "status", string>>;
   readonly status: number;
   readonly duration: HistogramSeries;
-  /** Since the last scrape: counting in prom-client builds the name of the series each time. */
+  /** Requests since the last scrape. Counted here because prom-client rebuilds the series name on every increment. */
   requests: number;
 }
 
@@ -29,7 +29,6 @@ export class RequestMeter {
     });
   }
 
-  /** Requests being answered now. */
   get inFlight(): number {
     return this.#inFlight;
   }
@@ -38,14 +37,14 @@ export class RequestMeter {
     this.#inFlight += 1;
   }
 
-  /** Ends the measurement of a request: answered, gone, or turned into a stream that is not waited for. */
+  /** A request is no longer in flight: it has completed, was aborted, or has become a stream that is not awaited. */
   left(): void {
     this.#inFlight -= 1;
   }
 
   /**
-   * @param route the pattern of the route, never the path of the request
-   * @param milliseconds undefined for streams, whose length says nothing about the node
+   * @param route the route pattern, never the request path
+   * @param milliseconds undefined for streams, whose duration does not reflect the node's latency
    */
   answered(method: string, route: string, status: number, milliseconds: number | undefined): void {
     const known = this.#series.get(route) ?? [];

@@ -1,4 +1,7 @@
-/** The metrics on a port of their own, so that they stay reachable while the API is full, and can be fenced off from it. */
+/**
+ * Serves metrics on a separate port, so that they stay reachable while the API is overloaded and can be firewalled
+ * separately.
+ */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
@@ -11,14 +14,13 @@ import type { CertificateFiles } from "../tls/certificates.ts";
 import { followCertificates, secureContextOf } from "../tls/server-options.ts";
 import type { Metrics } from "./metrics.ts";
 
-/** A running metrics server. */
 export interface MetricsServer {
   host: string;
   port: number;
   close: () => Promise<void>;
 }
 
-/** HTTPS for the metrics: the certificate and the protocol versions of the API. */
+/** HTTPS settings for the metrics, with the API's certificate and protocol versions. */
 interface MetricsTls {
   config: NodeConfig;
   certificates: CertificateFiles;
@@ -28,13 +30,13 @@ interface MetricsServerOptions {
   host: string;
   port: number;
   tls?: MetricsTls;
-  /** What it answers to; undefined where any name will do. Asked at each scrape. */
+  /** Returns the allowed Host names, or undefined to allow any. Called on each scrape. */
   ownNames?: () => OwnNames | undefined;
-  /** Metrics of other programs beneath the node, in the text form; never rejects. */
+  /** Returns the metrics of the programs that the node runs, in text format. Never rejects. */
   further: () => Promise<string>;
 }
 
-/** What `/metrics/fault-tolerance` holds, which is scraped beside `/metrics`, and more often. */
+/** The metrics of `/metrics/fault-tolerance`, which is scraped more often than `/metrics` and in addition to it. */
 const faultTolerance = Object.values(nodeMetrics).filter(({ name }) => name.startsWith("fault_tolerance_"));
 
 /** How long a scrape in flight may delay shutdown. */
@@ -46,7 +48,7 @@ export async function startMetricsServer(
   { host, port, tls, ownNames, further }: MetricsServerOptions,
 ): Promise<MetricsServer> {
   const server = makeServer(tls, (request, response) => {
-    // They ask for no credential, so there is nothing else that a page in a browser would lack.
+    // Metrics are unauthenticated, so the Host check is the only protection against pages in a browser.
     const own = ownNames?.();
     if (own?.has(request.headers.host) === false) {
       response.writeHead(403, { "content-type": "text/plain" }).end(`${own.refusal(request.headers.host)}\n`);
