@@ -1,4 +1,4 @@
-/** The API as a whole: an app for each port that serves it. */
+/** Starts the API, with one app per listening port. */
 import type { Server } from "node:http";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
@@ -7,20 +7,18 @@ import type { AppDeps } from "../api/deps.ts";
 import { GracefulShutdown } from "../common/graceful-shutdown.ts";
 import { listen, planListeners, type PortOverrides, serverFactoryFor, startRedirect } from "../http/listeners.ts";
 
-/** The API while it listens. */
 export interface RunningApi {
-  /** `http://127.0.0.1:8080`; of HTTPS where TLS is on. */
+  /** For example `http://127.0.0.1:8080`. The HTTPS URL if TLS is enabled. */
   url: string;
-  /** The plain port; undefined where there is none. */
+  /** The plain HTTP port, if any. */
   port: number | undefined;
   tlsPort: number | undefined;
-  /** Whether anybody is connected. */
   hasConnections: () => Promise<boolean>;
   /** Drains every listener. */
   drain: GracefulShutdown["drain"];
 }
 
-/** Builds the apps and listens. What was opened is closed again if a later part fails. */
+/** Builds the apps and starts listening. If a later step fails, the open listeners are closed. */
 export async function startApi(
   config: NodeConfig,
   deps: AppDeps,
@@ -74,7 +72,7 @@ export async function startApi(
   };
 }
 
-/** A host that can be called where the one of the config means every interface. */
+/** Maps a wildcard address to loopback, and brackets IPv6 addresses. */
 function reachable(host: string): string {
   if (host === "0.0.0.0") return "127.0.0.1";
   if (host === "::") return "[::1]";

@@ -1,4 +1,4 @@
-/** Makes the parts of a node and joins them. Nothing is opened yet and nothing listens. */
+/** Creates a node's components and wires them together, without opening or listening on anything. */
 import { setTimeout as delay } from "node:timers/promises";
 import { engineOfNode, nodeMetrics, parseDuration, quotaOf, systems } from "@quorumkit/schema";
 import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workloads.ts";
@@ -46,67 +46,67 @@ import { makeLogger } from "./logger.ts";
 import { version } from "./version.ts";
 import { workloadModules } from "./workloads.ts";
 
-/** What differs from the config, for tests and for the command. */
+/** Options that are not part of the config, for tests and the CLI. */
 export interface StartOptions {
-  /** The files that reloads read, each laid over those before it. Without one there are no reloads. */
+  /** The files to read on a reload, each overriding the previous ones. If unset, reloads are disabled. */
   configFile?: ConfigFiles;
-  /** Variables that are laid over the files at each reload. */
+  /** Environment variables that override the files on each reload. */
   environment?: Readonly<Record<string, string | undefined>>;
-  /** Ports that take the place of those in the config; 0 takes a free one. */
+  /** Overrides the ports in the config. 0 selects a free port. */
   ports?: PortOverrides;
   /**
-   * How long readiness says no before the doors close, where others are connected or can reach the node from other machines:
-   * time for a load balancer to notice. Default 0.
+   * How long the node reports not ready before closing its listeners, so that a load balancer can notice. Applies only if
+   * clients are connected or the node is reachable from other hosts. Default 0.
    */
   drainNoticeMilliseconds?: number;
-  /** Waits out that time; a timer by default. */
+  /** Waits for the drain notice. Defaults to a timer. */
   pause?: (milliseconds: number) => Promise<unknown>;
   /** How long a keep-alive connection must be idle before a stopping node closes it. Default 1,000. */
   idleGraceMilliseconds?: number;
-  /** Aborts when the node is to stop, for a start that waits for other members. */
+  /** Aborts a startup that is waiting for other members. */
   stop?: AbortSignal;
-  /** Told before the start begins: from then on the config can be reloaded. */
+  /** Called before the startup phases. The config can be reloaded from then on. */
   onAssembled?: (config: LiveConfig, log: Logger) => void;
-  /** Takes the place of a log on standard output. */
+  /** Replaces the default logger, which writes to stdout. */
   log?: Logger;
   /** Milliseconds since the epoch. */
   now?: () => number;
-  /** How late the event loop is, in milliseconds, for the requests that come meanwhile. By default it is measured. */
+  /** Returns the event loop delay, in milliseconds, that applies to incoming requests. Measured by default. */
   pressure?: () => number;
 }
 
-/** A node that is put together. The phases fill in what is missing. */
+/** An assembled node. The startup phases set the optional fields. */
 export interface NodeParts {
   deps: AppDeps;
   metrics: Metrics;
   loop: EventLoopMonitor;
   drain: AbortController;
-  /** Aborts when the node is to stop. */
+  /** Aborts when the node should stop. */
   stop: AbortSignal;
   ports: PortOverrides;
   drainNoticeMilliseconds: number;
   idleGraceMilliseconds: number;
   pause: (milliseconds: number) => Promise<unknown>;
-  /** What the node is in its cluster, while it finds it and after. */
+  /** The node's cluster formation state, during and after discovery. */
   formation: Formation;
-  /** Opens what calls other nodes; undefined for a node without a join token. */
+  /** Opens the client for calls to peers. Resolves to undefined if the node has no join token. */
   openPeerClient: () => Promise<PeerClient | undefined>;
-  /** Around questions to other nodes that nothing hangs on. */
+  /** Circuit breakers for non-critical requests to peers. */
   breakers: Breakers;
   healing: HealingMeter;
-  /** Looks for what `recover` would find. */
+  /** Detects the same conditions as `recover`. */
   recovery: RecoveryWatch;
-  /** The libp2p host; null before it runs, and where it is off. */
+  /** The libp2p host; null before it starts or if it is disabled. */
   peer: { peerId: string; addresses: readonly string[] } | null;
-  /** Lets other nodes into the cluster; undefined while this one can't. */
+  /** Admits other nodes to the cluster; undefined while this node cannot. */
   membership?: MembershipPort;
-  /** What holds the state; undefined before it is open. */
+  /** The storage engine; undefined until it is open. */
   engine?: Engine;
   api?: RunningApi;
   metricsServer?: MetricsServer;
 }
 
-/** Puts a node together. What comes with a phase, or only further down, is asked for by a function. */
+/** Assembles a node. Dependencies that are created later, here or in a phase, are passed as getters. */
 export async function assemble(loaded: LoadedConfig, options: StartOptions): Promise<NodeParts> {
   const { config, joinToken: token } = loaded;
   const nodeId = config.node.id;
@@ -139,7 +139,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const cluster = engineOfNode(config) === "etcd" ? new ClusterHandle() : undefined;
   const clockLead = (): number => cluster?.current?.clockLead() ?? 0;
   const quotas = new Quotas(store, now);
-  // A lone node leads itself.
+  // A single node is always the leader.
   const leads = (): boolean =>
     parts.engine !== undefined && (parts.engine.cluster?.standing().role ?? "leader") === "leader";
   const term = (): number => parts.engine?.term() ?? 0;
@@ -255,7 +255,7 @@ function joinedCluster(deps: AppDeps): Cluster | undefined {
   return deps.cluster !== undefined && deps.cluster.current === undefined ? undefined : clusterOf(deps);
 }
 
-/** Drills need a config file: they run in a process of their own. */
+/** Drills run in a separate process, so they need a config file. */
 function drillOf({ configFile, environment = {} }: StartOptions, live: LiveConfig, log: Logger) {
   if (configFile === undefined) return undefined;
   return async (signal: AbortSignal): Promise<DrillResult> => {

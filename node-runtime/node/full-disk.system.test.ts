@@ -1,4 +1,4 @@
-/** A lone node whose disks fill up: that of its data, which has its standard output too, and that of its log files alone. */
+/** Tests a single node on a full data disk, which also holds its stdout, and on a full log disk. */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,7 +13,7 @@ import { temporaryFolder } from "../../test/support/temporary.ts";
 import { until } from "../../test/support/until.ts";
 import { type Answer, call } from "./testing/in-process-node.ts";
 
-/** A node whose standard output is a file on the disk of its data, as `pulumi up` starts one. */
+/** A node whose stdout is a file on its data disk, as `pulumi up` starts it. */
 class Node {
   readonly folder: string;
   readonly data: string;
@@ -72,7 +72,7 @@ class Node {
     return call(`http://127.0.0.1:${this.#port}`, path, put);
   }
 
-  /** What has no credential is refused, which the audit log says, or else the log. */
+  /** Sends an unauthenticated request, whose rejection is written to the audit log or else the main log. */
   async refuse(): Promise<void> {
     assert.equal((await this.ask("/api/debug/raft_log")).status, 401);
   }
@@ -88,7 +88,7 @@ async function records(file: string): Promise<Record<string, unknown>[]> {
   return lines.map((line) => JSON.parse(line) as Record<string, unknown>);
 }
 
-test("a full disk of the data: reads are served, writes refused, and taken again by the same process", async (t) => {
+test("on a full data disk, serves reads, rejects writes, and accepts them again without a restart", async (t) => {
   const node = await Node.make(t, { logFiles: false });
   const child = await node.start();
   assert.equal((await node.ask("/api/v1/kv/kept", "before")).status, 200);
@@ -98,7 +98,7 @@ test("a full disk of the data: reads are served, writes refused, and taken again
     return answer.status === 200 ? undefined : answer;
   });
   assert.deepEqual([refusal.status, refusal.body["code"]], [503, "store-unavailable"]);
-  // The log has more to say than the last blocks take.
+  // Log more than fits into the last blocks.
   for (let count = 0; count < 400; count += 1) {
     await node.refuse();
     assert.equal((await node.ask("/api/v1/kv/kept")).body["value"], "before");
@@ -114,7 +114,7 @@ test("a full disk of the data: reads are served, writes refused, and taken again
   }
 });
 
-test("a full disk of the logs is none of the data's, and keeps a node neither from stopping nor from starting", async (t) => {
+test("a full log disk does not affect the data, and does not prevent a stop or start", async (t) => {
   const node = await Node.make(t, { logFiles: true });
   const first = await node.start();
   const makeRoom = await fillDisk(node.logs);
@@ -127,7 +127,7 @@ test("a full disk of the logs is none of the data's, and keeps a node neither fr
   await makeRoom();
   await node.refuse();
   await stop(second);
-  // No line is joined to one that was cut off.
+  // No line is appended to a truncated one.
   const whole = (await readFile(join(node.logs, "audit.log"), "utf8")).trimEnd().split("\n").at(-1) ?? "";
   assert.equal((JSON.parse(whole) as Record<string, unknown>)["msg"], "request refused");
   const said = (await readFile(join(node.logs, "node.log"), "utf8")).trimEnd().split("\n").at(-1) ?? "";

@@ -1,4 +1,4 @@
-/** Gauges that are read off the node at each scrape. */
+/** Gauges that are read from the node on each scrape. */
 import { statfs } from "node:fs/promises";
 import { engineOfNode, nodeMetrics } from "@quorumkit/schema";
 import { judge } from "../api/judgement.ts";
@@ -9,12 +9,12 @@ import { registerMemoryGauges } from "../metrics/memory.ts";
 import type { StoreStatus } from "../store/store.ts";
 import type { NodeParts } from "./assemble.ts";
 
-/** Declares the gauges. Metrics of the process (CPU, memory, event loop, garbage collection) keep their usual names. */
+/** Registers the gauges. Process metrics (CPU, memory, event loop, GC) keep their standard names. */
 export function registerNodeGauges(node: NodeParts): void {
   const { deps, metrics, breakers } = node;
   const { identity, config, cluster, certificates, store } = deps;
   const { nodeId, system, version } = identity;
-  // Asked once for all gauges of a scrape.
+  // Fetched once per scrape for all gauges.
   const status = onceAScrape(() => store.status());
   metrics.collectProcess();
   metrics.gauge(nodeMetrics.nodeStatus, async (gauge) => {
@@ -33,13 +33,13 @@ export function registerNodeGauges(node: NodeParts): void {
     gauge.set(config.lastReload?.ok === false ? 1 : 0);
   });
   metrics.gauge(nodeMetrics.buildInfo).set({ version, system, engine: engineOfNode(config.current) }, 1);
-  // Names such as topology.kubernetes.io/zone are none that Prometheus takes for a label, but any text is a value.
+  // Names such as topology.kubernetes.io/zone are not valid Prometheus label names, so they become label values.
   const labelled = metrics.gauge(nodeMetrics.nodeLabel);
   for (const [label, value] of Object.entries(config.current.node.labels)) {
     labelled.set({ node_id: nodeId, label, value }, 1);
   }
   metrics.gauge(nodeMetrics.breakerOpen, (gauge) => {
-    // Nodes go, and their series with them.
+    // Drop the series of removed nodes.
     gauge.reset();
     for (const [target, open] of breakers.states) gauge.set({ target }, open ? 1 : 0);
   });

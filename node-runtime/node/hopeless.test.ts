@@ -5,7 +5,7 @@ import { untilHopeless } from "./hopeless.ts";
 const well = { alive: true, status: "healthy", reasons: [] } as const;
 const dead = { alive: false, status: "unhealthy", reasons: ["the store is damaged"] } as const;
 
-test("liveness that fails for a minute on end is no hope, one that comes back is", async () => {
+test("fires only after a full minute of consecutive liveness failures", async () => {
   const row = [dead, dead, dead, dead, dead, well, dead, dead, dead, dead, dead, dead, well];
   const answers = row.map((answer) => ({ ...answer, reasons: [...answer.reasons] }));
   const look = () => Promise.resolve(answers.shift() ?? assert.fail("asked too often"));
@@ -14,6 +14,6 @@ test("liveness that fails for a minute on end is no hope, one that comes back is
   assert.equal(answers.length, 1);
 });
 
-test("a node that stops is not looked at", async () => {
+test("does not check a node that is stopping", async () => {
   assert.equal(await untilHopeless(() => assert.fail(), AbortSignal.abort()), undefined);
 });

@@ -1,14 +1,14 @@
-/** Sees when only a restart can help a node. Kubernetes asks the liveness for that; others restart what has ended. */
+/** Detects that a node needs a restart. Kubernetes probes liveness, but other supervisors only react to an exit. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { livenessOf } from "../api/judgement.ts";
 
 const pauseMilliseconds = 10_000;
-/** As the liveness probe on Kubernetes: a minute. */
+/** One minute, like the liveness probe on Kubernetes. */
 const enough = 6;
 
 /**
- * Resolves with the reason once liveness has failed for a minute, and with nothing when the node stops.
- * @param pause rejects when the node stops
+ * Resolves with an error after liveness has failed for a minute, or with undefined when the node stops. @param pause rejects
+ * when the node stops
  */
 export async function untilHopeless(
   look: () => ReturnType<typeof livenessOf>,

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { patientOutput, rotatingFile } from "./logger.ts";
 import { temporaryDirectory } from "./testing/in-process-node.ts";
 
-test("puts the file aside when it is full, keeps so many, and splits no line", async (t) => {
+test("rotates a full file, keeps the configured number of backups, and never splits a line", async (t) => {
   const directory = await temporaryDirectory(t);
   const path = join(directory, "logs", "node.log");
   const stream = rotatingFile(path, { maximumSize: "64Ki", backups: 2 });
@@ -18,22 +18,22 @@ test("puts the file aside when it is full, keeps so many, and splits no line", a
   }
 });
 
-test("goes on where an earlier run ended", async (t) => {
+test("appends to the file of an earlier run", async (t) => {
   const path = join(await temporaryDirectory(t), "node.log");
   await writeFile(path, "before\n");
   rotatingFile(path, { maximumSize: "64Ki", backups: 0 }).write("after\n");
   assert.equal(await readFile(path, "utf8"), "before\nafter\n");
 });
 
-test("a disk without room costs lines, and nobody who logs", { skip: process.platform !== "linux" }, () => {
+test("drops lines on a full disk without failing the caller", { skip: process.platform !== "linux" }, () => {
   rotatingFile("/dev/full", { maximumSize: "64Ki", backups: 0 }).write("lost\n");
   patientOutput(openSync("/dev/full", "a")).write("waits\n");
 });
 
-test("what can't be put aside is written on", async (t) => {
+test("keeps writing to the same file if rotation fails", async (t) => {
   const path = join(await temporaryDirectory(t), "node.log");
   const stream = rotatingFile(path, { maximumSize: "1Ki", backups: 1 });
-  // Of a directory in its place nothing can be made.
+  // The rotation fails because a directory exists at that path.
   await mkdir(`${path}.next`);
   const line = `${"x".repeat(1000)}\n`;
   stream.write(line);
@@ -41,7 +41,7 @@ test("what can't be put aside is written on", async (t) => {
   assert.equal(await readFile(path, "utf8"), line.repeat(2));
 });
 
-test("standard output keeps the order of lines, however many come at once", async (t) => {
+test("stdout preserves the line order under bursts", async (t) => {
   const path = join(await temporaryDirectory(t), "output");
   const file = await open(path, "a");
   const lines = Array.from({ length: 1000 }, (_, number) => `${number}\n`);

@@ -1,6 +1,6 @@
 /**
- * The node's log: one line of JSON for each message, on standard output and, if asked for, in a file. A log that can't be
- * written loses lines, and never holds the node up.
+ * The node's logger: JSON lines on stdout and optionally in a file. If the log is not writable, lines are dropped instead of
+ * blocking the node.
  */
 import { existsSync, mkdirSync, renameSync, write } from "node:fs";
 import { dirname } from "node:path";
@@ -10,7 +10,7 @@ import type { DestinationStream, Logger } from "pino";
 import { LineFile } from "../common/line-file.ts";
 import { version } from "./version.ts";
 
-/** Paths of a log record that may hold a credential. */
+/** Log record paths that may contain a credential. */
 const secretPaths = [
   "req.headers.authorization",
   'req.headers["x-api-key"]',
@@ -26,7 +26,7 @@ const secretPaths = [
   "*.recoveryKey",
 ];
 
-/** Makes the log of a node. `destination` takes the place of standard output in tests. */
+/** Creates a node's logger. `destination` replaces stdout in tests. */
 export function makeLogger(config: NodeConfig, destination?: DestinationStream): Logger {
   const { logLevel, logFile, logMaxSize, logBackupCount } = config.monitoring;
   const output = destination ?? patientOutput(1);
@@ -49,13 +49,13 @@ export function makeLogger(config: NodeConfig, destination?: DestinationStream):
   );
 }
 
-/** What waits for a full disk, or for a reader that has stopped to read, at most; in characters. */
+/** Limits the buffer while the disk is full or the reader is stalled. */
 const mostWaiting = 1024 * 1024;
 const retryMilliseconds = 100;
 
 /**
- * Writes to an open file, pipe or terminal apart from the event loop. What can't be written now is tried again, and of what
- * comes meanwhile no more is kept than a limit.
+ * Writes to an open file, pipe or terminal without blocking the event loop. Failed writes are retried, and new lines are
+ * buffered up to a limit.
  */
 export function patientOutput(file: number): DestinationStream {
   let waiting = "";
@@ -86,25 +86,23 @@ export function patientOutput(file: number): DestinationStream {
   };
 }
 
-/** How large and how many. */
 interface RotationLimits {
   /** For example `10Mi`. */
   maximumSize: string;
-  /** Files put aside that are kept; older ones are removed. */
+  /** Number of rotated files to keep. */
   backups: number;
 }
 
 /**
- * Opens (or makes) a log file that is put aside when it has grown to its limit: `node.log`, `node.log.1`, … Lines are never
- * split between files. Those that the disk doesn't take are lost.
- * @throws when it can't be opened
+ * Opens or creates a log file with size-based rotation: `node.log`, `node.log.1`, … Lines are never split across files, and
+ * lines that cannot be written are dropped. @throws if the file cannot be opened
  */
 export function rotatingFile(path: string, { maximumSize, backups }: RotationLimits): DestinationStream {
   const limit = parseSize(maximumSize);
   mkdirSync(dirname(path), { recursive: true });
   let file = new LineFile(path, 0o640);
   const rotate = (): void => {
-    // First, so that there always is an open file.
+    // Open the new file first, so that one file is always open.
     const next = new LineFile(`${path}.next`, 0o640);
     file.close();
     file = next;
@@ -119,12 +117,12 @@ export function rotatingFile(path: string, { maximumSize, backups }: RotationLim
       try {
         if (file.size > 0 && file.size + Buffer.byteLength(line) > limit) rotate();
       } catch {
-        // Then it grows on.
+        // If rotation fails, the file keeps growing.
       }
       try {
         file.append(line);
       } catch {
-        // The same line goes to standard output.
+        // The line is also written to stdout.
       }
     },
   };

@@ -1,4 +1,4 @@
-/** The phases of a node. The API listens before the store is open, so that probes are answered from the first moment. */
+/** The node's startup phases. The API listens before the store opens, so that probes get a response immediately. */
 import { engineOfNode, isLoopback, parseDuration } from "@quorumkit/schema";
 import { dataPlacesOf, findData } from "../backup/restore/data-places.ts";
 import { markIfEmpty } from "../backup/restore/empty-store.ts";
@@ -16,13 +16,13 @@ import type { NodeParts } from "./assemble.ts";
 import { patiently } from "./patience.ts";
 import { securityPhase } from "./security-phase.ts";
 
-/** After the store is open, and before it closes. */
+/** Starts after the store opens and stops before it closes. */
 function backupsPhase(node: NodeParts): StartPhase {
   const { backups, config, store } = node.deps;
   return {
     name: "backups",
     startLimitMilliseconds: 1_000,
-    // Changes that are not stored yet get a few seconds.
+    // Allows a few seconds to store pending changes.
     stopLimitMilliseconds: 20_000,
     start: () => {
       if (node.engine !== undefined) backups.start(node.engine.source);
@@ -51,7 +51,7 @@ function restorePhase(node: NodeParts): StartPhase {
   };
 }
 
-/** Fault tolerance as a phase of the node: after the store, so that it can be read and written, and ended before it. */
+/** Starts after the store and stops before it, because it reads and writes the store. */
 function faultTolerancePhase(tolerance: FaultTolerance): StartPhase {
   return {
     name: "fault-tolerance",
@@ -62,7 +62,7 @@ function faultTolerancePhase(tolerance: FaultTolerance): StartPhase {
   };
 }
 
-/** Runs the watch of recovery while the node runs. */
+/** Runs the condition monitor. */
 function recoveryPhase(watch: RecoveryWatch): StartPhase {
   return {
     name: "recovery",
@@ -86,7 +86,7 @@ function regionsPhase(regions: Regions): StartPhase {
   };
 }
 
-/** Longer than any drain_timeout, which limits the drain itself. */
+/** Longer than any drain_timeout, which is what actually limits the drain. */
 const drainLimitMilliseconds = 11 * 60_000;
 
 /**
@@ -95,7 +95,7 @@ const drainLimitMilliseconds = 11 * 60_000;
  */
 const abortMarginMilliseconds = 2_000;
 
-/** In the order of the start. */
+/** Returns the phases in startup order. */
 export function phasesOf(node: NodeParts): StartPhase[] {
   return [
     securityPhase(node),
@@ -144,7 +144,7 @@ function apiPhase(node: NodeParts): StartPhase {
       const place = `API on ${config.api.host}:${node.ports.api ?? config.api.port}`;
       node.api = await named(place, startApi(config, node.deps, node.ports, node.idleGraceMilliseconds));
     },
-    // The drain comes with the phase `serving`; this is for a start that failed before it.
+    // The `serving` phase normally drains. This handles a startup that failed before it.
     stop: async () => {
       await node.api?.drain(0);
     },
@@ -156,7 +156,7 @@ function storePhase(node: NodeParts): StartPhase {
   const several = engineOfNode(config.current) === "etcd";
   return {
     name: several ? "cluster" : "store",
-    // An embedded store that was not closed replays its log first; a cluster may have to wait for its other members.
+    // An embedded store replays its WAL after an unclean shutdown. A cluster may have to wait for other members.
     startLimitMilliseconds: several ? Number.POSITIVE_INFINITY : 120_000,
     stopLimitMilliseconds: several ? 60_000 : 30_000,
     start: async () => {
@@ -166,7 +166,7 @@ function storePhase(node: NodeParts): StartPhase {
       if (engine.cluster !== undefined) cluster?.open(engine.cluster);
     },
     stop: async () => {
-      // Others take over while this node can still say so.
+      // Step down while this node can still communicate.
       await node.engine?.handOver();
       await node.engine?.close();
       await store.close();
@@ -174,7 +174,7 @@ function storePhase(node: NodeParts): StartPhase {
   };
 }
 
-/** What an engine is made of is loaded with it: a lone node has no gRPC in its memory, a member no SQLite. */
+/** Engines are loaded lazily, so a single node does not load gRPC and a member does not load SQLite. */
 async function openEtcd(node: NodeParts): Promise<Engine> {
   const { openEtcdEngine } = await import("./engine/etcd-engine.ts");
   return openEtcdEngine(node);
@@ -190,7 +190,7 @@ function workloadPhase(node: NodeParts): StartPhase {
   const { slot } = node.deps;
   return {
     name: "workload",
-    // As long as a cluster has no majority.
+    // Waits for as long as the cluster has no quorum.
     startLimitMilliseconds: Number.POSITIVE_INFINITY,
     stopLimitMilliseconds: 30_000,
     start: async () => {
@@ -223,7 +223,7 @@ function servingPhase(node: NodeParts): StartPhase {
       state.draining();
       node.engine?.cluster?.refreshPresence();
       const notice = Math.min(node.drainNoticeMilliseconds, limit / 2);
-      // A load balancer may open a connection for each request, and have none now.
+      // A load balancer may open one connection per request, and have none open right now.
       const isBalanced = !isLoopback(deps.config.current.api.host) || (await node.api?.hasConnections()) === true;
       const noticed = (async (): Promise<void> => {
         if (notice > 0 && isBalanced) await node.pause(notice);
@@ -235,7 +235,7 @@ function servingPhase(node: NodeParts): StartPhase {
   };
 }
 
-/** A port of the API or the metrics that can't be listened on. */
+/** The API or metrics port cannot be bound. */
 class ListenError extends Error {
   override readonly name = "ListenError";
   readonly code: string;
@@ -252,7 +252,7 @@ const listenProblems: Readonly<Record<string, readonly [code: string, reason: st
   EADDRNOTAVAIL: ["address-unavailable", "this machine has no such address"],
 };
 
-/** Adds what was tried to an error that says only what went wrong. */
+/** Adds the listener's description to a listen error. */
 async function named<Result>(what: string, work: Promise<Result>): Promise<Result> {
   try {
     return await work;

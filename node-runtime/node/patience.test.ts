@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { NoQuorumError, StoreLockedError, StoreUnavailableError } from "../store/errors.ts";
 import { patiently } from "./patience.ts";
 
-/** What a start shows, and work that fails with each of these before it ends well. */
+/** Records the reported wait reasons for work that fails with each of these errors and then succeeds. */
 function starting(failures: readonly Error[]) {
   const shown: (readonly string[])[] = [];
   const left = [...failures];
@@ -22,7 +22,7 @@ function starting(failures: readonly Error[]) {
   return { shown, stop, run: () => patiently(node, work) };
 }
 
-test("a store that fails for a moment is asked again, and the node says what it waits for", async () => {
+test("retries a transient store failure and reports the reason for waiting", async () => {
   const failures = [new NoQuorumError("no leader"), new StoreUnavailableError("it took too long", "unknown")];
   const { shown, run } = starting(failures);
   assert.equal(await run(), "done");
@@ -33,14 +33,14 @@ test("a store that fails for a moment is asked again, and the node says what it 
   ]);
 });
 
-test("what does not pass by itself ends the start", async () => {
+test("fails the startup on a non-transient error", async () => {
   const locked = new StoreLockedError("/data", 12);
   const { shown, run } = starting([locked]);
   await assert.rejects(run(), locked);
   assert.deepEqual(shown, []);
 });
 
-test("a node that is to stop waits no longer", async () => {
+test("stops retrying when the node is stopping", async () => {
   const failure = new NoQuorumError("no leader");
   const { stop, run } = starting(Array<Error>(20).fill(failure));
   const running = run();

@@ -1,4 +1,4 @@
-/** Patience of a start with a store that fails for a moment: while members elect a leader, or a disk is busy. */
+/** Retries transient store failures during startup, for example during a leader election or on a busy disk. */
 import { ExponentialBackoff, handleWhen, retry } from "cockatiel";
 import { NoQuorumError, StoreUnavailableError } from "../store/errors.ts";
 import type { NodeParts } from "./assemble.ts";
@@ -7,10 +7,9 @@ const firstMilliseconds = 100;
 const longestMilliseconds = 2_000;
 
 /**
- * Does work of the start again for as long as the store can't do it, and says meanwhile what it waits for. A process that
- * ended instead would come back to the same store, and have lost what the start had achieved.
- * @param work what may be done twice, also when it isn't known whether its write was applied
- * @throws what does not pass by itself; the store's error once the node is to stop
+ * Retries a startup step while the store is unavailable, and reports the reason. Exiting would not help: the restarted
+ * process would find the same store and lose its startup progress. @param work must be idempotent, even if it is unknown
+ * whether its write was applied @throws any non-transient error, or the store's error once the node is stopping
  */
 export async function patiently<Result>(
   { stop, deps: { log, state } }: Pick<NodeParts, "stop" | "deps">,

@@ -18,7 +18,7 @@ interface Variant {
   files: Record<string, string>;
 }
 
-/** The same secrets, in the config, in files of their own, and in the environment. */
+/** The same secrets supplied in the config, in separate files, and in the environment. */
 function variants(directory: string, providerUrl: string): Record<string, Variant> {
   const adminTokenFile = join(directory, "admin-token");
   const joinTokenFile = join(directory, "join-token");
@@ -103,7 +103,7 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
   };
 }
 
-/** Config texts that can't be loaded, each broken in or beside a secret. */
+/** Invalid config texts, each broken in or next to a secret. */
 function brokenConfigs(config: Record<string, unknown>): string[] {
   const text = stringify(config);
   const security = config["security"] as Record<string, unknown>;
@@ -148,12 +148,12 @@ function brokenConfigs(config: Record<string, unknown>): string[] {
         recovery_key: secrets["restore.recoveryKey"],
       },
     }),
-    // A change that needs a restart is refused, and says what changed.
+    // A change that needs a restart is rejected with a list of the changes.
     stringify({ ...config, cluster: { join_token: `${secrets["cluster.joinToken"]}-changed` }, api: { port: 1 } }),
   ];
 }
 
-/** One request; the answer as text, with its headers. A stream is cut off after its first words. */
+/** Sends a request and returns the response as text, including headers. A stream is closed after its first data. */
 async function ask(url: string, init: RequestInit): Promise<string> {
   const response = await fetch(url, { ...init, redirect: "manual" });
   const head = `${response.status} ${JSON.stringify([...response.headers])}`;
@@ -164,7 +164,7 @@ async function ask(url: string, init: RequestInit): Promise<string> {
   return `${head}\n${await response.text()}`;
 }
 
-/** What clients do right and wrong. */
+/** Sends valid and invalid client requests. */
 async function provoke(url: string, config: Record<string, unknown>): Promise<string[]> {
   const admin = { authorization: `Bearer ${secrets["security.adminToken"]}` };
   const token = await new SignJWT({ roles: ["readonly"], note: secrets.opaqueToken })
@@ -193,7 +193,7 @@ async function provoke(url: string, config: Record<string, unknown>): Promise<st
     post("/api/v1/config/reload", "{", admin),
     ask(`${url}/api/v1/kv?limit=-1`, { headers: admin }),
     ask(`${url}/api/v1/kv?access_token=${secrets.wrongKey}`, {}),
-    // What is stored is the client's own, and is not shown elsewhere.
+    // Stored data belongs to the client and is not shown anywhere else.
     ask(`${url}/api/v1/kv/${"x".repeat(2_000)}`, { method: "PUT", body: "{", headers: { ...json, ...admin } }),
     Promise.resolve(JSON.stringify(Object.keys(config))),
   ]);
@@ -203,7 +203,7 @@ interface OpenApi {
   paths: Record<string, Record<string, unknown>>;
 }
 
-test("no secret is in an answer, a log, an error or a metric", { timeout: 240_000 }, async (t) => {
+test("no secret appears in a response, log, error or metric", { timeout: 240_000 }, async (t) => {
   const provider = await startTestProvider(t);
   const directory = await temporaryDirectory(t);
   for (const [name, variant] of Object.entries(variants(directory, provider.url))) {
@@ -226,7 +226,7 @@ test("no secret is in an answer, a log, an error or a metric", { timeout: 240_00
       const admin = { authorization: `Bearer ${secrets["security.adminToken"]}` };
 
       const answers: string[] = [];
-      // A node that has just started on a busy machine may refuse its first requests as too many.
+      // On a busy host, a node that has just started may shed its first requests.
       const openApi = await until("the node describes its API", 30_000, async () => {
         const answer = await fetch(`${url}/api/v1/openapi.json`, { headers: admin });
         const text = await answer.text();
@@ -256,7 +256,7 @@ test("no secret is in an answer, a log, an error or a metric", { timeout: 240_00
       for (const broken of brokenConfigs(config)) {
         await writeFile(file, broken);
         const answer = await ask(`${url}/api/v1/config/reload`, { method: "POST", headers: admin });
-        // What the environment says takes the place of what is broken in the file.
+        // The environment overrides the broken values in the file.
         if (name !== "environment") assert.match(answer, /^(?:409|422) /, broken);
         answers.push(
           answer,

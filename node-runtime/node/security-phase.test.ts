@@ -10,7 +10,7 @@ import { assemble } from "./assemble.ts";
 import { securityPhase } from "./security-phase.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "./testing/in-process-node.ts";
 
-/** Starts the phase for a node with an etcd, until the test ends. */
+/** Starts the phase for an etcd node and stops it when the test ends. */
 async function start(t: TestContext, dataDirectory: string, tls: Record<string, string>) {
   const config = testConfig(dataDirectory, { consensus: { engine: "etcd" }, p2p: { tls: { enabled: true, ...tls } } });
   const credentials = { adminToken: undefined, apiKeys: [] };
@@ -23,13 +23,13 @@ async function start(t: TestContext, dataDirectory: string, tls: Record<string, 
   return node.deps;
 }
 
-test("a node without a ca_file is left to the authorities of the system", async (t) => {
+test("a node without a ca_file uses the system CAs", async (t) => {
   const { certFile, keyFile } = await writeTestCertificate(await temporaryDirectory(t));
   const { certificates } = await start(t, await temporaryDirectory(t), { cert_file: certFile, key_file: keyFile });
   assert.equal(certificates.get("p2p")?.current.ca, undefined);
 });
 
-test("a node that was removed from its cluster comes back with the certificate of its config", async (t) => {
+test("a removed node rejoins with the certificate from its config", async (t) => {
   const [dataDir, directory] = [await temporaryDirectory(t), await temporaryDirectory(t)];
   const shown = async (): Promise<string | undefined> => {
     const { certFile, keyFile } = await writeTestCertificate(directory);

@@ -1,4 +1,4 @@
-/** The phase that opens what security needs before anything listens: certificates and the audit log. */
+/** The phase that opens the certificates and the audit log before anything listens. */
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { readOwnData } from "../cluster/formation/records.ts";
 import { PeerCertificates } from "../cluster/hand-over/peer-certificates.ts";
@@ -8,7 +8,7 @@ import type { NodeParts } from "./assemble.ts";
 import { willReplaceData } from "./engine/restore-at-start.ts";
 import type { StartPhase } from "../common/phases.ts";
 
-/** Opens them, and follows reloads: files may have been put aside or renewed. */
+/** Also reopens them on each reload, because the files may have been rotated or renewed. */
 export function securityPhase({ deps }: NodeParts): StartPhase {
   const { certificates, audit, config, login, keys, log, now } = deps;
   let endOfReloads: (() => void) | undefined;
@@ -19,11 +19,11 @@ export function securityPhase({ deps }: NodeParts): StartPhase {
     audit.close();
     await login.close();
   };
-  /** Between nodes it isn't for the config alone to say what is in use. */
+  /** The config alone does not determine which peer certificates are in use. */
   const pathsInUse = async ({ use, paths }: { use: string; paths: CertificatePaths }): Promise<CertificatePaths> => {
     const { consensus, storage, node } = config.current;
     if (use !== "p2p" || consensus.mode !== "managed" || paths.caFile === undefined) return paths;
-    // A gateway has no data that say so; data that can't be read are refused when the cluster is looked for.
+    // A gateway has no data that shows membership. Unreadable data is rejected later, during discovery.
     const isMember = await readOwnData(storage).then(
       ({ kind }) => kind === "member" || node.role === "gateway",
       () => true,
@@ -59,7 +59,7 @@ export function securityPhase({ deps }: NodeParts): StartPhase {
   };
 }
 
-/** The TLS groups that this node uses, each with its path in the config. */
+/** Returns the TLS groups that this node uses, with their config paths. */
 function tlsGroups(config: NodeConfig): { use: string; option: string; paths: CertificatePaths }[] {
   const { api, p2p, consensus, monitoring } = config;
   const etcd = engineOfNode(config) === "etcd";
@@ -70,7 +70,7 @@ function tlsGroups(config: NodeConfig): { use: string; option: string; paths: Ce
       use: "consensus",
       option: "consensus.tls",
       paths: consensus.tls,
-      // Without a certificate of its own a node only checks that of the endpoints.
+      // Without a client certificate, the node only verifies the endpoints' certificates.
       used: etcd && consensus.mode === "external" && consensus.tls.enabled && consensus.tls.certFile !== undefined,
     },
   ];

@@ -13,7 +13,7 @@ import { call, recordingLog, startTestNode, temporaryDirectory, testConfig } fro
 
 const ports = { api: 0, tls: 0, metrics: 0 };
 
-test("a second node on the same data says whose it is, and stops what it started", async (t) => {
+test("a second node on the same data reports the owner and stops its started phases", async (t) => {
   const first = await startTestNode(t);
   const { log } = recordingLog();
   await assert.rejects(startNode(testConfig(first.dataDirectory), { log, ports }), (error: unknown) => {
@@ -25,7 +25,7 @@ test("a second node on the same data says whose it is, and stops what it started
   assert.equal((await call(first.url, "/api/v1/ready")).status, 200);
 });
 
-test("a port in use names the port and the fix", async (t) => {
+test("reports a port in use and the fix", async (t) => {
   const first = await startTestNode(t);
   const { log } = recordingLog();
   const config = testConfig(await temporaryDirectory(t));
@@ -39,12 +39,12 @@ test("a port in use names the port and the fix", async (t) => {
     startNode(config, { log, ports: metrics }),
     /phase metrics: port-in-use: metrics on 127\.0\.0\.1:\d+: the address is in use/,
   );
-  // Nothing was left behind: the same config starts.
+  // Nothing was left behind, so the same config can start.
   const node = await startNode(config, { log, ports });
   await node.stop();
 });
 
-test("refuses the data of another node", async (t) => {
+test("rejects the data of another node", async (t) => {
   const dataDirectory = await temporaryDirectory(t);
   await (await startTestNode(t, {}, { dataDirectory })).stop();
   const { log } = recordingLog();
@@ -54,7 +54,7 @@ test("refuses the data of another node", async (t) => {
   assert.equal((await call(back.url, "/api/status")).body["term"], 2);
 });
 
-test("what was written is there after a stop and a start", async (t) => {
+test("keeps written data across a restart", async (t) => {
   const dataDirectory = await temporaryDirectory(t);
   const first = await startTestNode(t, {}, { dataDirectory });
   await call(first.url, "/api/v1/kv/kept", { method: "PUT", body: { n: 1 } });
@@ -64,20 +64,20 @@ test("what was written is there after a stop and a start", async (t) => {
   assert.deepEqual((await call(second.url, "/api/v1/kv/kept")).body["value"], { n: 1 });
 });
 
-test("monitoring can be switched off", async (t) => {
+test("monitoring can be disabled", async (t) => {
   const node = await startTestNode(t, { monitoring: { enabled: false } });
   assert.equal(node.metricsPort, undefined);
   assert.equal((await call(node.url, "/api/v1/ready")).status, 200);
 });
 
-test("a stopping node finishes what is in flight and takes nothing new", async (t) => {
+test("a stopping node finishes in-flight requests and accepts no new ones", async (t) => {
   const noticed = Promise.withResolvers<undefined>();
   const node = await startTestNode(
     t,
     { api: { drain_timeout: "60s" } },
     { drainNoticeMilliseconds: 200, pause: () => noticed.promise },
   );
-  // A request whose body is still on its way when the stop begins.
+  // This request's body is still being sent when the shutdown begins.
   const answered = Promise.withResolvers<number>();
   const slow = request(
     new URL("/api/v1/kv/slow", node.url),
@@ -89,7 +89,7 @@ test("a stopping node finishes what is in flight and takes nothing new", async (
   );
   slow.on("error", answered.reject);
   slow.write("1");
-  // Once a later request is answered, the node has this one's headers, too.
+  // Once a later request has a response, the node has also received this one's headers.
   await call(node.url, "/api/v1/ready");
   const stopped = node.stop();
   const draining = await call(node.url, "/api/v1/ready");
@@ -105,7 +105,7 @@ test("a stopping node finishes what is in flight and takes nothing new", async (
   assert.equal((await call(again.url, "/api/v1/kv/slow")).body["value"], 12);
 });
 
-test("readiness says no for a while before the doors close, also to load balancers that keep no connection", async (t) => {
+test("reports not ready before closing its listeners, even to load balancers without an open connection", async (t) => {
   const pauses: string[] = [];
   for (const host of ["127.0.0.1", "0.0.0.0"]) {
     const pause = () => Promise.resolve(pauses.push(host));
@@ -144,7 +144,7 @@ test("a request that outlasts drain_timeout gets a 503", async (t) => {
   assert.ok(node.records.some(({ msg }) => String(msg).includes("cut off at the end of drain_timeout")));
 });
 
-test("a lone node loads nothing that only clusters, backups and peers need", async (t) => {
+test("a single node does not load the modules for clusters, backups or peers", async (t) => {
   const directory = await temporaryDirectory(t);
   const [config, loaded] = [join(directory, "node.yaml"), join(directory, "loaded")];
   const [port] = await freePorts(1);

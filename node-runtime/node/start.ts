@@ -1,4 +1,4 @@
-/** Starts a node: everything in order, each phase within its limit, undone in reverse. */
+/** Starts a node: runs the phases in order, each with a timeout, and stops them in reverse. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { livenessOf } from "../api/judgement.ts";
@@ -9,31 +9,30 @@ import { untilHopeless } from "./hopeless.ts";
 import { phasesOf } from "./node-phases.ts";
 import { startPhases } from "../common/phases.ts";
 
-/** A node that runs. */
 export interface RunningNode {
-  /** Of the API, for example `http://127.0.0.1:8080`. */
+  /** The URL of the API, for example `http://127.0.0.1:8080`. */
   url: string;
   apiPort: number | undefined;
   tlsPort: number | undefined;
-  /** Undefined where monitoring is off. */
+  /** Undefined if monitoring is disabled. */
   metricsPort: number | undefined;
   config: LiveConfig;
   log: Logger;
-  /** Resolves with an error when only a restart can help. */
+  /** Resolves with an error if the node needs a restart to recover. */
   hopeless: Promise<Error | undefined>;
-  /** Drains and stops; can be called twice. */
+  /** Drains and stops the node. Idempotent. */
   stop: () => Promise<void>;
 }
 
 /**
- * Starts a node in this process.
- * @throws StartError naming the phase that failed and why; ConfigError when a credential file can't be read
+ * Starts a node in this process. @throws StartError with the failed phase and the reason; ConfigError if a credential file
+ * is unreadable
  */
 export async function startNode(config: NodeConfig, options: StartOptions = {}): Promise<RunningNode> {
   return startLoaded(await withCredentials(config), options);
 }
 
-/** Starts a config that was loaded from a file. @throws StartError */
+/** Starts a node from an already loaded config. @throws StartError */
 export async function startLoaded(loaded: LoadedConfig, options: StartOptions): Promise<RunningNode> {
   const node = await assemble(loaded, options);
   options.onAssembled?.(node.deps.config, node.deps.log);

@@ -38,7 +38,7 @@ function get(
   });
 }
 
-test("serves HTTPS, and sends plain HTTP there", async (t) => {
+test("serves HTTPS and redirects plain HTTP to it", async (t) => {
   const { certFile, keyFile, authority } = await certificate(t);
   const tls = { enabled: true, cert_file: certFile, key_file: keyFile };
   const node = await startTestNode(t, { api: { tls } });
@@ -48,7 +48,7 @@ test("serves HTTPS, and sends plain HTTP there", async (t) => {
   assert.deepEqual(plain, { status: 308, location: `https://127.0.0.1:${node.tlsPort ?? 0}/api/v1/kv?limit=1` });
 });
 
-test("serves both where the config says so, and neither on a plain port that is off", async (t) => {
+test("serves both protocols if configured, and nothing on a disabled plain port", async (t) => {
   const { certFile, keyFile, authority } = await certificate(t);
   const tls = { enabled: true, cert_file: certFile, key_file: keyFile };
   const both = await startTestNode(t, { api: { tls, plain_http: "serve" } });
@@ -58,7 +58,7 @@ test("serves both where the config says so, and neither on a plain port that is 
   assert.equal(off.apiPort, undefined);
 });
 
-test("a certificate that can't be read fails the start and names the option", async (t) => {
+test("an unreadable certificate fails the startup and names the option", async (t) => {
   const { log } = recordingLog();
   const tls = { enabled: true, cert_file: "/nonexistent/node.crt", key_file: "/nonexistent/node.key" };
   const config = testConfig(await temporaryDirectory(t), { api: { tls } });

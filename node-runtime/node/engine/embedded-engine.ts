@@ -1,4 +1,4 @@
-/** The engine of a lone node: SQLite in its own process. */
+/** The engine of a single node: in-process SQLite. */
 import { join } from "node:path";
 import { parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
@@ -21,7 +21,7 @@ interface EmbeddedEngineOptions {
   quotaPrefixes: readonly string[];
 }
 
-/** @throws ForeignDataError, and what opening the store throws */
+/** @throws ForeignDataError, or any error from opening the store */
 export async function openEmbeddedEngine({
   config: live,
   log,
@@ -55,7 +55,7 @@ export async function openEmbeddedEngine({
     const follow = (): void => {
       store.limitTo(parseSize(live.current.storage.maxSize));
     };
-    // The config may have been reloaded meanwhile.
+    // The config may have been reloaded in the meantime.
     follow();
     const unsubscribe = live.subscribe(follow);
     return {
@@ -76,7 +76,7 @@ export async function openEmbeddedEngine({
   }
 }
 
-/** A lone node wins one election, its own, at its start. */
+/** A single node elects itself once per start. */
 async function noteElection(store: Store, nodeId: string, term: number): Promise<void> {
   const event = {
     type: "election",

@@ -1,4 +1,4 @@
-/** What holds the state of a node, opened: the embedded store, or a member of an etcd cluster and the store on it. */
+/** A node's open storage engine: the embedded store, or an etcd member and the store on top of it. */
 import type { EtcdCluster } from "../../cluster/etcd-cluster.ts";
 import type { StateSource } from "../../backup/types.ts";
 import type { Store } from "../../store/store.ts";
@@ -6,20 +6,20 @@ import type { EngineCare } from "../../cluster/engine-care.ts";
 
 export interface Engine {
   readonly store: Store;
-  /** What backups are made from. */
+  /** The source for backups. */
   readonly source: StateSource;
-  /** Undefined on the embedded engine: the node is a cluster of one. */
+  /** Undefined on the embedded engine, which is a single-node cluster. */
   readonly cluster?: EtcdCluster;
-  /** What can be done for this node's own etcd; undefined for a node that has none. */
+  /** Maintenance operations on the node's own etcd; undefined if it has none. */
   readonly care?: EngineCare | undefined;
-  /** Raft's term; on the embedded engine the number of the node's starts on its data. */
+  /** The Raft term. On the embedded engine, the number of times the node has started on its data. */
   readonly term: () => number;
-  /** The engine's own process; undefined while there is none. */
+  /** PID of the engine's process; undefined if there is none. */
   readonly pid: () => number | undefined;
-  /** Metrics of the engine's own process, for the node's /metrics; never rejects. */
+  /** Returns the engine process's metrics for the node's /metrics. Never rejects. */
   readonly metricsText: () => Promise<string>;
-  /** Gives the leadership away before the node stops; never rejects. */
+  /** Transfers leadership before the node stops. Never rejects. */
   readonly handOver: () => Promise<void>;
-  /** Closes everything, the engine's process last. */
+  /** Closes everything, and stops the engine's process last. */
   readonly close: () => Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** The engine of a node of several: etcd beside it, or elsewhere, the store on it, and the cluster that it belongs to. */
+/** The engine of a clustered node: a managed or external etcd, the store on top of it, and the cluster. */
 import { readFile } from "node:fs/promises";
 import { type NodeConfig, parseDuration, parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
@@ -33,8 +33,8 @@ import { startStretched, type Way } from "./stretched.ts";
 type Kind = "member" | "gateway" | "external";
 
 /**
- * Finds or founds the cluster, as long as that takes, and opens everything.
- * @throws EtcdError, ForeignDataError, StoreError; whatever the node's stop signal aborts with
+ * Joins or bootstraps the cluster, without a timeout, and opens everything. @throws EtcdError, ForeignDataError, StoreError,
+ * or the reason of the node's stop signal
  */
 export async function openEtcdEngine(node: NodeParts): Promise<Engine> {
   const closers = new Closers();
@@ -170,7 +170,7 @@ function kindOf({ consensus, node }: NodeConfig): Kind {
   return node.role;
 }
 
-/** What calls other nodes; undefined for a node without a join token. */
+/** Opens the peer client. Returns undefined if the node has no join token. */
 async function openPeers(node: NodeParts, closers: Closers): Promise<PeerClient | undefined> {
   const peers = await node.openPeerClient();
   if (peers !== undefined) {
@@ -188,7 +188,7 @@ async function confirm({ deps, formation }: NodeParts, monitor: MemberMonitor): 
   await confirmMember(deps.config.current, formation, { clusterId, memberId, now: deps.now });
 }
 
-/** Others reach a member where etcd's own list has it: one that has another address now tells them. */
+/** Peers use the address in etcd's member list, so a member whose address has changed updates its entry. */
 async function tellAddress(
   { plan: { peerUrl } }: ManagedEtcd,
   client: EtcdClient,
@@ -225,7 +225,7 @@ async function openWay(node: NodeParts, kind: Kind, etcd: ManagedEtcd | undefine
   return { client, monitor };
 }
 
-/** The certificates that etcd is shown; undefined where it speaks plain HTTP. */
+/** Returns the client certificates for etcd, or undefined without TLS. */
 function etcdTlsOf({ deps }: NodeParts, kind: Kind): EtcdTls | undefined {
   const files = deps.certificates.get(kind === "external" ? "consensus" : "p2p");
   if (files === undefined) return undefined;
@@ -233,12 +233,12 @@ function etcdTlsOf({ deps }: NodeParts, kind: Kind): EtcdTls | undefined {
   return { cert, key, ...(ca === undefined ? {} : { ca }) };
 }
 
-/** An external etcd may want no certificate of the node, and still have one of an authority of its own. */
+/** An external etcd may use a private CA without requiring a client certificate. */
 async function readAuthority({ consensus: { tls } }: NodeConfig): Promise<EtcdTls | undefined> {
   return tls.caFile === undefined ? undefined : { ca: await readFile(tls.caFile) };
 }
 
-/** etcd reads its files again by itself; the connections to it are made anew. */
+/** etcd reloads its certificate files automatically, but the clients must reconnect. */
 function followCertificates(
   node: NodeParts,
   kind: Kind,
@@ -255,7 +255,7 @@ function followCertificates(
   if (end !== undefined) closers.add(end);
 }
 
-/** A node without an etcd of its own has nothing to restart. */
+/** A node without its own etcd has nothing to restart. */
 function turnsOf({ deps }: NodeParts, cluster: EtcdCluster, store: Engine["store"], care: EngineCare | undefined) {
   const { log, now, identity } = deps;
   const nothing = { restart: () => Promise.resolve(), end: () => Promise.resolve() };
@@ -274,7 +274,7 @@ function membershipPort(cluster: EtcdCluster, store: Engine["store"]): Membershi
   };
 }
 
-/** A node that was heard of stays a peer while it belongs to the cluster: one cut off from etcd keeps its peers. */
+/** A known peer is kept while it belongs to the cluster, so a node that is partitioned from etcd keeps its peers. */
 interface KnownPeer {
   nodeId: string;
   peerId: string;
@@ -283,7 +283,7 @@ interface KnownPeer {
 
 const intervalMilliseconds = 2_000;
 
-/** Tells peer-to-peer who belongs to the cluster, and the cluster what this node's peer id is. @returns what ends it */
+/** Syncs the member list to p2p, and this node's peer ID to the cluster. @returns a function that stops it */
 function followPeers(node: NodeParts, cluster: EtcdCluster): () => void {
   const { p2p } = node.deps;
   const known = new Map<string, KnownPeer>();

@@ -14,10 +14,10 @@ interface Task {
   status: string;
 }
 
-test("a gateway serves beside three members without a vote, through the loss of the leader, and goes without a trace", async (t) => {
+test("a non-voting gateway serves with three members, survives the loss of the leader, and leaves cleanly", async (t) => {
   const running = await RunningCluster.make(t, 3);
   const members = running.others();
-  // As on Kubernetes: etcd takes nobody in without a certificate of the cluster's authority.
+  // As on Kubernetes, etcd requires a certificate from the cluster's CA.
   const authority = await testAuthority();
   const write = async ({ id, directory, write }: MemberPlace, node: Record<string, unknown>) => {
     const folder = join(directory, "tls", id);
@@ -30,7 +30,7 @@ test("a gateway serves beside three members without a vote, through the loss of 
   const gateway = place.id;
   await write(place, { role: "gateway" });
 
-  // It waits for members that are not there yet, and says so.
+  // The gateway reports that it is waiting for members that have not started.
   running.launch(gateway);
   const waiting = await running.readiness(gateway, ({ reasons }) =>
     reasons.join().includes("etcd does not answer yet"),
@@ -41,7 +41,7 @@ test("a gateway serves beside three members without a vote, through the loss of 
   await running.ready();
   assert.equal((await running.ask(gateway, "/api/v1/startup")).status, 200);
 
-  // It has no vote, and everybody knows it.
+  // No node lists the gateway as a voter.
   for (const asked of [gateway, "node-1"]) {
     await running.voters(asked, members);
     await until(async () => {
@@ -50,7 +50,7 @@ test("a gateway serves beside three members without a vote, through the loss of 
     });
   }
 
-  // What is written through it is read through a member, and the other way round.
+  // A write through the gateway is readable through a member, and vice versa.
   const task = async (through: string, payload: unknown) =>
     (await running.yes(through, "/api/v1/tasks", {
       method: "POST",
@@ -66,7 +66,7 @@ test("a gateway serves beside three members without a vote, through the loss of 
   await running.put("node-3", "through-a-member", "a");
   assert.equal((await running.yes(gateway, "/api/v1/kv/through-a-member"))["value"], "a");
 
-  // The leader's machine is gone: the gateway goes on with the others.
+  // The leader's host fails, and the gateway continues with the other members.
   const leader = await running.leader();
   await running.kill(leader);
   const others = members.filter((id) => id !== leader);
@@ -76,7 +76,7 @@ test("a gateway serves beside three members without a vote, through the loss of 
   const later = await task(gateway, 2);
   assert.equal((await running.yes(others[0] ?? "", `/api/v1/tasks/${later.id}`))["status"], later.status);
 
-  // Without a majority it says no, and it comes back with the majority by itself.
+  // Without a quorum the gateway rejects writes, and it recovers automatically with the quorum.
   const [second = ""] = others;
   await running.kill(second);
   const refused = await until503(running, gateway);

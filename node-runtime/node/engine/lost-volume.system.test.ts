@@ -11,14 +11,14 @@ async function memberIds(running: RunningCluster, through: string): Promise<Map<
   return new Map(members.map(({ node_id, member_id }) => [node_id, member_id]));
 }
 
-test("a node whose volume is gone comes back with all data as a new member; with two gone nothing is removed", async (t) => {
+test("a node that lost its volume rejoins as a new member with all data; if two are lost, no member is removed", async (t) => {
   const running = await RunningCluster.start(t, 3);
   await running.put("node-1", "kept", "before");
   const before = await memberIds(running, "node-1");
   const leader = await running.leader();
   const [lost = "", other = ""] = running.others(leader);
 
-  // It is the leader's machine that goes: the others elect one first.
+  // The leader's host fails, so the others first elect a new leader.
   await running.kill(leader);
   await running.place(leader).remove();
   running.launch(leader);
@@ -36,12 +36,12 @@ test("a node whose volume is gone comes back with all data as a new member; with
     [[leader, before.get(leader)]],
   );
 
-  // Two disks at once: one copy is left, and it is no majority. Nothing may be decided, and nothing is.
+  // Two disks fail together. The remaining copy is not a quorum, so the membership must not change.
   await Promise.all([running.kill(lost), running.kill(other)]);
   await Promise.all([running.place(lost).remove(), running.place(other).remove()]);
   running.launch(lost);
   running.launch(other);
-  // Its first attempts may run out of time: the one that is left finds out only then that it is alone.
+  // The first attempts may time out, because only then does the survivor detect that it is alone.
   const waiting = await running.readiness(lost, ({ reasons }) =>
     /can't join.*(no-quorum|not-ready)/s.test(reasons.join()),
   );

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { RunningCluster } from "../../../test/support/running-cluster.ts";
 import { temporaryDirectory } from "../testing/in-process-node.ts";
 
-test("a member that was removed while it was stopped stays out, until it is admitted after that", async (t) => {
+test("a member that was removed while stopped stays out until it is admitted again", async (t) => {
   const running = await RunningCluster.start(t, 3);
   await running.put("node-1", "kept", "before");
   const leader = await running.leader();
@@ -14,7 +14,7 @@ test("a member that was removed while it was stopped stays out, until it is admi
   const environment = { QUORUMKIT_ADMISSION_FILE: admissionFile };
   const admit = () => writeFile(admissionFile, JSON.stringify({ admitted_at: new Date().toISOString() }));
 
-  // The admission that it runs with is used up, also where nothing is written after it.
+  // The admission that it runs with is used up, even if nothing is written afterwards.
   assert.equal(await running.stop(gone), 0);
   await admit();
   running.launch(gone, environment);
@@ -34,7 +34,7 @@ test("a member that was removed while it was stopped stays out, until it is admi
   assert.equal((await running.yes(gone, "/api/v1/kv/kept"))["value"], "before");
 });
 
-test("a member that was removed while it was stopped, and admitted before it starts, joins at once", async (t) => {
+test("a member that was removed while stopped joins immediately if it is admitted before it starts", async (t) => {
   const running = await RunningCluster.start(t, 3);
   const leader = await running.leader();
   const [gone = "", other = ""] = running.others(leader);

@@ -14,10 +14,10 @@ import { RunningCluster } from "../../../test/support/running-cluster.ts";
 import { until } from "../../cluster/testing/etcd-members.ts";
 
 const day = 86_400_000;
-/** Long enough to found a cluster, short enough to wait for. */
+/** Long enough to bootstrap a cluster, and short enough to wait for. */
 const firstLife = 25_000;
 
-/** A directory of certificates as kubelet mounts a Secret: the files are links through `..data`, which is led elsewhere. */
+/** A certificate directory as the kubelet mounts a Secret: the files link through `..data`, which is swapped. */
 class MountedSecret {
   readonly directory: string;
   authority: KeyedCertificate;
@@ -48,7 +48,7 @@ class MountedSecret {
   }
 }
 
-/** Name in the certificate that a port shows to a client with this secret. */
+/** Returns the name in the certificate that a port presents to a client with this secret. */
 async function shownBy(port: number, secret: MountedSecret): Promise<string | undefined> {
   const [cert, key, ca] = await Promise.all(
     (["tls.crt", "tls.key", "ca.crt"] as const).map((name) => readFile(secret.file(name))),
@@ -64,7 +64,7 @@ async function shownBy(port: number, secret: MountedSecret): Promise<string | un
   }
 }
 
-/** Starts all nodes, each with a mounted secret of its own for the traffic between them. @returns the secrets by node id */
+/** Starts all nodes, each with its own mounted secret for peer traffic. @returns the secrets by node ID */
 async function startWithSecrets(
   running: RunningCluster,
   directory: string,
@@ -87,7 +87,7 @@ async function startWithSecrets(
   return secrets;
 }
 
-test("certificates that are renewed in place are taken over by etcd and all its clients before the old ones end", async (t) => {
+test("etcd and all its clients reload certificates that are renewed in place before the old ones expire", async (t) => {
   const now = Date.now();
   const authority = await makeAuthority("renewals", now - 1_000, now + day);
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-renewal-"));
@@ -106,7 +106,7 @@ test("certificates that are renewed in place are taken over by etcd and all its 
   for (const [id, secret] of secrets) await secret.renew(`${id}-new`, Date.now() + day);
   for (const [id, secret] of secrets) {
     const { client, peer } = running.place(id).ports;
-    // Nodes notice by themselves, etcd reads at each handshake.
+    // Nodes detect the change automatically, and etcd reads the files on each handshake.
     for (const port of [client, peer]) await until(async () => (await shownBy(port, secret)) === `${id}-new`);
     await until(async () => {
       const text = await (await fetch(`${running.place(id).metricsUrl}/metrics`)).text();
@@ -134,7 +134,7 @@ test("certificates that are renewed in place are taken over by etcd and all its 
   assert.equal(await running.leader(), target);
 });
 
-test("another authority, put in place of the old one on one node after the other, while clients write", async (t) => {
+test("replaces the CA on one node at a time while clients write", async (t) => {
   const now = Date.now();
   const [old, next] = await Promise.all(["old", "next"].map((name) => makeAuthority(name, now - 1_000, now + day)));
   assert.ok(old !== undefined && next !== undefined);
@@ -152,7 +152,7 @@ test("another authority, put in place of the old one on one node after the other
   const writing = (async () => {
     while (state.isWriting) {
       const ids = running.others();
-      // A client goes to the next node where one can't take its write now.
+      // A client tries the next node if a write fails.
       const statuses: number[] = [];
       do {
         const id = ids[(written + statuses.length) % ids.length] ?? "";

@@ -1,4 +1,4 @@
-/** Applies the `restore` option while a node starts. The node is not ready, and serves nothing, until it is done. */
+/** Applies the `restore` option during startup. The node is not ready and serves nothing until it completes. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { discardIfEmpty, willDiscard } from "../../backup/restore/empty-store.ts";
 import { isSwitchPending, settleRestore } from "../../backup/restore/switch.ts";
@@ -9,14 +9,14 @@ export async function willReplaceData(config: NodeConfig): Promise<boolean> {
   return (await willDiscard(config)) || isSwitchPending(config.storage.dataDir);
 }
 
-/** Finishes an interrupted restore, and makes way for a new one if the store is empty. @throws ForeignDataError */
+/** Finishes an interrupted restore, and moves an empty store aside for a new one. @throws ForeignDataError */
 export async function prepareDataDirectory({ deps: { config, log, now } }: NodeParts): Promise<void> {
   await settleRestore(config.current);
   const movedTo = await discardIfEmpty(config.current, now());
   if (movedTo !== null) log.warn({ moved_to: movedTo }, "the store has no data and restore is set; it was moved aside");
 }
 
-/** @throws BackupError; the data directory is still empty then */
+/** @throws BackupError, leaving the data directory empty */
 export async function restoreAtStart(
   { deps: { config, log, now, state }, stop }: NodeParts,
   restore: NonNullable<NodeConfig["restore"]>,

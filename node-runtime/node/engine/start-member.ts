@@ -1,4 +1,4 @@
-/** A member's way into its cluster: what it founds, joins or goes on with, and the etcd that is started on it. */
+/** Bootstraps, joins or resumes a member's cluster, and starts its etcd. */
 import { memberUntil } from "../../cluster/formation/records.ts";
 import { formCluster, markRemoved } from "../../cluster/formation/form-cluster.ts";
 import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
@@ -15,10 +15,9 @@ import { restoreAtStart } from "./restore-at-start.ts";
 type OnWaiting = (reasons: readonly string[]) => void;
 
 /**
- * Finds the cluster and starts etcd on what came of it. Resolves when etcd answers clients.
- *
- * A member that was removed while it was stopped learns that from the others only now. It counts as one until it last
- * wrote: who admitted it since then lets it join anew at once, and an admission that it ran with counts for nothing.
+ * Forms the cluster and starts etcd. Resolves once etcd serves clients. A member that was removed while stopped only finds
+ * out now. Its membership counts until its last write: an admission after that lets it rejoin immediately, but the admission
+ * that it was already running with does not.
  */
 export async function startMember(
   node: NodeParts,
@@ -27,7 +26,7 @@ export async function startMember(
   onWaiting: OnWaiting,
 ): Promise<ManagedEtcd> {
   const { deps, formation, stop } = node;
-  // A missing program is said at once, not when all others are there.
+  // Report a missing binary immediately, not after the other members have arrived.
   await locateEtcd(deps.config.current.consensus.binary);
   for (;;) {
     const { storage } = deps.config.current;
@@ -77,13 +76,13 @@ async function startOnce(node: NodeParts, peers: PeerClient | undefined, onWaiti
   return etcd;
 }
 
-/** The plan, with the certificates that are in use. */
+/** Returns the plan with the certificates that are currently in use. */
 function planFor({ deps: { config, keys } }: NodeParts, start: EtcdStart): EtcdPlan {
   const plan = planEtcd(config.current, start);
   return plan.tls === undefined ? plan : { ...plan, tls: { ...plan.tls, ...keys.certificates?.files } };
 }
 
-/** Says that the node has left, and writes it down, once its etcd is told that it is no member any more. */
+/** Reports and records the removal once etcd finds that it is no longer a member. */
 function followRemoval({ deps: { log, config, now, state }, formation }: NodeParts, etcd: ManagedEtcd): void {
   const look = (): void => {
     const { phase, reason } = etcd.state;
@@ -98,7 +97,7 @@ function followRemoval({ deps: { log, config, now, state }, formation }: NodePar
   etcd.subscribe(look);
 }
 
-/** Resolves when the member knows of a leader and votes; rejects with the reason of the signal. */
+/** Resolves once the member is a voter and knows a leader. Rejects with the signal's reason. */
 export function untilVoting(
   monitor: MemberMonitor,
   signal: AbortSignal,

@@ -1,4 +1,4 @@
-/** What a member does beside the usual where its cluster is stretched over regions. */
+/** A member's additional tasks in a cluster that is stretched across regions. */
 import { parseDuration } from "@quorumkit/schema";
 import { DisruptionBudget } from "../../cluster/disruption-budget.ts";
 import type { EtcdCluster } from "../../cluster/etcd-cluster.ts";
@@ -13,7 +13,7 @@ import type { EtcdStore } from "../../store/etcd/etcd-store.ts";
 import type { MemberMonitor } from "../../store/etcd/monitor.ts";
 import type { NodeParts } from "../assemble.ts";
 
-/** A client of etcd, and what looks at the member that it leads to. */
+/** An etcd client and the monitor of the member that it connects to. */
 export interface Way {
   readonly client: EtcdClient;
   readonly monitor: MemberMonitor;
@@ -22,9 +22,9 @@ export interface Way {
 interface StretchedParts {
   readonly cluster: EtcdCluster;
   readonly store: EtcdStore;
-  /** Always leads to the own member. */
+  /** Always connects to the node's own member. */
   readonly own: Way;
-  /** The store's, which may lead to another. */
+  /** The store's connection, which may be rerouted to another member. */
   readonly stores: Way;
 }
 
@@ -32,7 +32,7 @@ const lookMilliseconds = 1_000;
 
 const elapsed = (): number => performance.now();
 
-/** Starts it. A gateway has no member to go around, and never leads: it only keeps the lulls. */
+/** A gateway has no member to bypass and is never the leader, so it only takes part in write quiescing. */
 export function startStretched(node: NodeParts, parts: StretchedParts, closers: Closers): void {
   const { log } = node.deps;
   const lulls = keepLulls({

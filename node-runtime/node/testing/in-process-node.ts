@@ -1,4 +1,4 @@
-/** A real node in the test's own process: free ports, a directory of its own, its log kept for the test to look at. */
+/** Runs a real node in the test process, with free ports, its own directory and a recorded log. */
 import { rmSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -10,8 +10,8 @@ import type { StartOptions } from "../assemble.ts";
 import { startNode, type RunningNode } from "../start.ts";
 
 /**
- * A directory that is removed when the test ends. What was started after it was made is stopped after that, and may still
- * write there: a removal that failed would keep the test from stopping it.
+ * Creates a directory that is removed when the test ends. Anything started later is stopped after the removal and may still
+ * write there, so a failed removal must not prevent those cleanups.
  */
 export async function temporaryDirectory(test: Pick<TestContext, "after">): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-node-"));
@@ -29,7 +29,7 @@ function remove(directory: string): Promise<void> {
   return rm(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 50 });
 }
 
-/** A config over the defaults of system coordinator, as a file would have it. */
+/** Builds a config from file-format overrides and the defaults of system coordinator. */
 export function testConfig(dataDirectory: string, overrides: Readonly<Record<string, unknown>> = {}): NodeConfig {
   const { value, errors } = readNodeConfig({
     system: "coordinator",
@@ -41,14 +41,14 @@ export function testConfig(dataDirectory: string, overrides: Readonly<Record<str
   return value;
 }
 
-/** A log whose records can be read. */
+/** Creates a logger that keeps its records in memory. */
 export function recordingLog(level = "debug"): { log: Logger; records: Record<string, unknown>[] } {
   const records: Record<string, unknown>[] = [];
   const log = pino({ level }, { write: (line: string) => records.push(JSON.parse(line) as Record<string, unknown>) });
   return { log, records };
 }
 
-/** A node of a test, and what it logged. */
+/** A test node and its log records. */
 export interface TestNode extends RunningNode {
   records: Record<string, unknown>[];
   dataDirectory: string;
@@ -71,7 +71,7 @@ export async function startTestNode(
   const node = await startNode(testConfig(dataDirectory, overrides), {
     log,
     ports: { api: 0, tls: 0, metrics: 0 },
-    // On a busy machine it would turn requests away.
+    // Otherwise the node would shed requests on a busy host.
     pressure: () => 0,
     // Tests leave idle connections open, and should not wait for them.
     idleGraceMilliseconds: 0,
@@ -81,15 +81,15 @@ export async function startTestNode(
   return Object.assign(node, { records, dataDirectory });
 }
 
-/** An answer with its body read. */
+/** A response with its parsed body. */
 export interface Answer {
   status: number;
   headers: Headers;
-  /** The JSON of the body; a map with nothing in it where there is none. */
+  /** An empty object if the body is not JSON. */
   body: Record<string, unknown>;
 }
 
-/** Sends a request; an object as body goes out as JSON. */
+/** Sends a request. An object body is sent as JSON. */
 export async function call(
   url: string,
   path: string,

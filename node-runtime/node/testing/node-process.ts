@@ -1,4 +1,4 @@
-/** A real node in a process of its own, for tests: everything that it says is kept. */
+/** Runs a real node in a child process and captures its output. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { TestContext } from "node:test";
@@ -6,14 +6,13 @@ import { fileURLToPath } from "node:url";
 
 const sourceProgram = fileURLToPath(new URL("../../bin/quorumkit-node.ts", import.meta.url));
 
-/** A node that runs. */
 export interface NodeProcess {
-  /** All that it wrote to standard output and standard error. */
+  /** Returns everything written to stdout and stderr. */
   said: () => string;
   /** Resolves when its log has a record with this message. */
   logged: (message: string) => Promise<void>;
   kill: (signal: "SIGHUP" | "SIGTERM") => void;
-  /** Stops it. @returns the exit code */
+  /** Stops the node. @returns the exit code */
   stop: () => Promise<number | null>;
 }
 

@@ -1,7 +1,7 @@
-/** Secrets that tests give to a node, to look for them in all that it says. */
+/** Secrets that tests give to a node and then search for in its output. */
 import { hashSync } from "bcryptjs";
 
-/** Each kind of secret, recognisable; parts of them would be found as well. */
+/** One recognisable value per kind of secret. Partial leaks are detected too. */
 export const secrets = {
   "security.adminToken": "SECRET-admin-token-Qx7Zk1vB",
   "security.apiKeys.[].key": "SECRET-api-key-Wm4Tn8cL",
@@ -19,13 +19,13 @@ export const secrets = {
   "restore.recoveryKey": "SECRET-recovery-key-Bs8Kf3wZ",
   "artifacts.storage.s3.accessKeyId": "SECRETOBJECTID4D5E6F",
   "artifacts.storage.s3.secretAccessKey": "SECRET-object-key-Nv1Cg5yR",
-  /** What clients show, right or wrong. */
+  /** Valid and invalid credentials that clients present. */
   password: "SECRET-password-Dk8Ju1oM",
   wrongKey: "SECRET-wrong-key-Ea7Lp3zT",
   opaqueToken: "SECRET-opaque-token-Fs2Mk6qV",
 } as const;
 
-/** The middle of each secret: what is left of it when a message quotes only a piece. */
+/** The middle of each secret, which matches even if a message quotes only a part. */
 const traces = Object.values(secrets).map((secret) =>
   secret.startsWith("$2") ? secret.slice(20, 32) : secret.slice(7, 22),
 );
