@@ -1,4 +1,4 @@
-/** Blocks between real hosts: large, cut off in the middle, and wrong. */
+/** Tests block transfers between real hosts: large, interrupted and corrupted. */
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { watch } from "node:fs";
@@ -18,7 +18,7 @@ async function putBlock({ blockDirectory }: TestPeer, digest: string, data: Uint
   await writeFile(join(blockDirectory, digest), data);
 }
 
-/** Nodes that all trust each other, the last one connected to the others. The options are those of the first. */
+/** Starts mutually trusting nodes, with the last connected to the others. The options apply to the first. */
 async function connectedPeers(t: TestContext, count: number, options: TestPeerOptions = {}): Promise<TestPeer[]> {
   const providers = [await runTestPeer(t, "node-1", options)];
   for (let number = 2; number < count; number += 1) providers.push(await runTestPeer(t, `node-${number}`));
@@ -28,7 +28,7 @@ async function connectedPeers(t: TestContext, count: number, options: TestPeerOp
   return [...providers, fetcher];
 }
 
-/** Resolves when a file has grown to so many bytes. */
+/** Resolves once a file has reached this size. */
 async function grownTo(directory: string, name: string, bytes: number): Promise<void> {
   const watcher = watch(directory);
   try {
@@ -47,7 +47,7 @@ async function grownTo(directory: string, name: string, bytes: number): Promise<
   }
 }
 
-test("70 MiB arrive although the first provider dies in the middle", async (t) => {
+test("transfers 70 MiB even if the first provider dies midway", async (t) => {
   const worker = new URL("./testing/stalling-worker.ts", import.meta.url);
   const [first, second, fetcher] = await connectedPeers(t, 3, { worker });
   assert.ok(first !== undefined && second !== undefined && fetcher !== undefined);
@@ -62,12 +62,12 @@ test("70 MiB arrive although the first provider dies in the middle", async (t) =
   assert.deepEqual([resumedFrom, sources], [0, ["node-1", "node-2"]]);
   assert.ok(data.equals(await readFile(path)));
   assert.equal(path, join(fetcher.blockDirectory, digest));
-  // The second fetch finds it.
+  // The second fetch finds the block locally.
   const again = await fetcher.p2p.fetchBlock({ digest, size: data.byteLength, providers: undefined });
   assert.deepEqual(again.sources, []);
 });
 
-test("what arrived before a failure is not sent again", async (t) => {
+test("does not resend the bytes received before a failure", async (t) => {
   const [provider, fetcher] = await connectedPeers(t, 2);
   assert.ok(provider !== undefined && fetcher !== undefined);
   const data = randomBytes(2 * mebibyte);
@@ -83,7 +83,7 @@ test("what arrived before a failure is not sent again", async (t) => {
   assert.equal(digestOf(await readFile(path)), digest);
 });
 
-test("a corrupt block is refused and deleted, and another provider is asked", async (t) => {
+test("rejects and deletes a corrupt block, and tries another provider", async (t) => {
   const [bad, good, fetcher] = await connectedPeers(t, 3);
   assert.ok(bad !== undefined && good !== undefined && fetcher !== undefined);
   const data = randomBytes(mebibyte);
@@ -99,7 +99,7 @@ test("a corrupt block is refused and deleted, and another provider is asked", as
   assert.deepEqual(sources, ["node-2"]);
 });
 
-test("a block that nobody has, one of another size and a wrong digest are told apart", async (t) => {
+test("distinguishes a missing block, a size mismatch and an invalid digest", async (t) => {
   const [provider, fetcher] = await connectedPeers(t, 2);
   assert.ok(provider !== undefined && fetcher !== undefined);
   const digest = digestOf(Buffer.from("x"));

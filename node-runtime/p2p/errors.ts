@@ -1,23 +1,22 @@
-/** Failures of peer-to-peer that a caller may switch on. None of them stops the node. */
+/** Peer-to-peer errors that callers can switch on. None of them stops the node. */
 
-/** What went wrong. */
 export type P2pErrorCode =
-  /** `p2p.enabled` is off. */
+  /** `p2p.enabled` is false. */
   | "p2p-off"
-  /** The worker is starting, was restarted while it did this, or has stopped. */
+  /** The worker is starting, was restarted during the call, or has stopped. */
   | "p2p-unavailable"
   | "deadline-exceeded"
   /** No provider has the block. */
   | "block-absent"
-  /** Every provider failed before the end; what arrived is kept for the next attempt. */
+  /** Every provider failed partway. The received bytes are kept for the next attempt. */
   | "block-incomplete"
-  /** What arrived is not what the digest says, and was deleted. */
+  /** The received data did not match the digest and was deleted. */
   | "block-corrupt"
   | "invalid-argument"
-  /** The file of `p2p.identity_file` can't be used. */
+  /** The `p2p.identity_file` is unusable. */
   | "p2p-identity"
   | "p2p-port-in-use"
-  /** The libp2p host did not start for another reason. */
+  /** The libp2p host failed to start for another reason. */
   | "p2p-start-failed"
   | "internal-error";
 
@@ -31,7 +30,6 @@ export class P2pError extends Error {
   }
 }
 
-/** The message of anything that was thrown. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

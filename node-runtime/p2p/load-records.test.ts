@@ -7,7 +7,7 @@ function bytesOf(value: unknown): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(value));
 }
 
-test("takes a record, and drops what is too large, of another form or stale", () => {
+test("accepts a valid record and drops oversized, malformed or stale ones", () => {
   const record = loadOf("node-1", { at: 1_000_000 });
   assert.deepEqual(readLoadRecord(bytesOf(record), 1_001_000, 5_000), record);
   assert.equal(readLoadRecord(bytesOf(record), 1_006_000, 5_000), "stale");
@@ -19,7 +19,7 @@ test("takes a record, and drops what is too large, of another form or stale", ()
   assert.equal(readLoadRecord(new Uint8Array([0xff, 0xfe]), 0, 5_000), "form");
 });
 
-test("keeps the latest of each node, and forgets nodes that fall silent", () => {
+test("keeps each node's latest record and expires silent nodes", () => {
   let now = 0;
   const table = new LoadTable(100, () => now);
   table.put(loadOf("node-1", { at: 20 }));
@@ -35,7 +35,7 @@ test("keeps the latest of each node, and forgets nodes that fall silent", () => 
   );
   now = 120;
   assert.deepEqual([...table.latest().keys()], ["node-2"]);
-  // A node whose clock was set back is heard again.
+  // A node whose clock was set back is accepted again.
   table.put(loadOf("node-1", { at: 1 }));
   assert.deepEqual([...table.latest().keys()].sort(), ["node-1", "node-2"]);
 });

@@ -1,15 +1,14 @@
-/** Load and health as the nodes tell each other. Hints for routing; never a ground for membership or ownership. */
+/** The load and health records that nodes gossip. They are routing hints, never a basis for membership or ownership. */
 import { z } from "zod";
 
-/** Bytes of a record at most; a full one has about 300. */
+/** Maximum record size. A full record is about 300 bytes. */
 export const recordLimitBytes = 1024;
 
-/** Time between two records of a node. */
 export const gossipIntervalMilliseconds = 3_000;
 
 const rate = z.number().nonnegative();
 
-/** One record, as it travels. */
+/** The wire format of a record. */
 export const loadRecord = z.strictObject({
   node_id: z.string().min(1).max(63),
   at: z.int().nonnegative().describe("Milliseconds since the epoch, by the clock of its node"),
@@ -25,13 +24,11 @@ export const loadRecord = z.strictObject({
 
 export type LoadRecord = z.infer<typeof loadRecord>;
 
-/** Why a record was not taken. */
 export type DropReason = "size" | "form" | "stale" | "unknown-peer";
 
 /**
- * Reads a record from the wire.
- * @param now milliseconds since the epoch
- * @param staleMilliseconds how far its clock may be from ours, in either direction
+ * Parses a record from the wire. @param now milliseconds since the epoch @param staleMilliseconds maximum difference between
+ * its timestamp and the local clock, in either direction
  */
 export function readLoadRecord(
   data: Uint8Array,
@@ -50,22 +47,19 @@ export function readLoadRecord(
   return Math.abs(now - parsed.data.at) > staleMilliseconds ? "stale" : parsed.data;
 }
 
-/** The latest record of each node. Records expire: a node that fell silent is not said to be idle. */
+/** The latest record of each node. Records expire, so that a silent node does not appear idle. */
 export class LoadTable {
   readonly #records = new Map<string, { record: LoadRecord; receivedAt: number }>();
   readonly #lifetime: number;
   readonly #elapsed: () => number;
 
-  /**
-   * @param lifetimeMilliseconds how long a record counts
-   * @param elapsed milliseconds of a clock that is never set back
-   */
+  /** @param lifetimeMilliseconds the TTL of a record @param elapsed monotonic time in milliseconds */
   constructor(lifetimeMilliseconds: number, elapsed: () => number = () => performance.now()) {
     this.#lifetime = lifetimeMilliseconds;
     this.#elapsed = elapsed;
   }
 
-  /** Takes a record unless a later one of that node is there. Gossip brings them in any order. */
+  /** Stores a record unless the node has a newer one. Gossip delivers records in any order. */
   put(record: LoadRecord): void {
     const present = this.#records.get(record.node_id);
     const expired = present === undefined || this.#elapsed() - present.receivedAt > this.#lifetime;
@@ -73,7 +67,7 @@ export class LoadTable {
     this.#records.set(record.node_id, { record, receivedAt: this.#elapsed() });
   }
 
-  /** The latest of each node that is not expired, by node id. */
+  /** Returns the unexpired records by node ID. */
   latest(): ReadonlyMap<string, LoadRecord> {
     const now = this.#elapsed();
     for (const [nodeId, { receivedAt }] of this.#records) {

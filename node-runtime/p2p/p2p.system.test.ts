@@ -1,4 +1,4 @@
-/** Peers find each other, are let in or not, and come back. */
+/** Tests peer discovery, admission and reconnection. */
 import assert from "node:assert/strict";
 import { createServer, type AddressInfo } from "node:net";
 import { test } from "node:test";
@@ -14,7 +14,7 @@ test("two nodes without a membership prove the join token to each other", async 
   assert.deepEqual([target?.state, target?.source, target?.nodeId], ["connected", "bootstrap", "node-1"]);
 });
 
-test("a wrong token, another cluster and no token are refused", async (t) => {
+test("rejects a wrong token, a different cluster and a missing token", async (t) => {
   const first = await runTestPeer(t, "node-1");
   const bootstrap = [await addressOf(first)];
   const wrong = await runTestPeer(t, "node-2", { bootstrap, joinToken: `${testToken}-wrong` });
@@ -31,7 +31,7 @@ test("a wrong token, another cluster and no token are refused", async (t) => {
   assert.equal((await first.p2p.status()).connections.trusted, 0);
 });
 
-test("once the membership is known, peers outside of it are refused though they know the token", async (t) => {
+test("once the membership is known, rejects non-members even if they have the token", async (t) => {
   const first = await runTestPeer(t, "node-1");
   const second = await runTestPeer(t, "node-2", { bootstrap: [await addressOf(first)] });
   await first.event("peer-trusted");
@@ -39,12 +39,12 @@ test("once the membership is known, peers outside of it are refused though they 
   await first.event("peer-disconnected");
   await first.event("peer-refused", ({ peerId }) => peerId === second.p2p.peerId);
   assert.equal((await first.p2p.peers()).length, 0);
-  // It is let in again as soon as it belongs to the cluster, and calls again by itself.
+  // The peer redials automatically and is admitted as soon as it is a member.
   first.p2p.setMembers([await first.member(), await second.member()]);
   await first.event("peer-trusted", ({ peerId }) => peerId === second.p2p.peerId);
 });
 
-test("cluster.peers without peer ids are called, and load gossip goes around three nodes", async (t) => {
+test("dials cluster.peers without peer IDs, and gossips load among three nodes", async (t) => {
   const first = await runTestPeer(t, "node-1");
   const address = (await addressOf(first)).replace(/\/p2p\/.*$/, "");
   const peers = [{ nodeId: "node-1", address }];
@@ -62,7 +62,7 @@ test("cluster.peers without peer ids are called, and load gossip goes around thr
   }
 });
 
-test("a killed worker is started again, with the same peer id, and connects again", async (t) => {
+test("a killed worker restarts with the same peer ID and reconnects", async (t) => {
   const first = await runTestPeer(t, "node-1");
   const second = await runTestPeer(t, "node-2", { bootstrap: [await addressOf(first)] });
   await second.event("peer-trusted");
@@ -77,7 +77,7 @@ test("a killed worker is started again, with the same peer id, and connects agai
   assert.equal((await second.p2p.status()).worker?.restarts, 1);
 });
 
-test("a port in use is told by its code and tried again", async (t) => {
+test("reports a port in use with its code and retries", async (t) => {
   const server = createServer();
   await new Promise<void>((resolve) => {
     server.listen(0, "127.0.0.1", resolve);
@@ -91,7 +91,7 @@ test("a port in use is told by its code and tried again", async (t) => {
   await peer.event("started");
 });
 
-test("with the DHT on, nodes still find each other and nothing else changes", async (t) => {
+test("nodes still find each other with the DHT enabled", async (t) => {
   const first = await runTestPeer(t, "node-1", { dht: "server" });
   const second = await runTestPeer(t, "node-2", { dht: "client", bootstrap: [await addressOf(first)] });
   await second.event("peer-trusted");

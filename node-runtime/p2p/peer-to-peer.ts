@@ -1,4 +1,4 @@
-/** Peer-to-peer as the node sees it: a worker with libp2p, and the state that outlives the worker. */
+/** The node's side of peer-to-peer: manages the libp2p worker and the state that outlives it. */
 import type { Logger } from "pino";
 import { workerUrl } from "../common/worker-url.ts";
 import type { HealingRecord } from "../metrics/healing-meter.ts";
@@ -24,18 +24,17 @@ import { Calls } from "./worker-calls.ts";
 const workerFile = workerUrl("./worker/worker", import.meta.url);
 
 /**
- * Measured with 70 MiB going through: 20 MB are too little, 24 MB work but collect garbage all the time, 32 MB do. The
- * rest is for more peers and the DHT.
+ * Measured while transferring 70 MiB: 20 MB is too little, 24 MB causes constant GC, and 32 MB is enough. The rest is
+ * headroom for more peers and the DHT.
  */
 const workerMemory: MemoryLimits = { maxOldGenerationSizeMb: 48, maxYoungGenerationSizeMb: 4 };
 
-/** A worker that doesn't report within this is busy; the answer says what was known before. */
+/** A worker that does not report in time is busy. The response then uses the last known state. */
 const reportMilliseconds = 2_000;
 
-/** Intervals of silence after which a node's load is no longer told. */
+/** A node's load record expires after this many gossip intervals. */
 const silentIntervals = 5;
 
-/** Something happened that others may wait for. */
 export type P2pEvent =
   | Extract<
       FromWorker,
@@ -44,9 +43,9 @@ export type P2pEvent =
   | { kind: "worker"; status: WorkerStatus };
 
 interface PeerToPeerOptions {
-  /** Everything but the membership; asked at each start of the worker. @throws Error saying what is wrong */
+  /** Returns all settings except the membership. Called at each worker start. @throws Error with the reason */
   settings: () => Promise<Omit<WorkerSettings, "members">> | Omit<WorkerSettings, "members">;
-  /** This node's own load now. */
+  /** Returns this node's current load. */
   localLoad: () => LoadRecord | Promise<LoadRecord>;
   metrics: P2pMetrics | undefined;
   healing?: HealingRecord;
@@ -90,7 +89,7 @@ export class PeerToPeer implements P2pView {
     this.#calls = new Calls((message) => this.#supervisor.send(message));
   }
 
-  /** Begins. Returns at once: nothing of the node waits for peer-to-peer. */
+  /** Returns immediately, because the node never waits for peer-to-peer. */
   start(): void {
     this.#supervisor.start();
     this.#timer = setInterval(() => void this.#publish(), this.#interval).unref();
@@ -101,7 +100,7 @@ export class PeerToPeer implements P2pView {
     await this.#supervisor.stop();
   }
 
-  /** Ends the worker and waits until the next one runs. @throws the signal's reason */
+  /** Terminates the worker and waits until its replacement is running. @throws the signal's reason */
   restart(signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       let ended = false;
@@ -123,17 +122,16 @@ export class PeerToPeer implements P2pView {
     });
   }
 
-  /** Peers connected now. */
   get connectedPeers(): number {
     return this.#connected.size;
   }
 
-  /** The peer id; null until the worker has started once. */
+  /** Null until the worker has started once. */
   get peerId(): string | null {
     return this.#peerId;
   }
 
-  /** Tells what happens. @returns what ends it */
+  /** Subscribes to events. @returns a function that unsubscribes */
   subscribe(listener: (event: P2pEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -145,7 +143,7 @@ export class PeerToPeer implements P2pView {
     this.#supervisor.send({ kind: "members", members });
   }
 
-  /** `p2p.allowed_peers` and `cluster.peers` have changed. */
+  /** Applies changes to `p2p.allowed_peers` and `cluster.peers`. */
   setConfigured(allowed: readonly string[], peers: readonly KnownNode[]): void {
     this.#configured = { allowed, peers };
     this.#tellConfigured();
@@ -212,7 +210,7 @@ export class PeerToPeer implements P2pView {
     try {
       return await this.#calls.call("report", null, AbortSignal.timeout(reportMilliseconds));
     } catch {
-      // Its state is in the status; a worker that is busy or has just died has nothing to add.
+      // The status already shows the worker's state. A busy or dead worker has nothing to add.
       return undefined;
     }
   }
@@ -233,7 +231,7 @@ export class PeerToPeer implements P2pView {
         return;
       case "started":
         this.#peerId = message.peerId;
-        // Both may have changed since the worker was given its settings.
+        // Both may have changed since the worker received its settings.
         if (this.#members !== undefined) this.#supervisor.send({ kind: "members", members: this.#members });
         this.#tellConfigured();
         this.#options.log.info({ peer_id: message.peerId, listening: message.listening }, "the libp2p host runs");

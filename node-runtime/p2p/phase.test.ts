@@ -1,4 +1,4 @@
-/** Peer-to-peer as the node makes it, from its config. */
+/** Tests peer-to-peer as the node creates it from its config. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
@@ -34,7 +34,7 @@ function partsOf(dataDirectory: string, p2p: Record<string, unknown>) {
   return { view, metrics, records };
 }
 
-/** The first event of a kind that matches. */
+/** Resolves with the first matching event. */
 async function eventOf(t: TestContext, p2p: PeerToPeer, matches: (event: P2pEvent) => boolean): Promise<P2pEvent> {
   const target = new EventTarget();
   let found: P2pEvent | undefined;
@@ -50,7 +50,7 @@ async function eventOf(t: TestContext, p2p: PeerToPeer, matches: (event: P2pEven
   return found;
 }
 
-test("where it is on, the phase starts at once and the host follows; its metrics are there", async (t) => {
+test("if enabled, the phase returns immediately, the host starts afterwards, and the metrics exist", async (t) => {
   const { view, metrics } = partsOf(await temporaryDirectory(t), { enabled: true });
   assert.ok(view instanceof PeerToPeer);
   const phase = p2pPhase(view);
@@ -71,7 +71,7 @@ test("where it is on, the phase starts at once and the host follows; its metrics
   }
 });
 
-test("an identity that can't be used doesn't stop the node: it is told, and tried again", async (t) => {
+test("reports and retries an unusable identity without stopping the node", async (t) => {
   const directory = await temporaryDirectory(t);
   const file = join(directory, "key.pem");
   await writeFile(file, "not a key", { mode: 0o600 });
@@ -88,7 +88,7 @@ test("an identity that can't be used doesn't stop the node: it is told, and trie
   assert.ok(records.some(({ code, msg }) => code === "p2p-identity" && String(msg).includes(file)));
 });
 
-test("where it is off nothing is started", async (t) => {
+test("starts nothing if disabled", async (t) => {
   const { view } = partsOf(await temporaryDirectory(t), {});
   assert.ok(!(view instanceof PeerToPeer));
   await p2pPhase(view).start();

@@ -1,4 +1,4 @@
-/** Peer-to-peer as a part of the node: made with the node, started after the API, stopped before the store. */
+/** Integrates peer-to-peer into the node's lifecycle: started after the API and stopped before the store. */
 import { p2pMetrics, p2pRuns } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import type { StartPhase } from "../common/phases.ts";
@@ -13,7 +13,6 @@ import type { Counts } from "./protocol.ts";
 import { knownNodes, type SettingOverrides, workerSettings } from "./settings.ts";
 import { p2pOff, type P2pView } from "./view.ts";
 
-/** The metrics of peer-to-peer. */
 export class P2pMetrics {
   readonly #gossip: CounterOf<"direction">;
   readonly #blocks: CounterOf<"direction">;
@@ -22,7 +21,6 @@ export class P2pMetrics {
   readonly #restarts: CounterOf<never>;
   #counted = 0;
 
-  /** @param peersConnected peers connected now */
   constructor(metrics: Metrics, peersConnected: () => number) {
     metrics.gauge(p2pMetrics.peersConnected, (gauge) => {
       gauge.set(peersConnected());
@@ -32,7 +30,7 @@ export class P2pMetrics {
     this.#failures = metrics.counter(p2pMetrics.dialFailures);
     this.#refused = metrics.counter(p2pMetrics.refusedPeers);
     this.#restarts = metrics.counter(p2pMetrics.workerRestarts);
-    // Series that exist from the start let a rate see their first growth.
+    // Initialise the series to 0, so that rate() sees their first increase.
     for (const direction of ["sent", "received", "dropped"]) this.#gossip.inc({ direction }, 0);
     for (const direction of ["sent", "received"]) this.#blocks.inc({ direction }, 0);
   }
@@ -47,17 +45,16 @@ export class P2pMetrics {
     this.#refused.inc(counts.refusedPeers);
   }
 
-  /** @param restarts since the process started */
+  /** @param restarts total since the process started */
   restarted(restarts: number): void {
     this.#restarts.inc(restarts - this.#counted);
     this.#counted = restarts;
   }
 }
 
-/** What peer-to-peer needs of the node. */
 interface PeerToPeerSources {
   config: LiveConfig;
-  /** The join token, from the config or its file; undefined where there is none. */
+  /** Returns the join token from the config or its file, or undefined if there is none. */
   joinToken: () => Promise<string | undefined> | string | undefined;
   isReady: () => boolean;
   isLeader: () => boolean;
@@ -71,7 +68,7 @@ interface PeerToPeerSources {
   overrides?: SettingOverrides;
 }
 
-/** Makes peer-to-peer, or what stands for it where it is off. Nothing is started. */
+/** Creates peer-to-peer, or a stub if it is disabled. Does not start it. */
 export function makePeerToPeer(sources: PeerToPeerSources): P2pView {
   const { config, joinToken, overrides, log } = sources;
   if (!p2pRuns(config.current)) {
@@ -91,12 +88,12 @@ export function makePeerToPeer(sources: PeerToPeerSources): P2pView {
   return p2p;
 }
 
-/** Starts the worker anew. @throws Error where peer-to-peer is off; the signal's reason */
+/** Restarts the worker. @throws Error if peer-to-peer is disabled; the signal's reason */
 export function restartPeerToPeer(p2p: P2pView, signal: AbortSignal): Promise<void> {
   return p2p instanceof PeerToPeer ? p2p.restart(signal) : Promise.reject(new Error("peer-to-peer is off"));
 }
 
-/** The phase. It can't fail: what goes wrong is in the log and in `/api/v1/p2p/status`, and is tried again. */
+/** This phase never fails. Errors are retried, and reported in the log and in `/api/v1/p2p/status`. */
 export function p2pPhase(p2p: P2pView): StartPhase {
   return {
     name: "p2p",
@@ -112,7 +109,7 @@ export function p2pPhase(p2p: P2pView): StartPhase {
   };
 }
 
-/** This node's load, from the sample before. */
+/** Builds this node's load record from the latest sample. */
 function localLoad(sources: PeerToPeerSources): LoadRecord {
   const sample = sources.load.samples().at(-1);
   return {
@@ -122,7 +119,7 @@ function localLoad(sources: PeerToPeerSources): LoadRecord {
     leader: sources.isLeader(),
     requests_per_second: sample?.requestsPerSecond ?? 0,
     in_flight: Math.max(0, sources.inFlight()),
-    // The sampler keeps no 99th percentile.
+    // The sampler does not track p99.
     p99_ms: null,
     cpu: sample?.cpuShare ?? 0,
     rss: process.memoryUsage.rss(),

@@ -1,41 +1,40 @@
-/** What the thread of the API and the thread of libp2p say to each other. Types only: neither side loads the other. */
+/** The messages between the main thread and the libp2p worker. Types only, so neither side loads the other. */
 import type { P2pErrorCode } from "./errors.ts";
 import type { LoadRecord } from "./load-records.ts";
 
-/** A node of the cluster as its presence record has it. */
+/** A cluster node as described by its presence record. */
 export interface Member {
   nodeId: string;
   peerId: string;
-  /** Multiaddrs, with or without its peer id at the end. */
+  /** Multiaddrs, with or without the peer ID suffix. */
   addresses: readonly string[];
 }
 
-/** A node whose peer id is not known yet (`cluster.peers`). */
+/** A node from `cluster.peers` whose peer ID is not known yet. */
 export interface KnownNode {
   nodeId: string;
   address: string;
 }
 
-/** Everything that may be waited for, in milliseconds. */
+/** Timeouts and delays, in milliseconds. */
 export interface WorkerTimings {
-  /** A peer that has to prove the join token must have done so by then. */
+  /** Timeout for a peer to prove that it has the join token. */
   hello: number;
   dial: number;
-  /** First and longest pause between two attempts to reach the same peer. */
+  /** Initial and maximum backoff between attempts to dial a peer. */
   redialFirst: number;
   redialLongest: number;
-  /** A transfer without a byte for so long is given up. */
+  /** A transfer that receives no data for this long is aborted. */
   stall: number;
 }
 
-/** What a worker starts with. */
 export interface WorkerSettings {
   nodeId: string;
   cluster: string;
   identityFile: string;
   /** Multiaddrs. */
   listen: readonly string[];
-  /** Multiaddrs that take the place of those it listens on; none keeps them. */
+  /** Multiaddrs to announce instead of the listen addresses. If empty, the listen addresses are announced. */
   announce: readonly string[];
   joinToken: string | undefined;
   bootstrap: readonly string[];
@@ -49,26 +48,25 @@ export interface WorkerSettings {
   timings: WorkerTimings;
 }
 
-/** Which block is wanted and who may have it. */
+/** Identifies a block and its possible providers. */
 export interface FetchRequest {
-  /** SHA-256, 64 lower-case hex digits. */
+  /** SHA-256 as 64 lowercase hex digits. */
   digest: string;
   /** Bytes. */
   size: number;
-  /** Node ids in the order in which they are asked; undefined asks every connected peer. */
+  /** Node IDs in the order to try. If undefined, every connected peer is tried. */
   providers: readonly string[] | undefined;
 }
 
-/** A block that was fetched. */
 export interface FetchedBlock {
   path: string;
-  /** Bytes that were there already. */
+  /** Number of bytes that were already present. */
   resumedFrom: number;
-  /** Nodes that sent a part. */
+  /** The nodes that sent part of the block. */
   sources: readonly string[];
 }
 
-/** What the worker can be asked, and what it answers. */
+/** The worker's calls, with their argument and result types. */
 export interface WorkerCalls {
   report: { argument: null; answer: WorkerReport };
   fetch: { argument: FetchRequest; answer: FetchedBlock };
@@ -76,7 +74,7 @@ export interface WorkerCalls {
 
 export type CallName = keyof WorkerCalls;
 
-/** A call with its argument, one form for each name. */
+/** A call message, discriminated by name. */
 export type CallMessage = {
   [Name in CallName]: { kind: "call"; id: number; name: Name; argument: WorkerCalls[Name]["argument"] };
 }[CallName];
@@ -90,7 +88,7 @@ export type ToWorker =
   | { kind: "stop" }
   | CallMessage;
 
-/** What is counted, as the growth since the message before. */
+/** Counter increments since the previous message. */
 export interface Counts {
   gossipSent: number;
   gossipReceived: number;
@@ -112,29 +110,28 @@ export type FromWorker =
   | { kind: "failure"; id: number; code: P2pErrorCode; message: string }
   | { kind: "log"; level: "debug" | "info" | "warn"; message: string; fields: Readonly<Record<string, unknown>> };
 
-/** One open connection. */
+/** An open connection. */
 export interface ConnectionReport {
   peerId: string;
   nodeId: string | null;
   address: string;
   direction: "inbound" | "outbound";
-  /** Whether it is a member, an allowed peer, or has proven the join token. */
+  /** Whether the peer is a member, is allowed, or has proven the join token. */
   trusted: boolean;
-  /** Round trip; null until it was measured. */
+  /** Round-trip time; null until it is measured. */
   latencyMilliseconds: number | null;
   openedAt: number;
 }
 
-/** Where a target of the dialer comes from. */
 export type TargetSource = "bootstrap" | "cluster-peers" | "members" | "discovery";
 
-/** A peer that is called, and how that went. */
+/** A dial target and its state. */
 export interface TargetReport {
   source: TargetSource;
   addresses: readonly string[];
   nodeId: string | null;
   peerId: string | null;
-  /** `self`: the address is the node's own. */
+  /** `self`: the address belongs to this node. */
   state: "connecting" | "connected" | "waiting" | "self";
   attempts: number;
   lastError: string | null;

@@ -13,7 +13,7 @@ function settingsOf(overrides: Record<string, unknown>) {
   return workerSettings(testConfig("/var/lib/quorumkit", overrides), undefined);
 }
 
-test("mDNS is off on loopback, whatever the config says", () => {
+test("disables mDNS on loopback regardless of the config", () => {
   assert.equal(settingsOf({}).mdns, false);
   assert.equal(settingsOf({ p2p: { listen_addr: "/ip6/::1/tcp/4001" } }).mdns, false);
   assert.equal(settingsOf({ p2p: { listen_addr: "/ip4/0.0.0.0/tcp/4001" } }).mdns, true);
@@ -21,7 +21,7 @@ test("mDNS is off on loopback, whatever the config says", () => {
   assert.equal(settingsOf({ p2p: off }).mdns, false);
 });
 
-test("the DHT is on only when asked for; members answer and gateways ask", () => {
+test("enables the DHT only on request, with members as servers and gateways as clients", () => {
   const dht = (node: object, settings: object) =>
     settingsOf({ node: { id: "node-1", ...node }, p2p: { discovery: { dht: settings } } }).dht;
   assert.equal(dht({}, {}), "off");
@@ -29,7 +29,7 @@ test("the DHT is on only when asked for; members answer and gateways ask", () =>
   assert.equal(dht({}, { enabled: true, mode: "client" }), "client");
 });
 
-test("addresses: a second port, node.address for a wildcard, and what is announced by hand", () => {
+test("addresses: a second port, node.address for a wildcard, and explicit announce addresses", () => {
   const wildcard = { listen_addr: "/ip4/0.0.0.0/tcp/4001", discovery: { port: 5001 } };
   const node = { id: "node-1", address: "node-1.example" };
   const settings = settingsOf({ node, p2p: wildcard, cluster: { peers, ...token } });

@@ -1,4 +1,4 @@
-/** What the worker starts with, from the config. Pure. */
+/** Derives the worker's settings from the config. Pure. */
 import { join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { KnownNode, WorkerSettings, WorkerTimings } from "./protocol.ts";
@@ -11,14 +11,14 @@ export const defaultTimings: WorkerTimings = {
   stall: 15_000,
 };
 
-/** What differs from the config, for tests. */
+/** Overrides for tests. */
 export interface SettingOverrides {
-  /** Takes the place of the port in `p2p.listen_addr`; 0 takes a free one. */
+  /** Overrides the port in `p2p.listen_addr`. 0 selects a free port. */
   port?: number;
   timings?: Partial<WorkerTimings>;
 }
 
-/** Everything but the membership. */
+/** Returns all settings except the membership. */
 export function workerSettings(
   config: NodeConfig,
   joinToken: string | undefined,
@@ -36,7 +36,7 @@ export function workerSettings(
     bootstrap: p2p.bootstrapPeers,
     peers: knownNodes(cluster.peers),
     allowedPeers: p2p.allowedPeers,
-    // Multicast of a host that nobody else can reach would only lead others astray.
+    // Multicasting a loopback-only address would only mislead other hosts.
     mdns: p2p.discovery.mdns.enabled && !listen.every(isLoopbackMultiaddr),
     dht: p2p.discovery.dht.enabled ? (p2p.discovery.dht.mode ?? (node.role === "member" ? "server" : "client")) : "off",
     blockDirectory: blockDirectoryOf(storage),
@@ -44,7 +44,7 @@ export function workerSettings(
   };
 }
 
-/** The nodes of `cluster.peers` as targets. */
+/** Converts `cluster.peers` to dial targets. */
 export function knownNodes(peers: NodeConfig["cluster"]["peers"]): KnownNode[] {
   return peers.map(({ id, host, p2pPort }) => ({ nodeId: id, address: tcpMultiaddr(host, p2pPort) }));
 }
@@ -58,14 +58,13 @@ function withPort(address: string, port: number): string {
   return address.replace(/\d+$/, String(port));
 }
 
-/** Where `node.address` says how others reach this node, that is announced; a wildcard would announce every interface. */
+/** Announces `node.address` if it is set, because a wildcard listen address would announce every interface. */
 function announcedAddresses({ node, p2p }: NodeConfig): string[] {
   if (p2p.announceAddrs.length > 0) return p2p.announceAddrs;
   if (node.address === undefined || !/^\/(?:ip4\/0\.0\.0\.0|ip6\/::)\//.test(p2p.listenAddr)) return [];
   return [tcpMultiaddr(node.address, Number(/\d+$/.exec(p2p.listenAddr)?.[0]))];
 }
 
-/** The multiaddr of a host and a port. */
 export function tcpMultiaddr(host: string, port: number): string {
   const kind = /^\d{1,3}(?:\.\d{1,3}){3}$/.test(host) ? "ip4" : host.includes(":") ? "ip6" : "dns";
   return `/${kind}/${host}/tcp/${port}`;
@@ -75,7 +74,7 @@ function isLoopbackMultiaddr(address: string): boolean {
   return /^\/(?:ip4\/127\.|ip6\/::1\/)/.test(address);
 }
 
-/** Where blocks lie that other nodes may fetch, and those that are being fetched. */
+/** Returns the directory for blocks that are served to peers or being fetched. */
 export function blockDirectoryOf({ dataDir }: { dataDir: string }): string {
   return join(dataDir, "blocks");
 }

@@ -1,4 +1,4 @@
-/** Whatever happens in the worker, the process goes on and the worker is started again. */
+/** Tests that the process survives any worker failure and restarts the worker. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { recordingLog } from "../node/testing/in-process-node.ts";
@@ -25,7 +25,7 @@ function settingsOf(nodeId: string): WorkerSettings {
   };
 }
 
-/** Starts a worker that fails, then one that runs. @returns the states until it runs */
+/** Starts a failing worker, then a healthy one. @returns the states until it is running */
 async function failOnce(t: TestContext, failure: string): Promise<WorkerStatus[]> {
   const states: WorkerStatus[] = [];
   const { promise: running, resolve } = Promise.withResolvers<undefined>();
@@ -54,7 +54,7 @@ for (const [failure, message] of [
   ["reject", /rejected in the worker/],
   ["memory", /memory/],
 ] as const) {
-  test(`a worker that fails with ${failure} is started again`, async (t) => {
+  test(`restarts a worker that fails with ${failure}`, async (t) => {
     const states = await failOnce(t, failure);
     assert.deepEqual(
       states.map(({ phase }) => phase),

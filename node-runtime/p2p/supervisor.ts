@@ -1,28 +1,27 @@
-/** Keeps a worker thread running: started anew with growing pauses after it has died, for whatever cause. */
+/** Keeps a worker thread running, and restarts it with exponential backoff after any exit. */
 import { Worker, type WorkerOptions } from "node:worker_threads";
 import { ExponentialBackoff, type IBackoff } from "cockatiel";
 import type { Logger } from "pino";
 import { messageOf, type P2pErrorCode } from "./errors.ts";
 import type { FromWorker, ToWorker, WorkerSettings } from "./protocol.ts";
 
-/** Memory of the thread. Buffers of transfers are outside of it, and bounded by their own windows. */
+/** The thread's heap limits. Transfer buffers are off-heap and bounded by their own windows. */
 export interface MemoryLimits {
   maxOldGenerationSizeMb: number;
   maxYoungGenerationSizeMb: number;
 }
 
-/** A worker that is asked to stop is ended by force after this. */
+/** A worker that does not stop within this time is terminated. */
 const stopMilliseconds = 3_000;
 
-/** Makes the thread; replaced in tests. */
+/** Creates the thread. Replaced in tests. */
 export type Spawn = (file: URL, options: WorkerOptions) => Worker;
 
 const newWorker: Spawn = (file, options) => new Worker(file, options);
 
-/** `waiting`: it has failed and is started again at `nextStartAt`. */
+/** `waiting`: the worker has failed and will restart at `nextStartAt`. */
 type WorkerPhase = "starting" | "running" | "waiting" | "stopped";
 
-/** How the worker is doing. */
 export interface WorkerStatus {
   phase: WorkerPhase;
   restarts: number;
@@ -34,10 +33,10 @@ export interface WorkerStatus {
 interface SupervisorOptions {
   file: URL;
   memory: MemoryLimits;
-  /** What the next worker starts with. */
+  /** Returns the settings for the next worker. */
   settings: () => Promise<WorkerSettings> | WorkerSettings;
   onMessage: (message: FromWorker) => void;
-  /** The phase has changed. Messages that were sent to the worker before are lost. */
+  /** Called on a phase change. Messages sent to the worker before it are lost. */
   onPhase: (status: WorkerStatus) => void;
   log: Logger;
   firstPauseMilliseconds?: number;
@@ -67,25 +66,25 @@ export class Supervisor {
     return this.#status;
   }
 
-  /** Begins. Doesn't wait for the worker. */
+  /** Does not wait for the worker. */
   start(): void {
     this.#stopping = false;
     void this.#spawn();
   }
 
-  /** @returns whether there is a worker to take it */
+  /** @returns whether there is a worker to receive the message */
   send(message: ToWorker): boolean {
     if (this.#worker === undefined) return false;
     this.#worker.postMessage(message);
     return true;
   }
 
-  /** Ends the worker by force; it is started anew as after any other end. */
+  /** Terminates the worker, which then restarts as after any other exit. */
   restart(): void {
     void this.#worker?.terminate();
   }
 
-  /** Lets the worker end its connections, and ends it by force if that takes too long. */
+  /** Lets the worker close its connections, and terminates it on timeout. */
   async stop(): Promise<void> {
     this.#stopping = true;
     clearTimeout(this.#timer);
@@ -141,7 +140,7 @@ export class Supervisor {
 
   #started(): void {
     this.#change({ phase: "running" });
-    // A worker that has run for so long is taken for sound, and the pauses begin anew.
+    // The backoff resets after a worker has run for this long.
     this.#soundTimer = setTimeout(() => {
       this.#backoff = this.#backoffs.next();
     }, 60_000).unref();

@@ -1,10 +1,10 @@
-/** What the rest of the node sees of peer-to-peer, whether it is on or off. Nothing in the node waits for it. */
+/** The peer-to-peer interface for the rest of the node, whether enabled or not. The node never waits for it. */
 import type { P2pError } from "./errors.ts";
 import type { LoadRecord } from "./load-records.ts";
 import type { ConnectionReport, FetchedBlock, FetchRequest, Member, TargetReport } from "./protocol.ts";
 import type { WorkerStatus } from "./supervisor.ts";
 
-/** Figures since the process started. */
+/** Totals since the process started. */
 interface P2pTotals {
   gossip: { sent: number; received: number; dropped: number };
   blockBytes: { sent: number; received: number };
@@ -28,15 +28,15 @@ export interface P2pStatus {
 
 export interface P2pView {
   status(): Promise<P2pStatus>;
-  /** Open connections; none while the worker doesn't run. */
+  /** Returns the open connections; empty while the worker is not running. */
   peers(): Promise<readonly ConnectionReport[]>;
-  /** Everyone who is called, and how that went. */
+  /** Returns all dial targets and their state. */
   targets(): Promise<readonly TargetReport[]>;
-  /** The latest load of each other node that is heard, by node id. */
+  /** Returns the latest load of each reachable peer, by node ID. */
   peersLoad(): ReadonlyMap<string, LoadRecord>;
-  /** Tells who belongs to the cluster. From then on only they and `p2p.allowed_peers` are let in. */
+  /** Sets the cluster's members. From then on, only they and `p2p.allowed_peers` are admitted. */
   setMembers(members: readonly Member[]): void;
-  /** @throws P2pError block-absent, block-incomplete (to be tried again), block-corrupt, p2p-off, p2p-unavailable */
+  /** @throws P2pError block-absent, block-incomplete (retryable), block-corrupt, p2p-off, p2p-unavailable */
   fetchBlock(request: FetchRequest, signal?: AbortSignal): Promise<FetchedBlock>;
 }
 
@@ -47,12 +47,11 @@ const nothing: P2pTotals = {
   refusedPeers: 0,
 };
 
-/** No figures yet. */
 export function noTotals(): P2pTotals {
   return structuredClone(nothing);
 }
 
-/** Peer-to-peer where it is off. @param refusal the error of every fetch */
+/** Creates the stub for disabled peer-to-peer. @param refusal the error that every fetch rejects with */
 export function p2pOff(refusal: P2pError): P2pView {
   return {
     status: () =>

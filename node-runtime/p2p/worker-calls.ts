@@ -7,7 +7,7 @@ interface Pending {
   reject: (error: Error) => void;
 }
 
-/** Calls to the worker that wait for their answers. */
+/** Tracks pending calls to the worker. */
 export class Calls {
   readonly #send: (message: ToWorker) => boolean;
   readonly #pending = new Map<number, Pending>();
@@ -17,7 +17,7 @@ export class Calls {
     this.#send = send;
   }
 
-  /** @throws P2pError; of the signal when it aborts */
+  /** @throws P2pError, or the signal's reason if it aborts */
   async call<Name extends CallName>(
     name: Name,
     argument: WorkerCalls[Name]["argument"],
@@ -34,7 +34,7 @@ export class Calls {
     };
     signal?.addEventListener("abort", cancel, { once: true });
     try {
-      // The name and the argument belong together by the signature.
+      // The signature guarantees that the argument matches the name.
       if (!this.#send({ kind: "call", id, name, argument } as CallMessage)) {
         throw new P2pError("p2p-unavailable", "the libp2p host is not running");
       }
@@ -45,14 +45,14 @@ export class Calls {
     }
   }
 
-  /** Gives an answer to whom it is for. */
+  /** Settles the pending call that a message belongs to. */
   settle(message: Extract<FromWorker, { kind: "answer" | "failure" }>): void {
     const pending = this.#pending.get(message.id);
     if (message.kind === "answer") pending?.resolve(message.answer);
     else pending?.reject(new P2pError(message.code, message.message));
   }
 
-  /** The worker is gone, and with it everything that it was asked. */
+  /** Rejects all pending calls after the worker has exited. */
   abandon(): void {
     for (const { reject } of this.#pending.values()) {
       reject(new P2pError("p2p-unavailable", "the worker of libp2p ended before it answered"));

@@ -1,4 +1,4 @@
-/** A worker that fails in the way that its node id names, or runs. For tests of the supervisor. */
+/** A worker for the supervisor tests. Its node ID selects a failure mode; any other ID runs normally. */
 import { parentPort, workerData } from "node:worker_threads";
 import type { FromWorker, WorkerSettings } from "../protocol.ts";
 

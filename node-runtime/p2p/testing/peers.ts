@@ -1,4 +1,4 @@
-/** Real libp2p hosts on loopback, each in its worker, for tests. */
+/** Runs real libp2p hosts on loopback for tests, each in its own worker. */
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
@@ -10,10 +10,9 @@ import type { KnownNode, Member, WorkerSettings } from "../protocol.ts";
 import { defaultTimings } from "../settings.ts";
 import type { MemoryLimits } from "../supervisor.ts";
 
-/** 32 characters and more, as the schema wants it. */
+/** The schema requires at least 32 characters. */
 export const testToken = "a-join-token-of-a-test-0123456789";
 
-/** What a test may set. */
 export interface TestPeerOptions {
   joinToken?: string | undefined;
   cluster?: string;
@@ -26,28 +25,26 @@ export interface TestPeerOptions {
   dht?: WorkerSettings["dht"];
   memory?: MemoryLimits;
   directory?: string;
-  /** Takes the place of the worker's file. */
+  /** Overrides the worker script. */
   worker?: URL;
 }
 
-/** A host of a test. */
 export interface TestPeer {
   p2p: PeerToPeer;
   nodeId: string;
   blockDirectory: string;
-  /** Resolves with the first event, past or to come, that matches. Each event is given once. */
+  /** Resolves with the first matching event, past or future. Each event is returned only once. */
   event: <Kind extends P2pEvent["kind"]>(
     kind: Kind,
     matches?: (event: Extract<P2pEvent, { kind: Kind }>) => boolean,
   ) => Promise<Extract<P2pEvent, { kind: Kind }>>;
-  /** Kills the thread, as a crash would. */
+  /** Kills the thread to simulate a crash. */
   kill: () => Promise<number>;
-  /** Its entry in a membership. Only after it has started. */
+  /** Returns this peer's membership entry. The peer must have started. */
   member: () => Promise<Member>;
   records: Record<string, unknown>[];
 }
 
-/** A load record of a node. */
 export function loadOf(nodeId: string, overrides: Partial<LoadRecord> = {}): LoadRecord {
   return {
     node_id: nodeId,
@@ -120,7 +117,7 @@ export async function startTestPeer(
   };
 }
 
-/** Starts a host and waits until it runs. */
+/** Starts a host and waits until it is running. */
 export async function runTestPeer(
   test: Pick<TestContext, "after">,
   nodeId: string,
@@ -131,7 +128,7 @@ export async function runTestPeer(
   return peer;
 }
 
-/** Its first address, with its peer id. */
+/** Returns the peer's first address, including its peer ID. */
 export async function addressOf(peer: TestPeer): Promise<string> {
   const [address] = (await peer.p2p.status()).announced;
   if (address === undefined) throw new Error(`${peer.nodeId} does not listen`);

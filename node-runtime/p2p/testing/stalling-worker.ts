@@ -1,4 +1,4 @@
-/** The worker on a disk that gives the first 8 MiB of a file and then nothing more: whoever fetches it is in the middle. */
+/** A worker whose file reads stall after 8 MiB, which holds a fetch in the middle of its transfer. */
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 

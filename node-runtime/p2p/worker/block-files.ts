@@ -1,29 +1,27 @@
-/** Blocks as files: those that peers ask for are read, those of peers are written until they are whole. */
+/** Block storage on disk: reads the blocks that peers request, and writes fetched blocks until they are complete. */
 import { createHash, type Hash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { type FileHandle, mkdir, open, rename, stat, unlink } from "node:fs/promises";
 import { join } from "node:path";
 
-/** A block that can be read. */
 interface OpenBlock {
-  /** Bytes of the whole block. */
+  /** Total size of the block in bytes. */
   size: number;
-  /** Its bytes from the offset on. */
+  /** The block's data from the requested offset. */
   chunks: AsyncIterable<Uint8Array>;
 }
 
-/** Something that has blocks. */
 export interface BlockSource {
-  /** @param digest SHA-256, 64 lower-case hex digits; @returns null where it doesn't have the block */
+  /** @param digest SHA-256 as 64 lowercase hex digits @returns null if the block is not available */
   open(digest: string, offset: number): Promise<OpenBlock | null>;
 }
 
-/** The form of a digest. Everything else is refused before it comes near a path. */
+/** Digests are validated before they are used in a path. */
 export const digestForm = /^[0-9a-f]{64}$/;
 
 const readBytes = 128 * 1024;
 
-/** Blocks as files of a directory, named by their digest. */
+/** Serves blocks from a directory, in files named by digest. */
 export class DirectoryBlockSource implements BlockSource {
   readonly #directory: string;
 
@@ -49,9 +47,9 @@ async function* none(): AsyncGenerator<Uint8Array, void, undefined> {
   yield* [];
 }
 
-// A block on its way to the disk: `<digest>.partial` until it is whole and its digest is right.
+// A block is stored as `<digest>.partial` until it is complete and verified.
 
-/** Appends to a block. What is there already is hashed once, at the start; what comes is hashed as it comes. */
+/** Appends to a block. Existing data is hashed once on open, and new data as it arrives. */
 export class PartialBlock {
   readonly #directory: string;
   readonly #digest: string;
@@ -67,7 +65,7 @@ export class PartialBlock {
     this.#offset = opened.offset;
   }
 
-  /** Opens what an earlier attempt left. A file that is larger than the block is begun anew. */
+  /** Resumes an earlier attempt. A file that is larger than the block is truncated. */
   static async open(directory: string, digest: string, size: number): Promise<PartialBlock> {
     await mkdir(directory, { recursive: true, mode: 0o750 });
     const path = partialPath(directory, digest);
@@ -85,7 +83,7 @@ export class PartialBlock {
     }
   }
 
-  /** Bytes that are there. */
+  /** Number of bytes written so far. */
   get offset(): number {
     return this.#offset;
   }
@@ -101,19 +99,19 @@ export class PartialBlock {
     }
   }
 
-  /** Throws away what is there, to begin anew. */
+  /** Discards the data to start over. */
   async restart(): Promise<void> {
     await this.#file.truncate(0);
     this.#hash = createHash("sha256");
     this.#offset = 0;
   }
 
-  /** Whether what is there is the block. Ends the hashing: after `false` only `restart` and `discard` make sense. */
+  /** Whether the data matches the digest. Finalises the hash: after `false`, only `restart` and `discard` are valid. */
   matches(): boolean {
     return this.#hash.digest("hex") === this.#digest;
   }
 
-  /** Makes it durable under its own name. @returns the path */
+  /** Syncs the block and renames it to its final name. @returns the path */
   async publish(): Promise<string> {
     await this.#file.sync();
     await this.#file.close();
@@ -128,12 +126,11 @@ export class PartialBlock {
     return path;
   }
 
-  /** Keeps what is there for the next attempt. */
+  /** Closes the file and keeps it for the next attempt. */
   async keep(): Promise<void> {
     await this.#file.close();
   }
 
-  /** Deletes it. */
   async discard(): Promise<void> {
     await this.#file.close();
     await unlink(partialPath(this.#directory, this.#digest));

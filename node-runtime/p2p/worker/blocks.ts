@@ -1,4 +1,4 @@
-/** /quorumkit/blocks/1: gives blocks to peers and fetches them from peers, each checked against its digest. */
+/** /quorumkit/blocks/1: serves blocks to peers, and fetches blocks and verifies their digests. */
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Connection, Libp2p, Stream } from "@libp2p/interface";
@@ -12,7 +12,7 @@ import { handlerForTrusted, type Trust } from "./trust.ts";
 
 const blocksProtocol = "/quorumkit/blocks/1";
 
-/** Larger than any model; it only bounds what a wrong request can ask for. */
+/** Larger than any model. It only bounds invalid requests. */
 const sizeLimitBytes = 16 * 1024 ** 4;
 const headLimitBytes = 1024;
 
@@ -53,7 +53,7 @@ export class Blocks {
     });
   }
 
-  /** Fetches a block; fetches of the same block share one transfer. @throws P2pError */
+  /** Fetches a block. Concurrent fetches of the same block share one transfer. @throws P2pError */
   async fetch(wanted: FetchRequest, signal: AbortSignal): Promise<FetchedBlock> {
     const { digest, size } = wanted;
     if (!digestForm.test(digest)) {
@@ -84,7 +84,7 @@ export class Blocks {
       }
       await stream.close({ signal: AbortSignal.timeout(stallMilliseconds) });
     } catch (error) {
-      // The peer went away or asked for nonsense; it sees the end of the stream, and there is nobody else to tell.
+      // The peer disconnected or sent an invalid request. Aborting the stream is the only report needed.
       stream.abort(error instanceof Error ? error : new Error(String(error)));
     }
   }
@@ -100,7 +100,7 @@ export class Blocks {
     let mismatched = false;
     let open = true;
     try {
-      // What an earlier attempt left may be whole already.
+      // The partial file from an earlier attempt may already be complete.
       const candidates: (Connection | undefined)[] = [...this.#candidates(providers)];
       if (block.offset === size) candidates.unshift(undefined);
       for (const connection of candidates) {
@@ -167,7 +167,7 @@ export class Blocks {
     }
   }
 
-  /** Connections to ask, one for each peer: those that were named in their order, else all that are trusted. */
+  /** Returns one connection per provider: the named ones in order, or else all trusted peers. */
   #candidates(providers: readonly string[] | undefined): Connection[] {
     const { trust } = this.#options;
     const peers =

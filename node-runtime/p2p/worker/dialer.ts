@@ -1,4 +1,4 @@
-/** Keeps this node connected: calls every peer that it is told of, and again with growing pauses after a failure. */
+/** Keeps this node connected: dials every known peer, and redials with exponential backoff after a failure. */
 import type { Libp2p, PeerId } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
 import { multiaddr, type Multiaddr } from "@multiformats/multiaddr";
@@ -7,11 +7,10 @@ import { messageOf } from "../errors.ts";
 import type { TargetReport, TargetSource } from "../protocol.ts";
 import type { Trust } from "./trust.ts";
 
-/** Peers that were found, not told of: no more than this many, and each is dropped after a few failures. */
+/** Limits for discovered peers, as opposed to configured ones: their number, and the failures until one is dropped. */
 const discoveredLimit = 64;
 const discoveredAttempts = 3;
 
-/** Whom to call. */
 interface Target {
   addresses: readonly string[];
   nodeId: string | null;
@@ -57,7 +56,7 @@ export class Dialer {
     });
   }
 
-  /** Replaces the targets of one source. Those that stay keep what is known of them. */
+  /** Replaces the targets of one source. Unchanged targets keep their state. */
   setTargets(source: TargetSource, targets: readonly Target[]): void {
     const wanted = new Map(targets.map((target) => [keyOf(source, target), target]));
     for (const [key, entry] of this.#entries) {
@@ -66,7 +65,6 @@ export class Dialer {
     for (const [key, target] of wanted) this.#add(key, source, target);
   }
 
-  /** Takes a peer that discovery found. */
   discovered(target: Target & { peerId: string }): void {
     const found = [...this.#entries.values()].filter(({ source }) => source === "discovery");
     const known = [...this.#entries.values()].some(({ peerId }) => peerId === target.peerId);
@@ -75,7 +73,7 @@ export class Dialer {
     this.#add(keyOf("discovery", target), "discovery", target);
   }
 
-  /** Tries at once what waits: more peers may be let in now. */
+  /** Retries all waiting targets immediately, because more peers may be admitted now. */
   retryNow(): void {
     for (const [key, entry] of this.#entries) if (entry.state === "waiting") this.#schedule(key, entry, 0);
   }
@@ -152,7 +150,7 @@ export class Dialer {
       const reached = connection.remotePeer.toString();
       this.#connected(entry, reached);
       await this.#trust.whenTrusted(reached);
-      // Only now: a peer that takes the connection and then ends it must not be called in a tight loop.
+      // Reset the backoff only now, so that a peer that accepts and then disconnects is not dialled in a tight loop.
       entry.backoff = this.#backoff.next();
     } catch (error) {
       this.#failed(key, entry, messageOf(error));
@@ -170,7 +168,7 @@ export class Dialer {
       this.#remove(key, entry);
       return;
     }
-    // The end of the connection may have been seen before; then the pause runs already.
+    // If the disconnect was handled first, a retry is already scheduled.
     if (entry.state !== "waiting") this.#pause(key, entry);
   }
 
@@ -193,7 +191,7 @@ export class Dialer {
     }
   }
 
-  /** An address without a peer id may be that of a node whose peer id is known from elsewhere. */
+  /** A target without a peer ID may be a node whose peer ID is known from another source. */
   #peerIdOf({ peerId, nodeId }: Entry): string | null {
     if (peerId !== null) return peerId;
     const known = nodeId === null ? [] : this.#trust.peersOf(nodeId);
@@ -209,12 +207,12 @@ function keyOf(source: TargetSource, { addresses, peerId, nodeId }: Target): str
   return JSON.stringify([source, nodeId, peerId, ...addresses]);
 }
 
-/** The peer id at the end of an address, if it has one. */
+/** Returns the peer ID at the end of an address, if any. */
 export function peerIdIn(address: string): string | null {
   return /\/p2p\/([^/]+)$/.exec(address)?.[1] ?? null;
 }
 
-/** With a peer id, the connection is refused when somebody else answers. Without addresses the DHT is asked. */
+/** With a peer ID, the dial fails if a different peer responds. Without addresses, the DHT is queried. */
 function dialable(addresses: readonly string[], peerId: string | null): Multiaddr[] | PeerId {
   if (addresses.length === 0 && peerId !== null) return peerIdFromString(peerId);
   return addresses.map((address) =>

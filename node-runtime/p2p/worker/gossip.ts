@@ -1,19 +1,18 @@
-/** Sends this node's load to the others and takes theirs, over gossipsub. Only trusted peers are heard. */
+/** Exchanges load records with the other nodes over gossipsub. Only messages from trusted peers are accepted. */
 import { type GossipSub, type Message, TopicValidatorResult } from "@libp2p/gossipsub";
 import type { Libp2p } from "@libp2p/interface";
 import { type DropReason, type LoadRecord, readLoadRecord, recordLimitBytes } from "../load-records.ts";
 import type { Counts } from "../protocol.ts";
 import type { Trust } from "./trust.ts";
 
-/** Clocks of nodes may differ by this much before their records are dropped. */
+/** Maximum clock skew between nodes before their records are dropped. */
 const staleMilliseconds = 30_000;
 
-/** The topic of a cluster. */
 export function loadTopic(cluster: string): string {
   return `quorumkit/${cluster}/load/1`;
 }
 
-/** What the node runs as services of libp2p. */
+/** A libp2p host with the gossip service. */
 export type GossipHost = Libp2p<{ gossip: GossipSub }>;
 
 interface GossipOptions {
@@ -35,7 +34,6 @@ export class Gossip {
     this.#topic = loadTopic(options.cluster);
   }
 
-  /** Begins to listen. */
   start(): void {
     const { gossip } = this.#libp2p.services;
     gossip.topicValidators.set(this.#topic, (_peer, message) => this.#judge(message));
@@ -47,7 +45,7 @@ export class Gossip {
     gossip.subscribe(this.#topic);
   }
 
-  /** Publishes a record; without a peer that listens nothing happens. */
+  /** Publishes a record. Does nothing if no peer is subscribed. */
   async publish(record: LoadRecord): Promise<void> {
     const data = new TextEncoder().encode(JSON.stringify(record));
     if (data.byteLength > recordLimitBytes) return;
@@ -63,12 +61,12 @@ export class Gossip {
     const read = this.#read(message);
     if (typeof read !== "string") return TopicValidatorResult.Accept;
     this.#options.dropped();
-    // An unknown peer may become known, and a clock may be off; a message without form comes from a broken node.
+    // An unknown peer or a skewed clock may be temporary, but a malformed message indicates a broken node.
     const broken = read === "size" || read === "form";
     return broken ? TopicValidatorResult.Reject : TopicValidatorResult.Ignore;
   }
 
-  /** The record, if it is one, and of the node that has signed it. */
+  /** Returns the record if it is valid and belongs to the node that signed it. */
   #read(message: Message): LoadRecord | DropReason {
     const { trust } = this.#options;
     if (message.type !== "signed" || !trust.trusts(message.from.toString())) return "unknown-peer";
@@ -91,7 +89,7 @@ const none: Counts = {
 
 const intervalMilliseconds = 500;
 
-/** Counts in this thread and tells the growth to the other, so that the figures outlive a restart of this one. */
+/** Sends counter increments to the main thread, so that the totals survive a worker restart. */
 export class Counter {
   readonly #tell: (counts: Counts) => void;
   #counts: Counts = { ...none };

@@ -7,7 +7,7 @@ import { helloKey, signHello, verifyHello } from "./hello.ts";
 const parties = { cluster: "test", from: "peer-1", to: "peer-2" };
 const key = helloKey(testToken);
 
-test("a proof holds for its two peers, its cluster and its token, and no other", async () => {
+test("a proof is valid only for its two peers, its cluster and its token", async () => {
   const proof = await signHello(key, "node-1", parties);
   assert.equal(await verifyHello(key, proof, parties), "node-1");
   assert.ok(!proof.includes(testToken) && !Buffer.from(proof, "base64url").toString("latin1").includes(testToken));
@@ -17,7 +17,7 @@ test("a proof holds for its two peers, its cluster and its token, and no other",
   await assert.rejects(verifyHello(helloKey(`${testToken}x`), proof, parties), /signature/);
 });
 
-test("another kind of token, an old one and one of a strange node id are refused", async () => {
+test("rejects a token of a different type, an expired one, and one with an invalid node ID", async () => {
   const tokenWith = (type: string, issued: string, nodeId: string) =>
     new SignJWT({ node_id: nodeId })
       .setProtectedHeader({ alg: "HS256", typ: type })

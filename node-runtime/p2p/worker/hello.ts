@@ -1,6 +1,6 @@
 /**
- * /quorumkit/hello/1: each side proves that it knows the cluster's join token, over the stream that noise has already
- * encrypted. The token itself is never sent; what is sent holds for these two peers, this cluster and half a minute.
+ * /quorumkit/hello/1: each side proves that it has the cluster's join token, over a Noise-encrypted stream. The token is
+ * never sent. A proof is valid only for these two peers and this cluster, for 30 seconds.
  */
 import { createSecretKey, randomUUID, type KeyObject } from "node:crypto";
 import type { Connection, Libp2p, Stream } from "@libp2p/interface";
@@ -12,7 +12,7 @@ import type { Trust } from "./trust.ts";
 
 const helloProtocol = "/quorumkit/hello/1";
 
-/** Tells this proof from other uses of the same token, which sign requests of HTTP. */
+/** Distinguishes this proof from the HTTP request signatures that use the same token. */
 const tokenType = "quorumkit-hello+jwt";
 const lifetimeSeconds = 30;
 const clockToleranceSeconds = 30;
@@ -21,16 +21,15 @@ const frameLimitBytes = 4096;
 const helloFrame = z.strictObject({ proof: z.string().max(frameLimitBytes) });
 const nodeIdClaim = z.string().regex(/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/);
 
-/** The two ends of a proof. */
 interface HelloParties {
   cluster: string;
-  /** Peer id of who proves. */
+  /** Peer ID of the prover. */
   from: string;
-  /** Peer id of whom it is proven to. */
+  /** Peer ID of the verifier. */
   to: string;
 }
 
-/** Makes the key that proofs are signed with. */
+/** Creates the key that signs proofs. */
 export function helloKey(joinToken: string): KeyObject {
   return createSecretKey(Buffer.from(joinToken, "utf8"));
 }
@@ -47,7 +46,7 @@ export function signHello(key: KeyObject, nodeId: string, { cluster, from, to }:
     .sign(key);
 }
 
-/** @returns the node id that the peer gives itself; @throws Error saying which part of the proof is wrong */
+/** @returns the node ID that the peer claims @throws Error that names the invalid part of the proof */
 export async function verifyHello(key: KeyObject, proof: string, { cluster, from, to }: HelloParties): Promise<string> {
   const { payload } = await jwtVerify(proof, key, {
     algorithms: ["HS256"],
@@ -72,7 +71,7 @@ interface HelloOptions {
   trusted: (peerId: string) => void;
 }
 
-/** Says hello on every connection that this node opens, answers it on the others, and ends those that don't prove. */
+/** Initiates the handshake on outbound connections, responds on inbound ones, and closes those that fail it. */
 export class Hello {
   readonly #libp2p: Libp2p;
   readonly #options: HelloOptions;
@@ -109,7 +108,7 @@ export class Hello {
     connection.addEventListener("close", () => {
       clearTimeout(timer);
     });
-    // Also to a peer that this node knows: it may not know this node yet.
+    // Greet known peers too, because they may not know this node yet.
     if (connection.direction === "outbound" && this.#key !== undefined) await this.#say(connection, this.#key);
   }
 

@@ -1,4 +1,4 @@
-/** The libp2p host: transports, services and the gate at its door. */
+/** The libp2p host: transports, services and connection gating. */
 import { createHash } from "node:crypto";
 import { gossipsub } from "@libp2p/gossipsub";
 import { identify } from "@libp2p/identify";
@@ -13,20 +13,19 @@ import type { WorkerSettings } from "../protocol.ts";
 import { loadTopic, type GossipHost } from "./gossip.ts";
 import { forTrusted, type Trust } from "./trust.ts";
 
-/** Nodes are few; a stranger can't have more than this in all. */
+/** Clusters are small. This also caps the total connections that strangers can open. */
 const connectionLimit = 200;
 
-/** A name of the cluster that fits into one DNS label. */
+/** Returns a cluster identifier that fits into one DNS label. */
 function clusterTag(cluster: string): string {
   return createHash("sha256").update(cluster).digest("hex").slice(0, 16);
 }
 
-/** Protocol of the DHT of one cluster. */
 function dhtProtocol(cluster: string): string {
   return `/quorumkit/${clusterTag(cluster)}/kad/1`;
 }
 
-/** Refuses by peer id, as soon as noise has shown it, in both directions. */
+/** Rejects connections in both directions by peer ID, as soon as the Noise handshake reveals it. */
 function gaterOf(trust: Trust, refused: (peerId: string) => void): ConnectionGater {
   const deny = (peer: { toString(): string }): boolean => {
     const peerId = peer.toString();
@@ -43,7 +42,7 @@ function gaterOf(trust: Trust, refused: (peerId: string) => void): ConnectionGat
 
 type Discovery = NonNullable<Libp2pOptions["peerDiscovery"]>;
 
-/** Modules that are rarely wanted are loaded only then. */
+/** Rarely used modules are loaded lazily. */
 async function discoveryOf({ mdns, cluster }: WorkerSettings): Promise<Discovery> {
   if (!mdns) return [];
   const module = await import("@libp2p/mdns");
@@ -66,7 +65,7 @@ async function dhtOf({ dht, cluster }: WorkerSettings, trust: Trust) {
   };
 }
 
-/** Makes the host and starts it. @throws P2pError p2p-port-in-use, p2p-start-failed */
+/** Creates and starts the host. @throws P2pError p2p-port-in-use, p2p-start-failed */
 export async function startHost(
   settings: WorkerSettings,
   privateKey: Ed25519PrivateKey,
@@ -81,7 +80,7 @@ export async function startHost(
     transports: [tcp()],
     connectionEncrypters: [noise()],
     streamMuxers: [
-      // The window never outgrows what a paused stream may hold, or a slow disk would end the transfer.
+      // The window must not exceed a paused stream's buffer, or a slow disk would abort the transfer.
       yamux({ streamOptions: { maxStreamWindowSize: 1024 ** 2, maxReadBufferLength: 4 * 1024 ** 2 } }),
     ],
     connectionGater: gaterOf(trust, refused),
@@ -89,7 +88,7 @@ export async function startHost(
       maxConnections: connectionLimit,
       dialTimeout: settings.timings.dial,
       addressDialTimeout: settings.timings.dial,
-      // Several nodes may call from one machine at once.
+      // Several nodes may dial from one host at the same time.
       inboundConnectionThreshold: 50,
       maxIncomingPendingConnections: 20,
       reconnectRetries: 0,
@@ -101,7 +100,7 @@ export async function startHost(
       gossip: forTrusted(
         trust,
         gossipsub({
-          // For three to seven nodes.
+          // Tuned for three to seven nodes.
           D: 3,
           Dlo: 2,
           Dhi: 4,

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { loadIdentity } from "./identity.ts";
 
-test("makes a key that only its owner can read, and keeps it", async (t) => {
+test("generates a key that only its owner can read, and reuses it", async (t) => {
   const directory = await temporaryDirectory(t);
   const path = join(directory, "deeper", "p2p.key");
   const first = await loadIdentity(path);
@@ -15,7 +15,7 @@ test("makes a key that only its owner can read, and keeps it", async (t) => {
   assert.ok((await loadIdentity(path)).equals(first));
 });
 
-test("refuses what is no key, names the file and the fix, and leaves it alone", async (t) => {
+test("rejects an invalid key file, names the file and the fix, and does not modify it", async (t) => {
   const path = join(await temporaryDirectory(t), "p2p.key");
   const rsa = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ type: "pkcs8", format: "pem" });
   for (const [content, what] of [
@@ -36,7 +36,7 @@ test("refuses what is no key, names the file and the fix, and leaves it alone", 
   }
 });
 
-test("refuses a key that every user of the machine can read", async (t) => {
+test("rejects a world-readable key", async (t) => {
   const path = join(await temporaryDirectory(t), "p2p.key");
   await loadIdentity(path);
   await chmod(path, 0o644);

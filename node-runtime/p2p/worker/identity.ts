@@ -1,4 +1,4 @@
-/** The key that the peer id comes from: Ed25519, PKCS #8 PEM, made at the first start. It never leaves this thread. */
+/** The key behind the peer ID: Ed25519 in PKCS #8 PEM, generated at the first start. It never leaves this thread. */
 import { createPrivateKey, generateKeyPairSync, randomUUID, type KeyObject } from "node:crypto";
 import { constants } from "node:fs";
 import { link, mkdir, open, unlink, type FileHandle } from "node:fs/promises";
@@ -7,10 +7,10 @@ import { generateKeyPairFromSeed } from "@libp2p/crypto/keys";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
 import { messageOf, P2pError } from "../errors.ts";
 
-/** More than any key has. */
+/** Larger than any key file. */
 const fileLimitBytes = 16_384;
 
-/** Reads the key, or makes it. @throws P2pError p2p-identity, naming the file and the fix; nothing is overwritten */
+/** Loads the key, or generates it. Never overwrites a file. @throws P2pError p2p-identity, naming the file and the fix */
 export async function loadIdentity(path: string): Promise<Ed25519PrivateKey> {
   const existing = await readKey(path);
   const key = existing ?? (await makeKey(path));
@@ -35,7 +35,7 @@ async function readKey(path: string): Promise<KeyObject | undefined> {
   try {
     const facts = await file.stat();
     if (!facts.isFile()) throw unusable(path, "is not a file");
-    // The group may read: Kubernetes opens the files of a volume to its fsGroup. Everyone else may not.
+    // Group access is allowed, because Kubernetes grants it to a volume's fsGroup. World access is not.
     if ((facts.mode & 0o007) !== 0) {
       const mode = (facts.mode & 0o777).toString(8).padStart(4, "0");
       throw new P2pError(
@@ -55,7 +55,7 @@ function parseKey(path: string, text: string): KeyObject {
   try {
     key = createPrivateKey(text);
   } catch {
-    // The cause would carry nothing that helps, and might carry a part of the key.
+    // Omit the cause, which is not helpful and might contain part of the key.
     throw unusable(path, "is not a private key in PEM");
   }
   if (key.asymmetricKeyType !== "ed25519") {
@@ -64,7 +64,7 @@ function parseKey(path: string, text: string): KeyObject {
   return key;
 }
 
-/** Written beside the place and linked into it, so that a crash leaves a whole key or none, and no key is replaced. */
+/** Writes a temporary file and links it into place, so a crash never leaves a partial key and no key is replaced. */
 async function makeKey(path: string): Promise<KeyObject> {
   const { privateKey } = generateKeyPairSync("ed25519");
   const temporary = `${path}.${randomUUID()}.new`;

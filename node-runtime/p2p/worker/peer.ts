@@ -1,4 +1,4 @@
-/** This node among its peers: the libp2p host with everything that runs on it. */
+/** This node's libp2p host and the protocols that run on it. */
 import type { Connection } from "@libp2p/interface";
 import { DirectoryBlockSource } from "./block-files.ts";
 import { messageOf } from "../errors.ts";
@@ -21,7 +21,7 @@ import { startHost } from "./host.ts";
 import { loadIdentity } from "./identity.ts";
 import { Trust } from "./trust.ts";
 
-/** How the peer reaches the thread of the API. */
+/** The channel to the main thread. */
 interface PeerLinks {
   send: (message: FromWorker) => void;
 }
@@ -34,7 +34,7 @@ interface Parts {
   blocks: Blocks;
   counter: Counter;
   links: PeerLinks;
-  /** The node's own entry of the membership is not called. */
+  /** Used to skip the node's own entry when dialling members. */
   nodeId: string;
   listen: readonly string[];
   announcesOthers: boolean;
@@ -47,7 +47,7 @@ export class Peer {
     this.#parts = parts;
   }
 
-  /** Starts the host and begins to call. @throws P2pError */
+  /** Starts the host and begins dialling. @throws P2pError */
   static async start(settings: WorkerSettings, links: PeerLinks): Promise<Peer> {
     const { timings } = settings;
     const key = await loadIdentity(settings.identityFile);
@@ -220,7 +220,7 @@ export class Peer {
     this.#parts.dialer.setTargets("members", others);
   }
 
-  /** Ends connections that would not be let in now, and calls those that would. */
+  /** Closes connections that are no longer admitted, and redials the peers that now are. */
   #admitAnew(): void {
     const { host, trust, dialer } = this.#parts;
     for (const connection of host.getConnections()) {
@@ -233,7 +233,7 @@ export class Peer {
   #addresses(): { listening: readonly string[]; announced: string[] } {
     const { host, listen, announcesOthers } = this.#parts;
     const announced = host.getMultiaddrs().map(String);
-    // Where other addresses are announced, libp2p doesn't tell those that it listens on.
+    // If announce addresses are set, libp2p does not report its listen addresses.
     const listening = announcesOthers ? listen : announced.map((address) => address.replace(/\/p2p\/[^/]+$/, ""));
     return { listening, announced };
   }

@@ -1,21 +1,21 @@
 /**
- * Reading and writing a libp2p stream with backpressure in both directions. libp2p's own helpers don't hold back: its
- * iterator takes in whatever arrives, and `onDrain()` answers at once after the first time that it had to wait, and
- * rejects without a listener when the stream ends.
+ * Reads and writes libp2p streams with backpressure in both directions. libp2p's own helpers lack it: its iterator buffers
+ * without limit, and `onDrain()` resolves immediately after its first wait and causes an unhandled rejection when the stream
+ * ends.
  */
 import type { Stream } from "@libp2p/interface";
 import type { z } from "zod";
 import { parseJson } from "../../common/calls.ts";
 
-/** Bytes that are read ahead before the sender is held up. */
+/** Number of bytes to read ahead before pausing the sender. */
 const readAheadBytes = 512 * 1024;
 
-/** The stream ended before what was asked for had come. */
+/** The stream ended before the requested bytes arrived. */
 class StreamEndedError extends Error {
   override readonly name = "StreamEndedError";
 }
 
-/** Nothing came, or nothing could be sent, for too long. */
+/** No data could be received or sent within the timeout. */
 class StreamStalledError extends Error {
   override readonly name = "StreamStalledError";
 
@@ -40,7 +40,7 @@ function nextEvent(stream: Stream, names: readonly ("drain" | "message" | "end" 
   });
 }
 
-/** Sends, and waits until the stream takes more. @throws StreamEndedError, StreamStalledError */
+/** Sends data and waits for the stream to drain. @throws StreamEndedError, StreamStalledError */
 async function write(stream: Stream, data: Uint8Array, stallMilliseconds: number): Promise<void> {
   refuseEnded(stream);
   if (stream.send(data)) return;
@@ -54,11 +54,11 @@ function refuseEnded({ status }: Stream): void {
   if (status !== "open") throw new StreamEndedError(`the stream is ${status}`);
 }
 
-/** Reads a stream. Only one reader may be on a stream. */
+/** A stream must have only one reader. */
 export class StreamReader {
   readonly #stream: Stream;
   readonly #stall: number;
-  /** What has come and was not asked for yet. */
+  /** Data that has been received but not yet read. */
   readonly #chunks: Uint8Array[] = [];
   #buffered = 0;
   #resuming = false;
@@ -75,7 +75,7 @@ export class StreamReader {
     });
   }
 
-  /** Exactly so many bytes. @throws StreamEndedError, StreamStalledError */
+  /** @throws StreamEndedError, StreamStalledError */
   async exactly(count: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = [];
     let missing = count;
@@ -87,7 +87,7 @@ export class StreamReader {
     return parts.length === 1 && parts[0] !== undefined ? parts[0] : Buffer.concat(parts);
   }
 
-  /** At least one byte, and at most so many. @throws StreamEndedError, StreamStalledError */
+  /** Reads between one and `limit` bytes. @throws StreamEndedError, StreamStalledError */
   async some(limit: number): Promise<Uint8Array> {
     let chunk = this.#chunks[0];
     while (chunk === undefined) {
@@ -117,12 +117,12 @@ export class StreamReader {
 
   #resume(): void {
     if (this.#stream.readStatus !== "paused") return;
-    // A pause while `resume` gives out what was held back would be lost: yamux opens the window after that.
+    // A pause while `resume` flushes its buffer would be lost, because yamux reopens the window afterwards.
     this.#resuming = true;
     try {
       this.#stream.resume();
     } catch (error) {
-      // Only the connection can refuse this, and then the stream has ended; what was read ahead is still given.
+      // Only the connection can reject this, in which case the stream has ended. Buffered data is still returned.
       if (this.#stream.status === "open") throw error;
     } finally {
       this.#resuming = false;
@@ -131,19 +131,18 @@ export class StreamReader {
   }
 }
 
-// Frames on a stream: four bytes of length, big-endian, then the payload. An empty frame ends a body.
+// Framing: a four-byte big-endian length, then the payload. An empty frame ends a body.
 
-/** Payload of a frame of a body. */
+/** Maximum payload of a body frame. */
 export const bodyFrameBytes = 128 * 1024;
 
-/** The peer sent what the protocol doesn't allow. */
+/** The peer violated the protocol. */
 export class FrameError extends Error {
   override readonly name = "FrameError";
 }
 
 const noBytes = new Uint8Array(0);
 
-/** Sends one frame. */
 function writeFrame(stream: Stream, payload: Uint8Array, stallMilliseconds: number): Promise<void> {
   const frame = Buffer.allocUnsafe(4 + payload.byteLength);
   frame.writeUInt32BE(payload.byteLength, 0);
@@ -151,7 +150,7 @@ function writeFrame(stream: Stream, payload: Uint8Array, stallMilliseconds: numb
   return write(stream, frame, stallMilliseconds);
 }
 
-/** Reads one frame. @throws FrameError where it is longer than the limit */
+/** Reads one frame. @throws FrameError if it exceeds the limit */
 export async function readFrame(reader: StreamReader, limitBytes: number): Promise<Uint8Array> {
   const header = await reader.exactly(4);
   const length = new DataView(header.buffer, header.byteOffset, 4).getUint32(0);
@@ -159,12 +158,11 @@ export async function readFrame(reader: StreamReader, limitBytes: number): Promi
   return length === 0 ? noBytes : reader.exactly(length);
 }
 
-/** Sends a value as a frame of JSON. */
 export function writeJson(stream: Stream, value: unknown, stallMilliseconds: number): Promise<void> {
   return writeFrame(stream, new TextEncoder().encode(JSON.stringify(value)), stallMilliseconds);
 }
 
-/** Reads a frame of JSON. @throws FrameError where it is not of this form */
+/** Reads a JSON frame. @throws FrameError if it does not match the schema */
 export async function readJson<Value>(
   reader: StreamReader,
   schema: z.ZodType<Value>,
@@ -178,7 +176,7 @@ export async function readJson<Value>(
   return parsed.data;
 }
 
-/** Sends a body of any length, cut into frames, and its end. @throws FrameError past the limit */
+/** Sends a body as frames, followed by the end marker. @throws FrameError if it exceeds the limit */
 export async function writeBody(
   stream: Stream,
   body: AsyncIterable<Uint8Array>,
@@ -195,7 +193,6 @@ export async function writeBody(
   await endBody(stream, stallMilliseconds);
 }
 
-/** Says that the body is complete. */
 function endBody(stream: Stream, stallMilliseconds: number): Promise<void> {
   return writeFrame(stream, noBytes, stallMilliseconds);
 }

@@ -4,7 +4,7 @@ import { Trust } from "./trust.ts";
 
 const member = { nodeId: "node-1", peerId: "peer-1", addresses: [] };
 
-test("without a membership a proof is needed, and without a token nothing is let in but allowed peers", () => {
+test("requires a proof without a membership, and admits only allowed peers without a token", () => {
   const trust = new Trust({ allowed: ["peer-9"], members: undefined, hasToken: true });
   assert.deepEqual([trust.admits("peer-1"), trust.trusts("peer-1"), trust.trusts("peer-9")], [true, false, true]);
   trust.prove("peer-1", "node-1");
@@ -16,7 +16,7 @@ test("without a membership a proof is needed, and without a token nothing is let
   assert.deepEqual([closed.admits("peer-1"), closed.admits("peer-9")], [false, true]);
 });
 
-test("a membership outweighs proofs, and an empty one is none", () => {
+test("a membership overrides proofs, and an empty one is ignored", () => {
   const trust = new Trust({ allowed: [], members: undefined, hasToken: true });
   trust.prove("peer-2", "node-1");
   trust.setMembers([]);
@@ -26,7 +26,7 @@ test("a membership outweighs proofs, and an empty one is none", () => {
   assert.deepEqual(trust.peersOf("node-1"), ["peer-1"]);
 });
 
-test("who waits for trust hears of it, or of its end", async () => {
+test("whenTrusted resolves on trust and rejects on disconnect", async () => {
   const trust = new Trust({ allowed: [], members: undefined, hasToken: true });
   const [first, second] = [trust.whenTrusted("peer-1"), trust.whenTrusted("peer-2")];
   trust.forget("peer-2");

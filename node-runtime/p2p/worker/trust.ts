@@ -1,4 +1,4 @@
-/** Who may talk to this node. Membership decides; until it is known, the join token does. */
+/** Peer authorization, based on the membership or, until that is known, on the join token. */
 import type { GossipSubComponents } from "@libp2p/gossipsub";
 import type { Connection, Stream, StreamHandler, Topology } from "@libp2p/interface";
 import type { Member } from "../protocol.ts";
@@ -13,7 +13,7 @@ export class Trust {
   #allowed: ReadonlySet<string>;
   #members: readonly Member[] | undefined;
   #byPeer = new Map<string, string>();
-  /** Peers that have proven the join token on a connection that is still open, and their node ids. */
+  /** Node IDs of the peers that have proven the join token on a connection that is still open. */
   readonly #proven = new Map<string, string>();
   readonly #waiting = new Map<string, Waiter[]>();
 
@@ -27,7 +27,7 @@ export class Trust {
     return this.#members !== undefined;
   }
 
-  /** Takes the membership. An empty one is none: a cluster has at least the node itself. */
+  /** Ignores an empty list, because a cluster contains at least this node. */
   setMembers(members: readonly Member[]): void {
     if (members.length === 0) return;
     this.#members = members;
@@ -40,25 +40,25 @@ export class Trust {
     this.#settle();
   }
 
-  /** Whether a connection may be opened at all. */
+  /** Whether a connection with the peer may be opened. */
   admits(peerId: string): boolean {
     if (this.#allowed.has(peerId)) return true;
     return this.#members === undefined ? this.#hasToken : this.#byPeer.has(peerId);
   }
 
-  /** Whether it may use the protocols of the cluster. */
+  /** Whether the peer may use the cluster's protocols. */
   trusts(peerId: string): boolean {
     if (this.#allowed.has(peerId) || this.#byPeer.has(peerId)) return true;
     return this.#members === undefined && this.#proven.has(peerId);
   }
 
-  /** The peer has shown that it knows the join token. */
+  /** Records that the peer has proven the join token. */
   prove(peerId: string, nodeId: string): void {
     this.#proven.set(peerId, nodeId);
     this.#settle();
   }
 
-  /** The last connection to the peer has ended, or it failed to prove the token. */
+  /** Called when the peer's last connection closes or its proof fails. */
   forget(peerId: string, reason = "the connection has ended"): void {
     this.#proven.delete(peerId);
     const waiting = this.#waiting.get(peerId) ?? [];
@@ -66,7 +66,7 @@ export class Trust {
     for (const { reject } of waiting) reject(new Error(reason));
   }
 
-  /** Resolves when the peer is trusted; rejects when it is forgotten before that. */
+  /** Resolves once the peer is trusted. Rejects if `forget` is called first. */
   async whenTrusted(peerId: string): Promise<void> {
     if (this.trusts(peerId)) return;
     const { promise, resolve, reject } = Promise.withResolvers<undefined>();
@@ -84,7 +84,7 @@ export class Trust {
     return this.#byPeer.get(peerId) ?? this.#proven.get(peerId) ?? null;
   }
 
-  /** Peers that are this node by the membership, or by their own proven word. */
+  /** Returns a node's peer IDs according to the membership, or else to the peers' proven claims. */
   peersOf(nodeId: string): string[] {
     const claims = [...this.#byPeer, ...(this.#members === undefined ? this.#proven : [])];
     return claims.filter(([, claimed]) => claimed === nodeId).map(([peerId]) => peerId);
@@ -99,13 +99,13 @@ export class Trust {
   }
 }
 
-// Keeps libp2p's own services (gossipsub, the DHT) from peers that are not trusted: they hear of a peer, and get its
-// streams, only once it is. libp2p's middleware would be the place for it, but 3.3 appends each inbound handler to the
-// middleware list itself, so that from the second stream on handlers run twice, and for outbound streams too.
+// Hides untrusted peers and their streams from libp2p's own services (gossipsub, the DHT). Middleware would be the natural
+// place, but libp2p 3.3 appends each inbound handler to the middleware list, so from the second stream on, handlers run
+// twice and also for outbound streams.
 
 type Registrar = GossipSubComponents["registrar"];
 
-/** Makes a service that only sees trusted peers. */
+/** Wraps a service factory so that the service sees only trusted peers. */
 export function forTrusted<Components extends { registrar: Registrar }, Service>(
   trust: Trust,
   make: (components: Components) => Service,
@@ -120,7 +120,7 @@ export function forTrusted<Components extends { registrar: Registrar }, Service>
   };
 }
 
-/** A handler that begins once the peer is trusted, and ends the stream if it never is. */
+/** Delays a handler until the peer is trusted, and aborts the stream if it never is. */
 export function handlerForTrusted(trust: Trust, handler: StreamHandler): StreamHandler {
   return async (stream: Stream, connection: Connection): Promise<void> => {
     try {
@@ -154,7 +154,7 @@ function topologyOfTrusted(topology: Topology, trust: Trust): Topology {
       void (async () => {
         await trust.whenTrusted(peer.toString());
         if (connection.status === "open") await topology.onConnect?.(peer, connection);
-        // It went away, or did not prove itself: then the service never hears of it.
+        // The peer disconnected or failed its proof, so the service is never notified.
       })().catch(() => undefined);
     },
   };

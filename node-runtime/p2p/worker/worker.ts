@@ -1,4 +1,4 @@
-/** The thread of libp2p. If it dies, the API of the node goes on and this is started anew. */
+/** The libp2p worker thread. If it dies, the node's API keeps serving and the worker is restarted. */
 import { parentPort, workerData, type MessagePort } from "node:worker_threads";
 import { messageOf, P2pError } from "../errors.ts";
 import type { CallMessage, FromWorker, ToWorker, WorkerSettings } from "../protocol.ts";
@@ -78,7 +78,7 @@ class WorkerThread {
     for (const controller of this.#calls.values()) controller.abort();
     await this.#peer?.stop();
     this.#port.close();
-    // Timers of libp2p's modules may be left; nothing that is worth waiting for.
+    // libp2p modules may leave timers behind, which are not worth waiting for.
     process.exit(0);
   }
 }
