@@ -1,20 +1,20 @@
-/** A program that the node runs beside itself: one process of it, what that writes, and the pause before the next one. */
+/** Child processes of the node: spawning, output capture and restart backoff. */
 import { spawn, type SpawnOptions } from "node:child_process";
 import { once } from "node:events";
 import { ExponentialBackoff, type IBackoff } from "cockatiel";
 
 const keptLines = 20;
-/** What is kept of a line, and of one that is logged as it came. */
+/** Retained lines, and lines that are logged verbatim, are truncated to this length. */
 export const longestLine = 500;
 
-/** Cuts what a process writes into lines, and keeps the last ones for the report of its end. */
+/** Splits a process's output into lines and retains the last ones for the exit report. */
 export class ProcessOutput {
   /** Oldest first. */
   readonly lastLines: string[] = [];
   readonly #take: (line: string) => string | undefined;
   #rest = "";
 
-  /** @param take puts a line into the node's log. @returns what is to be kept of it */
+  /** @param take writes a line to the node's log and returns the text to retain */
   constructor(take: (line: string) => string | undefined) {
     this.#take = take;
   }
@@ -30,17 +30,16 @@ export class ProcessOutput {
     }
   }
 
-  /** The stream has ended. */
+  /** Flushes the last line after the stream has ended. */
   end(): void {
     this.write("\n");
   }
 }
 
-/** How a process ended. */
 export interface ProcessEnd {
   code: number | null;
   signal: NodeJS.Signals | null;
-  /** What it wrote last. */
+  /** The last lines of output. */
   lastLines: readonly string[];
 }
 
@@ -48,19 +47,19 @@ export interface ChildProcess {
   readonly pid: number;
   /** Never rejects. */
   readonly ended: Promise<ProcessEnd>;
-  /** SIGTERM, and SIGKILL after the limit; `onLate` is told of that. Resolves when it has ended. */
+  /** Sends SIGTERM. After the limit, calls `onTimeout` and sends SIGKILL. Resolves when the process has exited. */
   readonly end: (limitMilliseconds: number, onLate?: () => void) => Promise<void>;
   readonly kill: () => void;
 }
 
 interface ChildOptions extends Pick<SpawnOptions, "cwd" | "env" | "detached"> {
-  /** As {@link ProcessOutput} has it; `ending`: what it says now comes of being told to end. */
+  /** See {@link ProcessOutput}. `stopping` is true once the process has been signalled to stop. */
   take: (line: string, ending: boolean) => string | undefined;
-  /** What is left to do once it has ended, before its output has: others may hold that open. */
+  /** Cleanup that runs after exit but before the output closes, because other processes may hold the pipes open. */
   afterExit?: (pid: number) => Promise<void>;
 }
 
-/** Starts a process by a program and its arguments. @throws Error where that can't be done */
+/** Spawns a program with its arguments. @throws Error if it cannot be started */
 export async function startProcess(
   [program = "", ...parameters]: readonly string[],
   { take, afterExit, ...options }: ChildOptions,
@@ -105,16 +104,16 @@ export async function startProcess(
   };
 }
 
-/** A process that ran this long was well: the next pause is a short one again. */
+/** A process that ran this long counts as healthy, which resets the backoff. */
 const wellMilliseconds = 30_000;
 
-/** First and longest pause, in milliseconds. */
+/** Initial and maximum delay, in milliseconds. */
 export interface PauseLimits {
   first: number;
   most: number;
 }
 
-/** The pauses between a program's end and its next start: they grow, with jitter, while it fails. */
+/** Exponential backoff with jitter between restarts of a failing program. */
 export class RestartPauses {
   readonly #backoff: ExponentialBackoff<unknown>;
   #latest: IBackoff<unknown> | undefined;
@@ -124,7 +123,7 @@ export class RestartPauses {
     this.#backoff = new ExponentialBackoff({ initialDelay: first, maxDelay: most });
   }
 
-  /** @returns milliseconds to wait now, and how many failures in a row this one makes */
+  /** @returns the delay in milliseconds and the number of consecutive failures, including this one */
   next(ranMilliseconds: number): { pause: number; failures: number } {
     if (ranMilliseconds > wellMilliseconds) this.reset();
     this.#failures += 1;

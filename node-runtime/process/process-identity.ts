@@ -1,4 +1,4 @@
-/** Tells one process from a later one with the same number, and remembers in a file which one a node has started. */
+/** Identifies processes despite PID reuse, and records the node's child processes in PID files. */
 import { execFile } from "node:child_process";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
@@ -6,20 +6,20 @@ import { promisify } from "node:util";
 import { z } from "zod";
 import { parseJson } from "../common/calls.ts";
 
-/** A living process. */
+/** A running process. */
 export interface ProcessIdentity {
   pid: number;
-  /** When it started, with the boot that it started in: two processes never share number and start. */
+  /** Start time, including the boot ID. No two processes share both PID and start time. */
   startedAt: string;
   command: readonly string[];
 }
 
-/** The process with a number; undefined where there is none, or one that has ended and was not collected yet. */
+/** Looks up a process by PID. Returns undefined if it does not exist or is a zombie. */
 export async function identify(pid: number): Promise<ProcessIdentity | undefined> {
   try {
     return await (process.platform === "linux" ? identifyLinux(pid) : identifyPosix(pid));
   } catch {
-    // Gone, or not for us to see.
+    // The process has exited or is not visible to this user.
     return undefined;
   }
 }
@@ -30,17 +30,17 @@ async function identifyLinux(pid: number): Promise<ProcessIdentity | undefined> 
       readFile(path, "utf8"),
     ),
   );
-  // The second field is the name in parentheses, which may hold anything; field 3 is the state, field 22 the start.
+  // Field 2 is the name in parentheses and may contain any character. Field 3 is the state, field 22 the start time.
   const fields = (stat ?? "").slice((stat ?? "").lastIndexOf(")") + 2).split(" ");
   const [state] = fields;
   const started = fields[19];
   if (state === undefined || started === undefined || state === "X") return undefined;
-  // The first thread may have ended while others still hold ports and locks.
+  // The main thread may have exited while other threads still hold ports and locks.
   if (state === "Z" && (await readdir(`/proc/${pid}/task`)).length <= 1) return undefined;
   return { pid, startedAt: `${(boot ?? "").trim()}:${started}`, command: (command ?? "").split("\0").slice(0, -1) };
 }
 
-/** Other systems have ps; its start times are whole seconds. */
+/** Uses `ps` on other systems. Its start times have a resolution of one second. */
 async function identifyPosix(pid: number): Promise<ProcessIdentity | undefined> {
   const { stdout } = await promisify(execFile)("ps", ["-ww", "-o", "stat=,lstart=,command=", "-p", String(pid)], {
     env: { ...process.env, LC_ALL: "C" },
@@ -50,7 +50,7 @@ async function identifyPosix(pid: number): Promise<ProcessIdentity | undefined> 
   return state.startsWith("Z") ? undefined : { pid, startedAt, command: command.split(" ") };
 }
 
-/** Waits until a process is gone. @returns false when the time is over */
+/** Waits until a process has exited. @returns false on timeout */
 export async function waitUntilGone({ pid, startedAt }: ProcessIdentity, milliseconds: number): Promise<boolean> {
   const deadline = performance.now() + milliseconds;
   while ((await identify(pid))?.startedAt === startedAt) {
@@ -60,7 +60,7 @@ export async function waitUntilGone({ pid, startedAt }: ProcessIdentity, millise
   return true;
 }
 
-/** Signals a process and waits until it is gone. @returns false when the time is over */
+/** Signals a process and waits until it has exited. @returns false on timeout */
 export async function signalAndWait(
   identity: ProcessIdentity,
   signal: NodeJS.Signals,
@@ -74,7 +74,7 @@ export async function signalAndWait(
   return waitUntilGone(identity, milliseconds);
 }
 
-/** Ends a process: SIGTERM, and SIGKILL after the limit. @returns whether it is gone */
+/** Sends SIGTERM, then SIGKILL after the limit. @returns whether the process has exited */
 export async function endProcess(identity: ProcessIdentity, limitMilliseconds: number): Promise<boolean> {
   return (
     (await signalAndWait(identity, "SIGTERM", limitMilliseconds)) || (await signalAndWait(identity, "SIGKILL", 5_000))
@@ -83,14 +83,14 @@ export async function endProcess(identity: ProcessIdentity, limitMilliseconds: n
 
 const note = z.object({ pid: z.int().min(2), started_at: z.string().min(1), binary: z.string().min(1).optional() });
 
-/** Notes which process runs now, so that a later run of the node can end it. One that is gone already needs no note. */
+/** Records a process so that a later run of the node can terminate it. Does nothing if it has already exited. */
 export async function noteProcess(file: string, pid: number, binary?: string): Promise<void> {
   const identity = await identify(pid);
   if (identity === undefined) return;
   await writeFile(file, `${JSON.stringify({ pid, started_at: identity.startedAt, binary })}\n`, { mode: 0o600 });
 }
 
-/** The process that a file notes, and what it is now: undefined where it has ended, also where its number is another's. */
+/** Reads a PID file. `running` is undefined if the process has exited, even if its PID has been reused. */
 export async function notedProcess(
   file: string,
 ): Promise<{ pid: number; binary?: string | undefined; running: ProcessIdentity | undefined } | undefined> {
