@@ -1,15 +1,15 @@
-/** Requests to witnesses and to regions: JSON, or JSON line by line. */
+/** HTTP client for witnesses and other regions. Responses are JSON or newline-delimited JSON. */
 import { rootCertificates } from "node:tls";
 import { Agent, request } from "undici";
 import type { z } from "zod";
 import { appendPath, connectionReason, parseJson } from "../common/calls.ts";
 import { raceAbort } from "../common/race-abort.ts";
 
-/** `status` is undefined where nobody answered. */
+/** `status` is undefined if there was no response. */
 export class CallError extends Error {
   override readonly name = "CallError";
   readonly status: number | undefined;
-  /** Of the problem document. */
+  /** The code from the problem document. */
   readonly code: unknown;
 
   constructor(message: string, answer?: { status: number; code: unknown }) {
@@ -26,7 +26,7 @@ export interface Call<Answer> {
   readonly method?: "GET" | "POST" | "PUT" | "DELETE";
   readonly body?: unknown;
   readonly answer: z.ZodType<Answer>;
-  /** For all of a JSON answer; for each silence in one of lines. */
+  /** Total timeout for a JSON response; idle timeout for a streamed one. */
   readonly timeoutMilliseconds: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -34,7 +34,7 @@ export interface Call<Answer> {
 export class Calls {
   readonly #agent: Agent;
 
-  /** @param authority in PEM; trusted beside the usual ones */
+  /** @param authority a CA certificate in PEM, trusted in addition to the default CAs */
   constructor(authority: string | undefined) {
     this.#agent = new Agent(authority === undefined ? {} : { connect: { ca: [...rootCertificates, authority] } });
   }
@@ -50,7 +50,7 @@ export class Calls {
     }
   }
 
-  /** Gives the lines that have come together. @throws CallError */
+  /** Yields the lines that arrive together. @throws CallError */
   async *lines<Answer>(call: Call<Answer>): AsyncGenerator<Answer[], void> {
     try {
       const body = await this.#send(call, call.signal);
@@ -81,7 +81,7 @@ export class Calls {
       },
       body: call.body === undefined ? null : JSON.stringify(call.body),
     });
-    // undici looks at a signal only once it has a connection, and a region that is cut off gives none for 10 s.
+    // undici checks the signal only once it is connected, and connecting to a partitioned region hangs for 10 s.
     const { statusCode: status, body } = await raceAbort(sent, signal);
     if (status === 200) return body;
     const { code, detail } = (parseJson(await body.text()) ?? {}) as Record<string, unknown>;

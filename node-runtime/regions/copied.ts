@@ -4,7 +4,7 @@ import { StateDigest } from "../backup/repository/state-digest.ts";
 import { compareKeys, prefixEnd } from "../store/keys.ts";
 import type { Entry, Store } from "../store/store.ts";
 
-/** Those of the key-value API, which every system has, and those that workloads declare. */
+/** The keyspace of the key-value API, which every system has, and the keyspaces that workloads declare. */
 const replicated: readonly Pick<ReplicatedKeyspace, "prefix" | "isClientWrite">[] = [
   { prefix: "kv/", isClientWrite: () => true },
   ...keyspaces.filter((keyspace) => keyspace.replication === "standby"),
@@ -22,7 +22,7 @@ export function isCopied(key: string): boolean {
   return copiedPrefixes.some((prefix) => key.startsWith(prefix));
 }
 
-/** All keys from `start` to before `end`, as of `revision`. */
+/** All keys in [`start`, `end`) at `revision`. */
 export interface Page {
   readonly start: string;
   readonly end: string;
@@ -34,7 +34,7 @@ const pageCharacters = 512 * 1024;
 const firstPageKeys = 16;
 const mostPageKeys = 1_000;
 
-/** Pages that cover an interval without a gap; each is read when it is asked for. */
+/** Yields pages that cover a key range without gaps. Each page is read on demand. */
 export async function* pagesBetween(store: Store, first: string, last: string): AsyncGenerator<Page, void> {
   let limit = firstPageKeys;
   for (let start = first; start !== last;) {
@@ -60,7 +60,7 @@ export async function isEmpty(store: Store): Promise<boolean> {
   return true;
 }
 
-/** The same for the same keys and values. Nobody may write meanwhile. */
+/** The digest depends only on keys and values. There must be no concurrent writes. */
 export async function digestOfCopy(store: Store): Promise<{ keys: number; digest: string }> {
   const digest = new StateDigest();
   for await (const { entries } of copiedPages(store)) for (const entry of entries) digest.add(entry);

@@ -1,22 +1,22 @@
 /**
- * Writes into the store of a standby so that it is always a whole state of the primary, whenever it is cut short. What
- * doesn't fit into one transaction is staged first, and counts from the moment that the state says so.
+ * Writes to a standby's store so that it always holds a consistent state of the primary, even if interrupted. Changes that
+ * do not fit into one transaction are staged first, and are committed when the region's state records them.
  */
 import type { Operation, Store } from "../store/store.ts";
 import { pagesOf } from "./copied.ts";
 import type { Change } from "./forms.ts";
 import { type HeldState, type State, writeFenced, writeState } from "./state.ts";
 
-/** `regions/staged/<number>`: pieces of one text, which has a list of changes on each line. */
+/** `regions/staged/<number>`: chunks of one string that has a list of changes on each line. */
 const stagedPrefix = "regions/staged/";
 const dropStaged: Operation = { operation: "deleteRange", prefix: stagedPrefix };
-/** A character takes three bytes at most. */
+/** A character takes at most three bytes. */
 const pieceCharacters = 300_000;
-/** Left in each transaction for the state. */
+/** Reserved in each transaction for the state update. */
 const reserve = { operations: 2, bytes: 16 * 1024 };
 const transactionsAtOnce = 8;
 
-/** Every method throws StateChangedError once another node has taken the copy over. */
+/** Every method throws StateChangedError once another node has acquired the replica. */
 export class Copy {
   readonly #store: Store;
   #state: HeldState;
@@ -27,7 +27,7 @@ export class Copy {
     this.#state = state;
   }
 
-  /** Shuts out whoever wrote before, finishes what that one had committed, and drops the rest. */
+  /** Fences the previous writer, applies what it had committed, and drops the rest. */
   static async take(store: Store, state: HeldState): Promise<Copy> {
     const copy = new Copy(store, state);
     await copy.change({}, state.staged ? [] : [dropStaged]);
@@ -43,7 +43,7 @@ export class Copy {
     this.#state = await writeState(this.#store, this.#state, change, along);
   }
 
-  /** Keeps changes for the next commit; the keys stay as they are. */
+  /** Stages changes for the next commit without modifying the keys. */
   async stage(changes: readonly Change[]): Promise<void> {
     if (changes.length === 0) return;
     const text = `${JSON.stringify(changes)}\n`;
@@ -56,7 +56,7 @@ export class Copy {
     }
   }
 
-  /** What was staged, these changes and the new state, all or nothing. */
+  /** Atomically commits the staged changes, these changes and the new state. */
   async commit(changes: readonly Change[], change: Partial<State>): Promise<void> {
     const [first = [], ...further] = this.#transactions(changes);
     if (this.#pieces === 0 && further.length === 0) return this.change(change, first);
@@ -65,7 +65,7 @@ export class Copy {
     await this.#finish();
   }
 
-  /** Writes at once, in several steps: for keys that are no part of a whole copy. */
+  /** Writes immediately and not atomically. Only for keys that are not part of a consistent replica. */
   async write(changes: readonly Change[]): Promise<void> {
     const all = this.#transactions(changes);
     for (let start = 0; start < all.length; start += transactionsAtOnce) {
@@ -74,7 +74,7 @@ export class Copy {
     }
   }
 
-  /** Done twice, it comes to the same. */
+  /** Idempotent. */
   async #finish(): Promise<void> {
     let rest = "";
     for await (const { entries } of pagesOf(this.#store, stagedPrefix)) {
@@ -86,7 +86,7 @@ export class Copy {
     this.#pieces = 0;
   }
 
-  /** The last value of each key, in transactions that the store takes. */
+  /** Splits the last value of each key into transactions within the store's limits. */
   #transactions(changes: readonly Change[]): Operation[][] {
     const { maximumOperations, maximumTransactionBytes } = this.#store.limits;
     const all: Operation[][] = [];

@@ -1,4 +1,7 @@
-/** Finds where this region's history left the primary's, which tells unreplicated writes from the primary's newer ones. */
+/**
+ * Finds where this region's history diverged from the primary's, to distinguish unreplicated writes from the primary's newer
+ * ones.
+ */
 import { RevisionCompactedError } from "../store/errors.ts";
 import type { Store, WatchEvent } from "../store/store.ts";
 import { isCopied } from "./copied.ts";
@@ -14,7 +17,7 @@ interface Bounds {
 }
 
 export interface Divergence extends Bounds {
-  /** Whether the primary took over directly from this region's source. Its unchanged keys are then the state at the fork. */
+  /** Whether the primary directly succeeded this region's source. Its unchanged keys are then the state at the fork. */
   readonly direct: boolean;
   /** The keys that were deleted here after `replicatedUpTo`, each with the revision of its last deletion. */
   readonly deletions: ReadonlyMap<string, number>;
@@ -25,8 +28,8 @@ export interface Divergence extends Bounds {
 const unknownBounds: Bounds = { replicatedUpTo: 0, unreplicatedAfter: Number.POSITIVE_INFINITY };
 
 /**
- * Returns undefined if this region is only behind the primary.
- * @param primary its position, and the position at which each primary up to it took over
+ * Returns undefined if this region is merely behind the primary.
+ * @param primary its position, and the position at which each primary up to it was promoted
  */
 export async function findDivergence(
   store: Store,
@@ -50,7 +53,7 @@ export async function findDivergence(
   return { ...bounds, direct, deletions, deletionsIncomplete: !complete };
 }
 
-/** The primary descends from no state of this region's epoch. The two may still share an earlier epoch. */
+/** The primary does not descend from any state of this region's epoch, but the two may share an earlier epoch. */
 async function boundsOfAbandonedEpoch(
   store: Store,
   state: HeldState,
@@ -86,7 +89,7 @@ async function boundsAt(store: Store, state: HeldState, fork: Position): Promise
   return { replicatedUpTo, unreplicatedAfter };
 }
 
-/** Visits the retained events after a revision, up to the state's own. Returns whether none was lost to compaction. */
+/** Visits the retained events after a revision, up to the state's revision. Returns false if compaction removed any. */
 async function scanHistory(
   store: Store,
   state: HeldState,

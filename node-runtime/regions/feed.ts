@@ -1,4 +1,7 @@
-/** The primary's end of the stream: every change after a standby's position, and all keys where that doesn't lead on. */
+/**
+ * The primary's end of the replication stream: all changes after a standby's position, or a full image if the stream cannot
+ * resume from there.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { RevisionCompactedError } from "../store/errors.ts";
 import type { Store, WatchBatch } from "../store/store.ts";
@@ -7,10 +10,10 @@ import { copiedPages, isCopied } from "./copied.ts";
 import { type Change, type Line, type Position, sameSource } from "./forms.ts";
 import { beatKey, type HeldState, stateKey, withLatestBeat } from "./state.ts";
 
-/** Between two lines, so that what is written meanwhile goes, and is committed, together. */
+/** Pause between two lines, so that the writes in between are sent and committed as one batch. */
 const pauseMilliseconds = 25;
 
-/** Ends with the signal, and after the last write of a primary that leaves. */
+/** Ends when the signal aborts, or after the last write of a primary that steps down. */
 export async function* feed(
   store: Store,
   state: HeldState & { position: Position },
@@ -39,7 +42,7 @@ export async function* feed(
   }
 }
 
-/** The same state in this primary's revisions; null where the copy is on another way. */
+/** Translates a standby's position into this primary's revisions. Returns null if the replica has a different history. */
 function ownPosition({ position, forks, base }: HeldState & { position: Position }, theirs: Position): Position | null {
   if (sameSource(theirs, position)) return theirs;
   const fork = forks.at(-1);
@@ -52,8 +55,8 @@ function unlessCompacted(error: unknown): undefined {
 }
 
 /**
- * Pages of different revisions, each followed by the changes up to its own: together they are the state as of the last.
- * The history has to reach back one page only, however long all of it takes.
+ * Streams pages read at different revisions, each followed by the changes up to its revision. Together they form the state
+ * at the last revision. The history only needs to reach back one page, however long the transfer takes.
  */
 async function* image(store: Store, base: number, changes: Changes): AsyncGenerator<Line, void> {
   for await (const { start, end, entries, revision } of copiedPages(store)) {
@@ -67,19 +70,19 @@ async function* image(store: Store, base: number, changes: Changes): AsyncGenera
       yield { type: "changes", changes: await changes.next(), position: null };
     }
   }
-  // Once it is a standby its keys are another primary's.
+  // Once the region is a standby, its keys come from a different primary.
   if (changes.ended && (await store.get(stateKey))?.modRevision !== changes.stateRevision) {
     throw new Error("the region stopped being the primary while its keys were read");
   }
 }
 
-/** Follows the store of a primary until its state changes, which is the end of its writes. */
+/** Watches a primary's store until the region's state changes, which ends its writes. */
 class Changes {
   position: Position;
   ended: boolean;
   readonly stateRevision: number;
   readonly #batches: AsyncIterator<WatchBatch>;
-  /** Of a primary that has left already: its last revision. */
+  /** The last revision, if the primary has already stepped down. */
   readonly #last: number;
 
   private constructor(batches: AsyncIterator<WatchBatch>, state: HeldState, from: Position) {
@@ -98,10 +101,10 @@ class Changes {
     return changes;
   }
 
-  /** Taken early, to learn whether the history reaches back. */
+  /** Read ahead to detect whether the history has been compacted. */
   #first: IteratorResult<WatchBatch> | undefined;
 
-  /** What has changed since, the latest value of each key. */
+  /** Returns the latest value of each key that has changed since the previous call. */
   async next(): Promise<Change[]> {
     const next = this.#first ?? (await this.#batches.next());
     this.#first = undefined;

@@ -20,14 +20,14 @@ async function fenced(t: TestContext) {
   return { own, state, fence, store: fencedStore(own, fence) };
 }
 
-test("a node that takes itself for the primary writes nothing once the region's role has changed", async (t) => {
+test("a node that believes it is the primary writes nothing once the region's role has changed", async (t) => {
   const { own, state, store } = await fenced(t);
   await writeState(own, state, {});
   await assert.rejects(store.txn({ then: [put] }), { message: "not-applied" });
   assert.equal(await own.get("kv/a"), null);
 });
 
-test("a write during which the lease ends is not answered, and none is begun after", async (t) => {
+test("does not acknowledge a write during which the lease expires, and starts no later write", async (t) => {
   const { own, fence, store } = await fenced(t);
   const writing = store.txn({ then: [put] });
   fence.held = () => undefined;
@@ -36,7 +36,7 @@ test("a write during which the lease ends is not answered, and none is begun aft
   assert.equal((await own.get("kv/a"))?.version, 1);
 });
 
-test("revisions are shifted on both ways, and those of before match nothing", async (t) => {
+test("shifts revisions in both directions, and revisions of an earlier primary match nothing", async (t) => {
   const { own, store } = await fenced(t);
   const { revision } = await store.txn({ then: [put] });
   assert.equal(revision, ((await own.get("kv/a"))?.modRevision ?? 0) + shift);

@@ -1,16 +1,16 @@
 /**
- * The store as clients have it in a region. A write is committed only while the region is the primary, and answered only
- * while its lease holds. Revisions are shifted beyond all that an earlier primary gave out, so that fencing tokens go on
- * rising and a revision of before a switch never matches again.
+ * The store that clients use in a region. A write is committed only while the region is the primary, and acknowledged only
+ * while its lease is valid. Revisions are shifted above all those of earlier primaries, so that fencing tokens keep
+ * increasing and a revision from before a change of primary never matches again.
  */
 import type { ApiProblem } from "../http/problem.ts";
 import { RevisionCompactedError, type WriteOutcome } from "../store/errors.ts";
 import type { Compare, Entry, OperationResult, Store, TxnRequest, WatchEvent, WatchOptions } from "../store/store.ts";
 import { stateKey, unchanged } from "./state.ts";
 
-/** What a node knows of its region's role. */
+/** A node's view of its region's role. */
 export interface Fence {
-  /** Revision of the state by which the region is the primary; undefined where it is not, or the lease is over. */
+  /** Returns the revision of the state that marks the region as primary; undefined if it is not, or the lease has expired. */
   held(): number | undefined;
   shift(): number;
   refusal(outcome: WriteOutcome): ApiProblem;
@@ -61,7 +61,7 @@ async function fencedTxn(store: Store, fence: Fence, { compare = [], then = [], 
   return { succeeded, revision: revision + shift, results: own.map((result) => shiftedResult(result, shift)) };
 }
 
-/** A revision of an earlier primary is below that of every key, and equal to none. */
+/** A revision of an earlier primary compares as lower than that of every key, and never as equal. */
 function unshifted(compare: Compare, shift: number): Compare {
   if ((compare.target !== "modRevision" && compare.target !== "createRevision") || compare.value === 0) return compare;
   if (compare.value > shift) return { ...compare, value: compare.value - shift };

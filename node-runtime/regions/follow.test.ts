@@ -1,4 +1,4 @@
-/** Both ends of the stream, on real stores. */
+/** Tests both ends of the replication stream on real stores. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { pino } from "pino";
@@ -37,7 +37,7 @@ async function promote(store: Store, epoch: number): Promise<Store> {
   return store;
 }
 
-/** Follows until the standby has all that the primary has now. @returns whether all keys were sent */
+/** Replicates until the standby has caught up with the primary. @returns whether a full image was sent */
 async function catchUp(standby: Store, primary: Store, onLine?: (line: Line) => Promise<void>): Promise<boolean> {
   let image = false;
   const state = await stateOf(primary);
@@ -67,7 +67,7 @@ async function pair(t: TestContext, values: Record<string, string> = { "kv/a": "
 const many = (count: number, value: string) =>
   Object.fromEntries(Array.from({ length: count }, (_, index) => [`kv/${index}`, value]));
 
-/** The list by key. The value of an uncertain entry is wrapped, so that every comparison also checks the mark. */
+/** Returns the unreplicated writes by key. Uncertain values are wrapped, so that every comparison also checks that flag. */
 async function lostIn(store: Store): Promise<Record<string, unknown>> {
   const { writes } = await listSetAside(store);
   return Object.fromEntries(writes.map(({ key, value, uncertain }) => [key, uncertain ? { uncertain: value } : value]));
@@ -89,7 +89,7 @@ async function failOverTwice(t: TestContext, unreplicated: Record<string, string
   return { east, eu };
 }
 
-test("keys and tasks are copied, also the largest, and nothing that is a region's own", async (t) => {
+test("replicates keys and tasks, including the largest, but no regional data", async (t) => {
   const { east, west } = await pair(t, { "kv/a": "1", "tasks/task/1": "{}", "quotas/a": "1" });
   await write(east, { [`kv/${"k".repeat(4_093)}`]: `a${"😀".repeat(262_143)}`, "kv/a": null });
   await write(east, { "kv/quotes": '"\n'.repeat(524_288), "cluster/events/1": "{}" });
@@ -98,7 +98,7 @@ test("keys and tasks are copied, also the largest, and nothing that is a region'
   assert.deepEqual([await west.get("quotas/a"), await west.get("cluster/events/1")], [null, null]);
 });
 
-test("a first copy is right though keys change while it is read", async (t) => {
+test("the initial sync is correct even if keys change during it", async (t) => {
   const [east, west] = [await promote(await openTestStore(t), 1), await openTestStore(t)];
   await write(east, many(120, "old"));
   let page = 0;
@@ -112,7 +112,7 @@ test("a first copy is right though keys change while it is read", async (t) => {
 });
 
 for (const compacted of [false, true]) {
-  test(`cut short at any write, a copy is the old state or the new one (${compacted ? "all keys" : "changes"})`, async (t) => {
+  test(`a replica that is interrupted at any write has the old or the new state (${compacted ? "all keys" : "changes"})`, async (t) => {
     const { east, west } = await pair(t, many(128, "0"));
     const seen = new Set<string>();
     for (let allowed = 1; ; allowed += 1) {
@@ -143,7 +143,7 @@ for (const compacted of [false, true]) {
   });
 }
 
-test("after a switch the old primary goes on where it stopped", async (t) => {
+test("after a switchover, the old primary resumes from its last position", async (t) => {
   const { east, west } = await pair(t);
   await write(east, { "kv/b": "2" });
   await stopWrites(east, await stateOf(east), { role: "leaving" });
@@ -153,7 +153,7 @@ test("after a switch the old primary goes on where it stopped", async (t) => {
   assert.deepEqual(await keysOf(east), { "kv/a": "1", "kv/b": "2", "kv/c": "3" });
 });
 
-test("the old primary, and a standby that had more, set aside just what the new primary never got", async (t) => {
+test("the old primary and a standby that was ahead save exactly the writes that the new primary never received", async (t) => {
   const { east, west } = await pair(t, { "kv/a": "1", "kv/b": "1", "kv/c": "1", "kv/d": "1" });
   const eu = await openTestStore(t);
   await catchUp(eu, east);
@@ -244,14 +244,14 @@ test("entries that an earlier version stored are listed as uncertain", async (t)
   assert.deepEqual(await lostIn(store), { "kv/a": { uncertain: null } });
 });
 
-test("data that a standby had before it followed anybody is set aside, not dropped", async (t) => {
+test("saves the data that a standby had before it first replicated, instead of dropping it", async (t) => {
   const [{ east }, eu] = [await pair(t), await openTestStore(t)];
   await write(eu, { "kv/own": "1" });
   await catchUp(eu, east);
   assert.deepEqual([await keysOf(eu), await lostIn(eu)], [{ "kv/a": "1" }, { "kv/own": { uncertain: "1" } }]);
 });
 
-test("a node that no longer leads writes nothing into the copy", async (t) => {
+test("a former leader cannot write to the replica", async (t) => {
   const { west } = await pair(t);
   const old = await Copy.take(west, await stateOf(west));
   await Copy.take(west, await stateOf(west));

@@ -1,4 +1,4 @@
-/** A standby's end of the stream. */
+/** A standby's end of the replication stream. */
 import type { Logger } from "pino";
 import type { Store } from "../store/store.ts";
 import { CallError } from "./calls.ts";
@@ -12,7 +12,7 @@ import type { HeldState } from "./state.ts";
 type Head = Extract<Line, { type: "head" }>;
 type Entries = Extract<Line, { type: "entries" }>;
 
-/** What is done with the lines of an image, until it is whole. */
+/** Handles the lines of an image until it is complete. */
 interface Image {
   entries(line: Entries): Promise<void>;
   changes(changes: readonly Change[]): Promise<void>;
@@ -22,12 +22,12 @@ interface Image {
 interface Following {
   store: Store;
   state: HeldState;
-  /** The lines that have come together, of a stream from that position on. */
+  /** Opens the stream at a position and yields its lines in batches. */
   open: (position: Position | null) => AsyncIterable<readonly Line[]>;
   log: Pick<Logger, "info" | "warn">;
 }
 
-/** Follows until the stream ends. @throws StateChangedError, StoreError, CallError */
+/** Replicates until the stream ends. @throws StateChangedError, StoreError, CallError */
 export async function follow({ store, state, open, log }: Following): Promise<void> {
   const copy = await Copy.take(store, state);
   let forks = state.forks;
@@ -77,7 +77,7 @@ async function beginImage(store: Store, copy: Copy, head: Head, log: Following["
   };
 }
 
-/** There is nothing to keep whole, so nothing is staged: a first copy takes no more room than the state. */
+/** There is no consistent state to preserve, so nothing is staged and the initial sync needs no extra disk space. */
 async function seed(copy: Copy): Promise<Image> {
   await copy.change(
     { seeding: true },
@@ -90,7 +90,7 @@ async function seed(copy: Copy): Promise<Image> {
   };
 }
 
-/** Returns the changes that make this region's keys of an interval equal the primary's, and the writes that they undo. */
+/** Returns the changes that bring a key range in line with the primary, and the local writes that they undo. */
 async function differences(store: Store, { start, end, entries }: Entries, divergence: Divergence | undefined) {
   const theirs = new Map(entries.map(([key, value, inherited]) => [key, { value, inherited }]));
   const changes: Change[] = [];

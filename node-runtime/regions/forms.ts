@@ -1,9 +1,9 @@
-/** What regions keep and say to each other, as JSON. */
+/** JSON schemas for the data that regions store and exchange. */
 import { z } from "zod";
 
 export const regionsPath = "/api/v1/regions";
 
-/** How far a copy has come: a revision in the store of the primary of one epoch. */
+/** A replica's position: a revision in the store of one epoch's primary. */
 export const positionForm = z.object({
   epoch: z.int(),
   life: z.string().describe("Of that primary's store"),
@@ -13,27 +13,27 @@ export const positionForm = z.object({
 });
 export type Position = z.output<typeof positionForm>;
 
-/** Whether both count revisions of the same primary. */
+/** Whether both positions refer to revisions of the same primary. */
 export function sameSource(one: Position, other: Pick<Position, "epoch" | "life">): boolean {
   return one.epoch === other.epoch && one.life === other.life;
 }
 
-/** Positive where the first is newer. */
+/** Returns a positive number if the first position is newer. */
 export function comparePositions(one: Position, other: Position): number {
   return one.epoch - other.epoch || one.revision - other.revision;
 }
 
-/** Who the primary is. The witnesses keep it; each renewal of the lease writes it again. */
+/** Identifies the primary. The witnesses store it, and each lease renewal rewrites it. */
 export const recordForm = z.object({
   epoch: z.int(),
   region: z.string(),
-  /** A region that has lost its data has another one, and is not the primary. */
+  /** The store's incarnation. A region that has lost its data has a new one, and is then not the primary. */
   life: z.string(),
   shift: z.int(),
-  /** The primary's revision and time at the latest renewal: what a copy is measured against. */
+  /** The primary's revision and time at the latest renewal. Replicas are measured against them. */
   revision: z.int(),
   beat: z.number(),
-  /** For the whole epoch, so that who holds it and who waits count the same. */
+  /** Fixed for the epoch, so that the holder and the standbys use the same duration. */
   lease_ms: z.number(),
 });
 export type PrimaryRecord = z.output<typeof recordForm>;
@@ -48,7 +48,7 @@ export const drillForm = z.object({
 });
 export type Drill = z.output<typeof drillForm>;
 
-/** What a region says of itself. */
+/** The status that a region reports. */
 export const statusForm = z.object({
   region: z.string(),
   role: z.enum(["primary", "leaving", "standby"]),
@@ -64,7 +64,7 @@ export const statusForm = z.object({
 });
 export type RegionStatus = z.output<typeof statusForm>;
 
-/** All regions, as one of them sees them. */
+/** All regions, as seen from one of them. */
 export const overviewForm = z.object({
   first_primary: z.string(),
   automated_failover: z.boolean(),
@@ -86,21 +86,24 @@ export type Overview = z.output<typeof overviewForm>;
 
 export const digestForm = z.object({ keys: z.int(), digest: z.string() });
 
-/** A key with its value; null where it is gone. */
+/** A key and its value, which is null if the key was deleted. */
 export type Change = readonly [key: string, value: string | null];
 
-/** A line of the stream from the primary. */
+/** A line of the primary's replication stream. */
 export const lineForm = z.discriminatedUnion("type", [
-  /** `forks`: where each primary up to this one took over, oldest first. With `image` all keys follow, among the changes. */
+  /**
+   * `forks`: the position at which each primary up to this one was promoted, oldest first. If `image` is set, all keys
+   * follow, interleaved with the changes.
+   */
   z.object({ type: z.literal("head"), image: z.boolean(), source: positionForm, forks: z.array(positionForm) }),
-  /** All keys from `start` to before `end`. `inherited`: unchanged since this primary took over. */
+  /** All keys in [`start`, `end`). `inherited`: unchanged since this primary was promoted. */
   z.object({
     type: z.literal("entries"),
     start: z.string(),
     end: z.string(),
     entries: z.array(z.tuple([z.string(), z.string(), z.boolean()])),
   }),
-  /** With a position, all that has come is the whole state as of it. */
+  /** If a position is present, the lines so far form a consistent state at that position. */
   z.object({
     type: z.literal("changes"),
     changes: z.array(z.tuple([z.string(), z.string().nullable()]).readonly()),
@@ -113,14 +116,14 @@ export type Line = z.output<typeof lineForm>;
 
 export const outcomeForm = z.object({
   primary: z.string(),
-  /** How long no region took writes; of a failover, how long it waited. */
+  /** How long no region accepted writes. For a failover, how long the procedure waited. */
   seconds: z.number(),
-  /** Writes of so long may have been left behind; null where that is not known. */
+  /** The span of writes that may have been lost; null if unknown. */
   lost_seconds: z.number().nullable(),
 });
 export type Outcome = z.output<typeof outcomeForm>;
 
-/** A line in the answer to a switch, a failover or a drill. An empty one keeps the connection open. */
+/** A line of the response to a switchover, a failover or a drill. An empty one is a keepalive. */
 export const progressForm = z.object({
   step: z.string().optional(),
   outcome: outcomeForm.optional(),

@@ -1,4 +1,4 @@
-/** Mode standby, put together. Only nodes in that mode load it. */
+/** Assembles standby mode. Only nodes in that mode load this module. */
 import { nodeMetrics } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
@@ -21,10 +21,10 @@ import { witnessesAt } from "./witnesses.ts";
 
 export interface Regions {
   readonly region: Region;
-  /** The store as clients have it. */
+  /** The fenced store that clients use. */
   readonly store: Store;
   overview(): Promise<Overview>;
-  /** Gives the witnesses a moment, so that a node of the primary takes writes as soon as it is ready. */
+  /** Waits briefly for the witnesses, so that a node of the primary accepts writes as soon as it is ready. */
   start(): Promise<void>;
   close(): Promise<void>;
 }
@@ -72,7 +72,7 @@ export async function makeRegions({ config, store, metrics, log, leads, now }: R
   };
 }
 
-/** A drill stops writes, so one that was missed is not made up for at a time that nobody chose. */
+/** A drill stops writes, so a missed drill is skipped rather than run at an unscheduled time. */
 function drillOnSchedule(region: Region, started: Date): Loop {
   const { witnesses, settings, leads, clock, log } = region.parts;
   let looked = started;
@@ -92,7 +92,7 @@ function drillOnSchedule(region: Region, started: Date): Loop {
       }
       return drillLookMilliseconds;
     },
-    // Witnesses that don't answer are told of with the lease.
+    // The lease loop already reports unreachable witnesses.
     onError: () => undefined,
     backoffMilliseconds: { first: 1_000, most: drillLookMilliseconds },
   });
@@ -105,7 +105,7 @@ async function overviewOf(region: Region): Promise<Overview> {
     const nothing = { name, url, status: null, error: null, round_trip_ms: null, clock_lead_ms: null };
     try {
       if (name === own) return { ...nothing, status: await region.status() };
-      // The first question pays for the connection.
+      // The first request only sets up the connection.
       await others.status(name);
       const asked = clock();
       const status = await others.status(name);
@@ -152,7 +152,7 @@ function registerGauges(metrics: Metrics, region: Region): void {
   gauge(nodeMetrics.regionDrillLastRun, () => region.drill && Date.parse(region.drill.at) / 1000);
   gauge(nodeMetrics.regionDrillSucceeded, () => {
     const { drill: latest } = region;
-    // One whose node died never ends.
+    // A drill whose node died never finishes.
     const overdue = latest !== null && clock().wall - Date.parse(latest.at) > 3 * Math.max(settings().rto, 60_000);
     return latest?.ok ?? (overdue ? false : null);
   });

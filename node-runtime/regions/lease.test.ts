@@ -6,34 +6,34 @@ import { Lease } from "./lease.ts";
 
 const at = (steady: number, wall = steady) => ({ steady, wall });
 
-test("a first reading gives no lease: nobody knows how old the record is", () => {
+test("the first read grants no lease, because the record's age is unknown", () => {
   const lease = new Lease();
   assert.equal(lease.read(7, at(0), at(10), 2_000), false);
   assert.equal(lease.holds(at(10), 15_000), false);
 });
 
-test("a renewal by another node counts from the question before it", () => {
+test("a renewal by another node counts from the start of the previous read", () => {
   const lease = new Lease();
   lease.read(7, at(1_000), at(1_200), 2_000);
   assert.equal(lease.read(8, at(2_000), at(2_200), 2_000), true);
   assert.deepEqual([lease.holds(at(15_999), 15_000), lease.holds(at(16_000), 15_000)], [true, false]);
 });
 
-test("either clock ends it", () => {
+test("the lease expires by either clock", () => {
   const lease = new Lease();
   lease.written(8, at(0), at(100));
   assert.equal(lease.holds(at(1_000, 15_000), 15_000), false, "the machine has slept");
   assert.equal(lease.holds(at(15_000, -60_000), 15_000), false, "the time was set back");
 });
 
-test("time without witnesses is no time of waiting", () => {
+test("time without witnesses does not count as waiting", () => {
   const lease = new Lease();
   lease.read(7, at(0), at(0), 2_000);
   lease.read(7, at(600_000), at(600_000), 2_000);
   assert.equal(lease.unchangedFor, 2_000);
 });
 
-test("whatever takes how long, no node holds the lease once a standby has waited it out", () => {
+test("no node holds the lease once a standby has waited for it to expire, regardless of delays", () => {
   const pause = fc.integer({ min: 0, max: 9_000 });
   const step = fc.record({ who: fc.constantFrom(0, 1, 2), renews: fc.boolean(), before: pause, after: pause });
   fc.assert(

@@ -1,25 +1,25 @@
 /**
- * The lease of the primary, from what one node sees of the record. No two clocks are compared: who holds it counts from
- * before a write of the record, and who waits counts from after it. Pure.
+ * Tracks the primary's lease from one node's reads and writes of the record. Clocks are never compared: the holder counts
+ * from before a write of the record, and a standby counts from after it. Pure.
  */
 
-/** A moment on both clocks: the steady one stands still while a machine sleeps, the other can be set back. */
+/** A time on both clocks. The monotonic clock stops while a host is suspended, and the wall clock can be set back. */
 export interface Instant {
   readonly steady: number;
   readonly wall: number;
 }
 
 export class Lease {
-  /** The latest answer: the record's revision, when it was asked for, and when it came. */
+  /** The latest response: the record's revision, and the times of the request and the response. */
   #seen: { revision: number; asked: Instant; answered: Instant } | undefined;
-  /** The record was written after this. */
+  /** The record was written after this time. */
   #writtenAfter: Instant | undefined;
   #unchangedFor = 0;
 
   /**
-   * Takes a reading of the record, 0 for none. Of the time since the one before no more than `longestGap` counts as
-   * waiting: while the witnesses were away the primary could not renew either, and it gets its chance.
-   * @returns whether somebody has written it since the reading before
+   * Records a read; `revision` is 0 if there is no record. At most `maxGap` of the time since the previous read counts as
+   * waiting, because the primary could not renew either while the witnesses were unreachable.
+   * @returns whether the record has changed since the previous read
    */
   read(revision: number, asked: Instant, answered: Instant, longestGap: number): boolean {
     const before = this.#seen;
@@ -34,20 +34,20 @@ export class Lease {
     return true;
   }
 
-  /** This node has written the record. */
+  /** Records that this node has written the record. */
   written(revision: number, asked: Instant, answered: Instant): void {
     this.#seen = { revision, asked, answered };
     this.#writtenAfter = asked;
     this.#unchangedFor = 0;
   }
 
-  /** Whether no other region can have taken the record that was last seen. */
+  /** Whether it is certain that no other region has replaced the last seen record. */
   holds(now: Instant, leaseMilliseconds: number): boolean {
     const since = this.#writtenAfter;
     return since !== undefined && Math.max(now.steady - since.steady, now.wall - since.wall) < leaseMilliseconds;
   }
 
-  /** Milliseconds for which the record has at least been the same. */
+  /** Lower bound on how long the record has been unchanged, in milliseconds. */
   get unchangedFor(): number {
     return this.#unchangedFor;
   }

@@ -1,4 +1,4 @@
-/** The other regions, through their API. */
+/** Client for the APIs of the other regions. */
 import type { z } from "zod";
 import { CallError, type Calls } from "./calls.ts";
 import {
@@ -14,13 +14,13 @@ import {
 } from "./forms.ts";
 import type { Settings } from "./settings.ts";
 
-/** The primary says something once a second: a stream that is silent for so long is dead, whatever TCP thinks. */
+/** The primary sends a line every second, so a stream that is idle for this long is dead even if TCP is still connected. */
 const silenceMilliseconds = 10_000;
 
-/** All methods but `statuses` throw CallError. */
+/** All methods except `statuses` throw CallError. */
 export interface Others {
   status(region: string): Promise<RegionStatus>;
-  /** Of those that answer. */
+  /** Omits the regions that do not respond. */
   statuses(except?: string): Promise<RegionStatus[]>;
   digest(region: string): Promise<z.output<typeof digestForm>>;
   stream(
@@ -61,7 +61,7 @@ export function othersAt(calls: Calls, settings: () => Settings, token: () => st
   };
 }
 
-/** Asks for a switch, a failover or a drill, and waits for its end. @throws CallError */
+/** Requests a switchover, a failover or a drill, and waits for it to finish. @throws CallError */
 export async function runProcedure(
   calls: Calls,
   call: { url: string; path: string; token: string | undefined; body: object },

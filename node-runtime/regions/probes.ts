@@ -1,6 +1,6 @@
 /**
- * Probes the witnesses and the other regions for metrics. A region's Prometheus scrapes only that region's nodes, so it
- * knows about everything else through them.
+ * Probes the witnesses and the other regions for metrics. A region's Prometheus scrapes only that region's nodes, so they
+ * must report everything else.
  */
 import { nodeMetrics } from "@quorumkit/schema";
 import { Loop } from "../common/loop.ts";
@@ -20,7 +20,7 @@ export function startProbes(metrics: Metrics, region: Region): Loop {
       // A reload may have changed the list of witnesses.
       witnessUp.reset();
       for (const { url, up } of reachable) witnessUp.set({ witness: url }, Number(up));
-      // A deposed primary keeps its role until it reaches the witnesses, but it refuses writes and is no danger.
+      // A deposed primary keeps its role until it reaches the witnesses, but it rejects writes and is harmless.
       const own = region.standing.held() === undefined ? 0 : 1;
       primaries.set(own + statuses.filter(({ writable }) => writable).length);
       return probeMilliseconds;

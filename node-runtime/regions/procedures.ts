@@ -1,4 +1,4 @@
-/** What people ask for: a switch, a failover, a drill. Cut short anywhere, each leaves one primary, or soon has one. */
+/** Operator procedures: switchover, failover and drill. If interrupted at any point, each converges to exactly one primary. */
 import { setTimeout as delay } from "node:timers/promises";
 import { formatDuration, takeOverMilliseconds } from "@quorumkit/schema";
 import { digestOfCopy } from "./copied.ts";
@@ -8,14 +8,14 @@ import { isCalled, isOwn, type Look } from "./standing.ts";
 import { type HeldState, stopWrites, writeState } from "./state.ts";
 import { lossOf, nextRecord, objection } from "./succession.ts";
 
-/** Tells whoever asked how far it is. */
+/** Reports a step to the caller. */
 export type Say = (step: string) => void;
 
 const pollMilliseconds = 100;
-/** For a standby to get the last writes, and to begin as the primary. */
+/** Timeout for a standby to receive the last writes, and to start as the primary. */
 const stepMilliseconds = 30_000;
 
-/** Makes a standby the primary, with every write. Asked of the primary. */
+/** Promotes a standby without losing writes. Runs on the primary. */
 export async function switchTo(region: Region, target: string, say: Say): Promise<Outcome> {
   const { others, settings, store, clock } = region.parts;
   const primary = await requirePrimary(region);
@@ -41,7 +41,7 @@ export async function switchTo(region: Region, target: string, say: Say): Promis
   return { primary: target, seconds: secondsSince(region, begin), lost_seconds: 0 };
 }
 
-/** Takes over from a primary that is gone, once its lease is over. Asked of a standby. */
+/** Replaces a failed primary once its lease has expired. Runs on a standby. */
 export async function failOver(region: Region, force: boolean, say: Say): Promise<Outcome> {
   const { others, settings, clock } = region.parts;
   const { standing } = region;
@@ -66,7 +66,7 @@ export async function failOver(region: Region, force: boolean, say: Say): Promis
   if (!isNamed(look)) {
     if (state.seeding) throw new Error(`${name} has only a part of its first copy. Fix: choose another region`);
     const statuses = await others.statuses(record?.region);
-    // A person has chosen: only a copy that is newer stands against that.
+    // The operator chose this region, so only a newer replica can block the choice.
     const newer = statuses.filter(
       ({ position }) => position && state.position && comparePositions(position, state.position) > 0,
     );
@@ -82,8 +82,8 @@ export async function failOver(region: Region, force: boolean, say: Say): Promis
 }
 
 /**
- * A failover for real: the primary stops writes and lets its lease end, a standby takes over as it would, and gives the
- * primary back. The standby gets the last writes first, so that nothing is lost; its lag before that is the RPO.
+ * Runs a real failover: the primary stops writes and lets its lease expire, a standby is promoted as usual, and then it
+ * switches back. The standby receives the last writes first, so nothing is lost; its lag before that is the RPO.
  */
 export async function drill(region: Region, say: Say): Promise<Outcome> {
   const { witnesses, clock } = region.parts;
@@ -122,7 +122,7 @@ async function giveUp(region: Region, primary: HeldState, say: Say): Promise<Out
     await caughtUp(region, state, best.region, say);
     await writeState(store, state, { leaving: state.leaving && { ...state.leaving, renews: false } });
     say("it renews its lease no more");
-    // The last renewal has to be in, or the standby would take it for a sign of life.
+    // Wait for the last renewal to complete, or the standby would see it as a sign that the primary is alive.
     if (!settings().automated) {
       await delay(2 * settings().round + settings().timeout);
       await others.run(best.region, "fail-over", {});
@@ -166,7 +166,7 @@ function requireFit({ parts }: Region, primary: HeldState, status: RegionStatus)
   throw new Error(`${region} is ${Math.round(lag ?? 0)} s behind, more than replication_lag_threshold (${most})`);
 }
 
-/** Stops writes for the work, and takes them again where that fails. Should this node die, the leader does that later. */
+/** Stops writes during `work`, and resumes them if it fails. If this node dies, the leader resumes them later. */
 async function leave<Result>(
   region: Region,
   primary: HeldState,
@@ -216,7 +216,7 @@ async function takesWrites(region: Region, name: string, limit: number): Promise
   );
 }
 
-/** Asks again, also after a failure, until there is an answer. */
+/** Polls until `check` returns a value, and retries after errors. */
 async function until<Result>(
   { parts: { clock } }: Region,
   what: string,

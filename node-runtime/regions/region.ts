@@ -1,6 +1,6 @@
 /**
- * A node's part in mode standby. Every node keeps its own view of the lease; the one that leads the region changes the
- * region's role, follows the primary, and takes over from one that is gone.
+ * A node's controller for standby mode. Every node keeps its own view of the lease. The region's leader changes the region's
+ * role, replicates from the primary, and fails over if the primary is gone.
  */
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
@@ -31,24 +31,24 @@ export interface RegionParts {
   witnesses: Witnesses;
   others: Others;
   settings: () => Settings;
-  /** Whether this node leads its region. */
+  /** Whether this node is its region's leader. */
   leads: () => boolean;
   clock: () => Instant;
   log: Logger;
 }
 
 const beatMilliseconds = 1_000;
-/** Forks that are remembered; a copy from before them has all that differs set aside. */
+/** Number of forks kept. For a replica that predates them, all differences are saved as unreplicated writes. */
 const keptForks = 16;
 
 export class Region {
   readonly parts: RegionParts;
   readonly standing: Standing;
-  /** The latest drill, as this node has last read it. */
+  /** The latest drill, as last read by this node. */
   drill: Drill | null = null;
   #loops: Loop[] = [];
   #following: { epoch: number; stop: AbortController; ended: Promise<void> } | undefined;
-  /** Why the leader can't do what it should; logged when it changes. */
+  /** The problem that currently blocks the leader. It is logged when it changes. */
   #trouble: string | undefined;
 
   constructor(parts: RegionParts) {
@@ -56,7 +56,7 @@ export class Region {
     this.standing = new Standing({ ...parts, record: parts.witnesses.primary });
   }
 
-  /** Waits for nobody: a region starts whatever the others do. */
+  /** Does not wait: a region starts regardless of the other regions. */
   start(): void {
     const { settings, log } = this.parts;
     const onError = (error: unknown, row: number): void => {
@@ -75,7 +75,7 @@ export class Region {
     await this.#stopFollowing();
   }
 
-  /** @throws StoreError where the region has no quorum */
+  /** @throws StoreError if the region has no quorum */
   async status(): Promise<RegionStatus> {
     const { store, settings, clock } = this.parts;
     const { state, now } = await readState(store);
@@ -96,7 +96,7 @@ export class Region {
     };
   }
 
-  /** Takes the primary back that this region was about to give up. Nothing was written since, so revisions stay. */
+  /** Cancels this region's step-down. Nothing was written in the meantime, so revisions are unchanged. */
   async resume(look: Look): Promise<void> {
     const { state, record } = look;
     if (state.role !== "leaving" || record === null || !isOwn(state, record)) return;
@@ -113,7 +113,7 @@ export class Region {
     return settings().round;
   }
 
-  /** Makes the region what the record says. @returns whether something has changed */
+  /** Reconciles the region's role with the record. @returns whether anything changed */
   async #settle(look: Look): Promise<boolean> {
     const { store, clock, log } = this.parts;
     const { state, record } = look;
@@ -134,7 +134,7 @@ export class Region {
     return true;
   }
 
-  /** Only the first primary of regions that never had one: witnesses that have lost the record must not bring it back. */
+  /** Elects the first primary only if there never was one. A record lost by the witnesses must not promote that region again. */
   async #found(look: Look): Promise<boolean> {
     const { settings, others } = this.parts;
     const { region, primary, lease } = settings();
@@ -165,7 +165,7 @@ export class Region {
     log.warn({ epoch }, "this region is the primary now");
   }
 
-  /** The primary is gone. It is not asked: it has stopped by itself. */
+  /** The primary is gone. It is not contacted, because it has already fenced itself. */
   async #succeed(look: Look, record: PrimaryRecord): Promise<boolean> {
     const { settings, others, store } = this.parts;
     const { region, automated, lease } = settings();

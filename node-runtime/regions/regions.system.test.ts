@@ -1,4 +1,4 @@
-/** Regions of one node each, and one witness, in this process: what people and lost data can do to them. */
+/** Tests operator actions and data loss with single-node regions and one witness, all in this process. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { askJson } from "../../test/support/ask.ts";
@@ -68,7 +68,7 @@ async function startRegions(t: TestContext, recovery: object = {}, api: object =
   return { url, start, stop: async (name: Name) => nodes.get(name)?.stop(), ask, reaches, command, has, reports };
 }
 
-test("without automated_failover a person fails over, and gets the writes that were left behind", async (t) => {
+test("without automated_failover, an operator fails over and can retrieve the unreplicated writes", async (t) => {
   const { start, stop, ask, reaches, command, has } = await startRegions(t, { automated_failover: false });
   await stop("west");
   await ask("east", "kv/late", "PUT", { text: "two\nlines" });
@@ -95,7 +95,7 @@ test("without automated_failover a person fails over, and gets the writes that w
   assert.match(drilled.said, /east takes writes\n[^]*west is the primary again/);
 });
 
-test("a copy that lacks more than rpo_target takes over only by force", async (t) => {
+test("a replica that lags by more than rpo_target is promoted only by force", async (t) => {
   const { start, stop, reaches, command } = await startRegions(t, {
     rpo_target: "2s",
     replication_lag_threshold: "2s",
@@ -110,7 +110,7 @@ test("a copy that lacks more than rpo_target takes over only by force", async (t
   assert.equal((await command("west", "fail-over", "--force")).code, 0);
 });
 
-test("a primary that comes back without its data is not the primary", async (t) => {
+test("a primary that restarts without its data is no longer the primary", async (t) => {
   const { start, stop, reaches, has } = await startRegions(t);
   await stop("east");
   await start("east", { empty: true });
@@ -119,7 +119,7 @@ test("a primary that comes back without its data is not the primary", async (t) 
   assert.equal((await reaches("east", () => true)).role, "standby");
 });
 
-test("without witnesses writes stop, and go on in the same region; where they have lost the record a person decides", async (t) => {
+test("writes stop without witnesses and resume in the same region; if the record is lost, an operator decides", async (t) => {
   const { start, stop, ask, reaches, command, has } = await startRegions(t);
   await stop("witness");
   await reaches("east", ({ writable }) => !writable);
@@ -155,7 +155,7 @@ test("two primaries with different witnesses both report the split brain, and th
   for (const name of ["east", "west"] as const) await reports(name, "region_primaries 1");
 });
 
-test("a switch ends the watches of the old primary, and their revisions are gone at the new one", async (t) => {
+test("a switchover ends the old primary's watches, and the new primary rejects their revisions", async (t) => {
   const { url, ask, command } = await startRegions(t);
   const { mod_revision: revision } = (await ask("east", "kv/first")).body as { mod_revision: number };
   const watch = await fetch(`${url("east")}/api/v1/kv-watch`, { headers });
@@ -187,7 +187,7 @@ for (const { path, body, last } of [
   });
 }
 
-test("a drill comes on its schedule", async (t) => {
+test("runs a drill on its schedule", async (t) => {
   const { ask } = await startRegions(t, { drill_schedule: "* * * * *" });
   const drill = await until("a drill has ended", 90_000, async () => {
     const { drill } = (await ask("west", "regions")).body as { drill: { ok: boolean | null; taken_by: string } | null };

@@ -1,4 +1,4 @@
-/** Writes that a region has and the new primary never got. They stay in that region until somebody clears them. */
+/** Writes that a region has but the new primary never received. They stay in that region until an operator clears them. */
 import { createHash } from "node:crypto";
 import type { z } from "zod";
 import { prefixEnd } from "../store/keys.ts";
@@ -8,10 +8,13 @@ import type { Copy } from "./copy.ts";
 import type { Change, setAsideForm } from "./forms.ts";
 
 const root = "regions/set-aside/";
-/** `<epoch>/<digest of the key>` below each: key and value may each be as long as the store allows. */
+/**
+ * Each has `<epoch>/<digest of the key>` below it. They are separate because both key and value may reach the store's size
+ * limit.
+ */
 const keysPrefix = `${root}keys/`;
 const valuesPrefix = `${root}values/`;
-/** Marks the certain entries, so that those of versions that made no distinction count as uncertain. */
+/** Marks the certain entries, so that entries from versions without this distinction count as uncertain. */
 const certainPrefix = `${root}certain/`;
 const countKey = `${root}count`;
 const pageWrites = 32;
@@ -20,7 +23,7 @@ export interface UnreplicatedWrite {
   readonly key: string;
   /** Null if the key was deleted. */
   readonly value: string | null;
-  /** False if the history can't show that this is a write which the primary never received. */
+  /** False if the history cannot prove that the primary never received this write. */
   readonly certain: boolean;
 }
 
@@ -42,7 +45,7 @@ export async function setAside(copy: Copy, epoch: number, writes: readonly Unrep
   );
 }
 
-/** Counts anew, for status and metrics. */
+/** Recounts the writes and stores the count for the status and metrics. */
 export async function countSetAside(store: Store, copy: Copy): Promise<number> {
   let count = 0;
   for await (const { entries } of pagesOf(store, keysPrefix)) count += entries.length;
@@ -69,7 +72,10 @@ export async function listSetAside(store: Store, cursor = ""): Promise<z.output<
   return { writes, next_cursor: more ? (names.at(-1) ?? null) : null };
 }
 
-/** Only where there are as many as the caller has seen, and no more are being set aside. @returns whether it was done */
+/**
+ * Clears the writes only if their number matches `expectedCount` and no more are being saved. @returns whether they were
+ * cleared
+ */
 export async function clearSetAside(store: Store, seen: number): Promise<boolean> {
   let [count, newest] = [0, 0];
   const counted = await store.get(countKey);

@@ -1,4 +1,4 @@
-/** `multi_region` of the config, with times in milliseconds. */
+/** The config's `multi_region` section, with durations in milliseconds. */
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 
 export type Settings = ReturnType<typeof settingsOf>;
@@ -11,9 +11,9 @@ export function settingsOf({ multiRegion, cluster }: NodeConfig) {
     ...places,
     cluster: cluster.name,
     lease,
-    /** Between two looks at the record. */
+    /** Interval between two polls of the record. */
     round: Math.min(1_000, lease / 10),
-    /** For one question to a witness or a region: all three witnesses can be tried within a lease. */
+    /** Timeout of one request to a witness or a region. It allows trying all three witnesses within one lease. */
     timeout: Math.min(2_000, lease / 4),
     rto: parseDuration(recovery.rtoTarget),
     rpo: parseDuration(recovery.rpoTarget),

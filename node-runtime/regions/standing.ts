@@ -1,4 +1,4 @@
-/** What one node knows of its region's role: the state of the region, the witnesses' record, and the lease. */
+/** Tracks a region's role on one node: the region's state, the witnesses' record, and the lease. */
 import { takeOverMilliseconds } from "@quorumkit/schema";
 import { Turns } from "../common/turns.ts";
 import { ApiProblem } from "../http/problem.ts";
@@ -11,14 +11,14 @@ import type { Settings } from "./settings.ts";
 import { type HeldState, readState, stateKey } from "./state.ts";
 import type { WitnessedKey } from "./witnesses.ts";
 
-/** One look at both. The record was read after the state, so it is never the older. */
+/** The result of one poll. The record is read after the state, so it is never older than the state. */
 export interface Look {
   readonly state: HeldState;
   /** The revision of the region's store. */
   readonly now: number;
   readonly record: PrimaryRecord | null;
   readonly recordRevision: number;
-  /** Whether nobody can hold the lease of that record any more. */
+  /** Whether the record's lease has certainly expired. */
   readonly expired: boolean;
 }
 
@@ -29,21 +29,21 @@ interface StandingParts {
   clock: () => Instant;
 }
 
-/** Whether the record names this region, with this data, as the primary that its state says it is or was. */
+/** Whether the record names this region's incarnation as primary for the epoch in its state. */
 export function isOwn(state: HeldState, record: PrimaryRecord | null): boolean {
   return state.role !== "standby" && record?.life === state.life && record.epoch === state.position?.epoch;
 }
 
-/** Whether the record names this region for an epoch that it has yet to begin. */
+/** Whether the record names this region for an epoch that it has not started yet. */
 export function isCalled(state: HeldState, record: PrimaryRecord | null): boolean {
   return record?.life === state.life && record.epoch > (state.position?.epoch ?? 0);
 }
 
 export class Standing implements Fence {
-  /** Undefined before the first look. */
+  /** Undefined before the first poll. */
   state: HeldState | undefined;
   record: PrimaryRecord | null = null;
-  /** Why the latest look failed. */
+  /** Why the latest poll failed. */
   failure: string | undefined = "it has not asked the witnesses yet";
   readonly #parts: StandingParts;
   readonly #lease = new Lease();
@@ -54,9 +54,8 @@ export class Standing implements Fence {
   }
 
   /**
-   * Looks, and renews the lease where it is this region's and no other node has just done so. So any node with a quorum
-   * keeps it, and an election within the region doesn't cost it.
-   * @throws StoreError, CallError
+   * Polls the state and the record, and renews the lease if it is this region's and no other node has just renewed it. Any
+   * node with a quorum can renew, so the lease survives an election within the region. @throws StoreError, CallError
    */
   look(): Promise<Look> {
     return this.#turns.take(async () => {
@@ -86,7 +85,11 @@ export class Standing implements Fence {
     return { ...look, record: this.record, recordRevision: written ?? revision, expired: false };
   }
 
-  /** Writes the record where it is still that of the look. @returns whether it was @throws CallError */
+  /**
+   * Writes the record if it is unchanged since the given poll.
+   * @returns whether it was written
+   * @throws CallError
+   */
   replace({ recordRevision }: Look, record: PrimaryRecord): Promise<boolean> {
     return this.#turns.take(async () => (await this.#write(record, recordRevision)) !== undefined);
   }
@@ -105,12 +108,12 @@ export class Standing implements Fence {
     return this.#lease.unchangedFor >= takeOverMilliseconds(this.record?.lease_ms ?? this.#parts.settings().lease);
   }
 
-  /** Whether some region is seen to renew its lease. */
+  /** Whether some region has been observed to renew its lease. */
   get primaryAlive(): boolean {
     return this.record !== null && this.#lease.holds(this.#parts.clock(), this.record.lease_ms);
   }
 
-  /** Whether it has been seen that none does; a node that has just started has seen neither. */
+  /** Whether no region has been observed to renew for an entire lease. A node that has just started has observed neither. */
   get primarySilent(): boolean {
     return this.record === null || this.#lease.unchangedFor >= this.record.lease_ms;
   }
@@ -124,7 +127,10 @@ export class Standing implements Fence {
     return this.state?.shift ?? 0;
   }
 
-  /** For reads: a switch waits for no lease, so the state is asked too. @throws ApiProblem, StoreError */
+  /**
+   * Confirms the role for a read. It also checks the state, because a switchover does not wait for the lease. @throws
+   * ApiProblem, StoreError
+   */
   async confirm(): Promise<void> {
     const entry = await this.#parts.store.get(stateKey);
     if (entry === null || entry.modRevision !== this.held()) throw this.refusal("not-applied");

@@ -1,33 +1,33 @@
-/** What a region is, kept in its own store. Every write of clients and of the copy is fenced by this key's revision. */
+/** A region's state, kept in its own store. This key's revision fences every client write and every replicated write. */
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
 import type { Compare, Operation, Store } from "../store/store.ts";
 import { type Position, positionForm } from "./forms.ts";
 
 export const stateKey = "regions/state";
-/** The primary writes the time here once a second, so that lag is known also when nobody else writes. */
+/** The primary writes the time here every second, so that lag can be measured even without other writes. */
 export const beatKey = "regions/beat";
 
 const stateForm = z.object({
-  /** Drawn with the store, and not in backups: data that was lost or restored is another life. */
+  /** The store's incarnation id. It is generated with the store and not backed up, so lost or restored data has a new one. */
   life: z.string(),
-  /** `leaving`: it was the primary, takes no more writes, and still feeds the others. */
+  /** `leaving`: a former primary that accepts no more writes but still streams to the standbys. */
   role: z.enum(["standby", "primary", "leaving"]),
-  /** Of a primary, its own at the time that it took over. Null where there is no whole copy. */
+  /** For a primary, its own position when it was promoted. Null if there is no complete replica. */
   position: positionForm.nullable(),
-  /** Says that the position's revision is that of this very write, which can't be known before it. */
+  /** Means that the position's revision is the revision of this write, which is not known in advance. */
   as_of_now: z.boolean(),
-  /** The revision at which it took over. */
+  /** The revision at which the region was promoted. */
   base: z.int(),
-  /** What is added to revisions that clients see here. */
+  /** The offset added to the revisions that clients see. */
   shift: z.int(),
-  /** Where each primary up to that of the position took over, oldest first. */
+  /** The position at which each primary, up to that of `position`, was promoted. Oldest first. */
   forks: z.array(positionForm),
-  /** Whether changes up to the position still wait among the staged ones. */
+  /** Whether changes up to the position are committed but still staged. */
   staged: z.boolean(),
-  /** Whether its keys are the part of a first copy. */
+  /** Whether the initial sync is incomplete. */
   seeding: z.boolean(),
-  /** While leaving: when it takes the primary back, in milliseconds since the epoch, and whether it renews the lease. */
+  /** While leaving: when the region resumes as primary (milliseconds since the epoch), and whether it renews the lease. */
   leaving: z.object({ until: z.number(), renews: z.boolean() }).nullable(),
 });
 
@@ -38,7 +38,7 @@ export interface HeldState extends State {
   readonly revision: number;
 }
 
-/** Another node has changed the state meanwhile; nothing was written. */
+/** Another node changed the state concurrently. Nothing was written. */
 export class StateChangedError extends Error {
   override readonly name = "StateChangedError";
 
@@ -47,7 +47,7 @@ export class StateChangedError extends Error {
   }
 }
 
-/** Reads with a quorum; a new store gets its first one. `now` is the store's revision. */
+/** Reads the state with a quorum, and initializes it in a new store. `now` is the store's revision. */
 export async function readState(store: Store): Promise<{ state: HeldState; now: number }> {
   const { entries, revision: now } = await store.range({ start: stateKey, end: `${stateKey}\0` });
   const [entry] = entries;
@@ -60,7 +60,7 @@ export async function readState(store: Store): Promise<{ state: HeldState; now: 
   return readState(store);
 }
 
-/** Changes the state, with these operations or not at all. @throws StateChangedError */
+/** Updates the state atomically with the given operations. @throws StateChangedError */
 export async function writeState(
   store: Store,
   { revision, ...before }: HeldState,
@@ -71,7 +71,11 @@ export async function writeState(
   return held(state, await writeFenced(store, revision, [...along, put(state)]));
 }
 
-/** Writes only while the state is at this revision. @returns the revision of the write @throws StateChangedError */
+/**
+ * Writes only if the state is still at this revision.
+ * @returns the revision of the write
+ * @throws StateChangedError
+ */
 export async function writeFenced(store: Store, revision: number, then: readonly Operation[]): Promise<number> {
   const result = await store.txn({ compare: [unchanged(revision)], then });
   if (!result.succeeded) throw new StateChangedError();
@@ -86,7 +90,7 @@ export function putBeat(now: number): Operation {
   return { operation: "put", key: beatKey, value: String(now) };
 }
 
-/** Ends the writes of a primary: none is committed after the position that this gives it. @throws StateChangedError */
+/** Stops a primary's writes. No write is committed after the position that this records. @throws StateChangedError */
 export async function stopWrites(store: Store, state: HeldState, next: Partial<State>): Promise<HeldState> {
   const position = await withLatestBeat(store, state.position);
   return writeState(store, state, { ...next, position, as_of_now: true });

@@ -18,7 +18,7 @@ const other = (region: string, at: Position | null, witnessed = true) =>
 const against = (region: string, own: Position | null, ...others: RegionStatus[]) =>
   objection(record, own, others, { region, regions, rpo: 60_000 });
 
-test("the newest copy takes over, and of two that are as new the earlier", () => {
+test("promotes the newest replica, and the earlier region in a tie", () => {
   assert.match(against("west", position(80), other("eu", position(81))) ?? "", /^eu has a copy/);
   assert.equal(against("eu", position(81), other("west", position(80))), undefined);
   assert.equal(against("west", position(80), other("eu", position(80))), undefined);
@@ -26,12 +26,12 @@ test("the newest copy takes over, and of two that are as new the earlier", () =>
   assert.equal(against("eu", position(1), other("west", position(999, { epoch: 2 }))), undefined);
 });
 
-test("nobody waits for one that can't take over", () => {
+test("does not wait for a region that cannot be promoted", () => {
   assert.equal(against("west", position(80), other("eu", position(81), false)), undefined);
   assert.equal(against("eu", position(80), other("west", null)), undefined);
 });
 
-test("a copy of unknown or too high an age doesn't", () => {
+test("does not promote a replica whose lag is unknown or too high", () => {
   assert.equal(against("west", null), "west has no whole copy");
   assert.equal(
     against("west", position(1, { beat: 39_000 })),
@@ -40,7 +40,7 @@ test("a copy of unknown or too high an age doesn't", () => {
   assert.match(objection(null, position(1), [], { region: "west", regions, rpo: 1 }) ?? "", /no record/);
 });
 
-test("the next primary's epoch and revisions lie beyond all that is known", () => {
+test("the next primary's epoch and revisions exceed all known ones", () => {
   const west = { region: "west", life: "w", position: position(95) };
   const next = { region: "west", life: "w", revision: 0, beat: 99_000, lease_ms: 9 };
   assert.deepEqual(nextRecord(record, west, { lease: 9 }), { ...next, epoch: 4, shift: 1_000_005_095 });

@@ -1,12 +1,15 @@
-/** Who may become the primary, and with which record. Pure. */
+/** Decides which region may become the primary, and with which record. Pure. */
 import { formatDuration } from "@quorumkit/schema";
 import { comparePositions, type Position, type PrimaryRecord, type RegionStatus } from "./forms.ts";
 import type { Settings } from "./settings.ts";
 
-/** More than a primary commits between its last renewal and its end. */
+/** More revisions than a primary commits between its last renewal and its failure. */
 const revisionMargin = 1_000_000_000;
 
-/** The record by which a region is the next primary. `known`: how far regions have come, for where the record is lost. */
+/**
+ * Returns the record that names a region as the next primary. `known` has the regions' positions, in case the record was
+ * lost.
+ */
 export function nextRecord(
   before: PrimaryRecord | null,
   { region, life, position }: Pick<RegionStatus, "region" | "life" | "position">,
@@ -20,12 +23,12 @@ export function nextRecord(
   };
 }
 
-/** Milliseconds of writes that a copy lacks, by the primary's own clock; null where that is not known. */
+/** Returns the milliseconds of writes that a replica lacks, by the primary's clock; null if unknown. */
 export function lossOf(record: PrimaryRecord | null, position: Position | null): number | null {
   return record === null || position === null ? null : Math.max(0, record.beat - position.beat);
 }
 
-/** Why this region should not take over from a primary that is gone; undefined where it should. */
+/** Returns why this region should not replace a failed primary, or undefined if it should. */
 export function objection(
   record: PrimaryRecord | null,
   own: Position | null,
@@ -36,7 +39,7 @@ export function objection(
   const loss = lossOf(record, own);
   if (own === null || loss === null) return `${region} has no whole copy`;
   const place = (name: string) => regions.findIndex((each) => each.name === name);
-  // One that can't reach the witnesses would be waited for in vain; what it has more is set aside later.
+  // A region that cannot reach the witnesses cannot be promoted. Its extra writes are later saved as unreplicated.
   const better = others.find(
     ({ region: name, position, witnessed }) =>
       witnessed && position !== null && (comparePositions(position, own) || place(region) - place(name)) > 0,

@@ -1,25 +1,28 @@
-/** Keys that a majority of three places keeps. The witnesses are plain nodes; this is their key-value API. */
+/**
+ * Keys that are stored by a quorum of three witnesses. Witnesses are ordinary nodes, and this client uses their key-value
+ * API.
+ */
 import { z } from "zod";
 import { CallError, type Calls } from "./calls.ts";
 import { type Drill, drillForm, type PrimaryRecord, recordForm } from "./forms.ts";
 
-/** A value with the revision of its key; null and 0 where there is none. */
+/** A value and its key's revision; null and 0 if the key does not exist. */
 export interface Witnessed<Value> {
   readonly value: Value | null;
   readonly revision: number;
 }
 
-/** One key. Both methods throw CallError where no witness with a majority answers. */
+/** Both methods throw CallError if no witness with a quorum responds. */
 export interface WitnessedKey<Value> {
   read(): Promise<Witnessed<Value>>;
-  /** Writes where the key is still at that revision. @returns the new one; undefined where somebody came first */
+  /** Writes if the key is still at that revision. @returns the new revision, or undefined if another writer was first */
   write(value: Value, revision: number): Promise<number | undefined>;
 }
 
 export interface Witnesses {
   readonly primary: WitnessedKey<PrimaryRecord>;
   readonly drill: WitnessedKey<Drill>;
-  /** Reads the primary's record through each witness. One that runs but has no quorum is not up. Never throws. */
+  /** Reads the primary's record through each witness. A running witness without a quorum counts as down. Never throws. */
   probe(): Promise<{ url: string; up: boolean }[]>;
 }
 
@@ -33,7 +36,7 @@ interface WitnessSettings {
 const pathOf = (cluster: string, name: string): string => `/api/v1/kv/regions/${cluster}/${name}`;
 
 export function witnessesAt(calls: Calls, settings: () => WitnessSettings): Witnesses {
-  /** The one that answered last is asked first. */
+  /** The witness that responded last is tried first. */
   let first = 0;
 
   async function ask<Answer>(
@@ -44,7 +47,7 @@ export function witnessesAt(calls: Calls, settings: () => WitnessSettings): Witn
     const { cluster, urls, token, timeoutMilliseconds } = settings();
     const path = pathOf(cluster, name);
     const reasons: string[] = [];
-    // A write is sent once: sent again it would find its own revision, and say that somebody came first.
+    // A write is never retried, because the retry could conflict with its own first attempt and report a lost race.
     const ordered = [...urls.slice(first), ...urls.slice(0, first)].slice(0, call.method === "PUT" ? 1 : undefined);
     for (const url of ordered) {
       try {
