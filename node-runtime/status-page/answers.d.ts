@@ -1,4 +1,4 @@
-/** What the page reads of the API's answers. */
+/** The parts of the API responses that the page reads. */
 
 type Level = "healthy" | "degraded" | "unhealthy";
 
@@ -29,7 +29,7 @@ interface Maintenance {
   reason: string | null;
 }
 
-/** Of the workload `tasks`; any other workload has other fields, or none. */
+/** Specific to the `tasks` workload. Other workloads have different fields or none. */
 export interface TasksActivity {
   counts: Record<string, number>;
   queue: { depth: number; limit: number; oldest_pending_seconds: number | null };
@@ -131,7 +131,7 @@ export interface Config {
   file: string | string[] | null;
 }
 
-/** Of the workload `inference`: a model server, as this node sees it. */
+/** A model server of the `inference` workload, as this node sees it. */
 export interface Backend {
   id: string;
   node_id: string;
@@ -143,7 +143,7 @@ export interface Backend {
   reason: string | null;
   draining: boolean;
   breaker: "closed" | "open" | "half-open";
-  /** Share of its weight that it gets after coming back. */
+  /** The share of its weight that it gets while it warms up after a recovery. */
   warmth: number;
   in_flight: number;
   load: number;
@@ -164,7 +164,7 @@ export interface Backends {
 
 export interface Model {
   name: string;
-  /** Of the newest copy. */
+  /** The digest of the newest copy. */
   digest: string;
   size: number;
   copies: { backend: string; node_id: string; loaded: boolean; digest: string }[];
@@ -175,7 +175,7 @@ export interface Models {
   models: Model[];
 }
 
-/** Of this node, over the last minute; null where there was nothing to measure. */
+/** Statistics of this node for the last minute. Null if there was nothing to measure. */
 export interface InferenceStats {
   queued: number;
   in_flight: number;
@@ -187,7 +187,7 @@ export interface InferenceStats {
   cut_streams: number;
 }
 
-/** How far each member has got. */
+/** The replication progress of each member. */
 export interface Replication {
   leader: string | null;
   term: number;

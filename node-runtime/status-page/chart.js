@@ -1,12 +1,13 @@
-/** A line chart in SVG, with axes, a reading under the pointer, the same by arrow keys, and a summary in words. */
+/** An SVG line chart with axes, a readout for the pointer or arrow keys, and a text summary. */
 import { drawing, element, setText } from "./dom.js";
 import { formatClock, formatNumber } from "./format.js";
 import { axisTop, linePath, nearest } from "./scale.js";
 
 /**
- * @typedef {{ title: string, unit: string, least: number, lines: readonly string[] }} Shape `least`: the axis goes at
- *   least this far; `lines`: their names, a single one is not named
- * @typedef {{ times: readonly number[], windowMilliseconds: number, gap: number, lines: readonly (readonly (number | null)[])[] }} Data
+ * @typedef {{ title: string, unit: string, least: number, lines: readonly string[] }} Shape `least` is the minimum axis
+ * range. `lines` has the series names; a single series is not labeled.
+ * @typedef {{ times: readonly number[], windowMilliseconds: number, gap: number, lines: readonly (readonly (number | null)[])[] }}
+ * Data
  */
 
 const height = 112;

@@ -1,10 +1,10 @@
-/** Asks the node. A credential stays in this object: never in an address, a cookie or a store. */
+/** The API client. The credential stays in this object, never in a URL, a cookie or browser storage. */
 
 /**
  * @import { ClusterEvents, Conditions, Config, Health, Integrity, Load, Nodes, Ready, Replication, Status, Version } from "./answers.d.ts"
  */
 
-/** The node didn't answer, or what answered wasn't the node. */
+/** The node did not respond, or the response did not come from the node. */
 export class NoAnswerError extends Error {}
 
 /**
@@ -12,7 +12,7 @@ export class NoAnswerError extends Error {}
  * @typedef {{ ok: true, body: Body } | { ok: false, status: number, detail: string }} Answer
  */
 
-/** Longer than the node takes for its own checks. */
+/** Longer than the timeout of the node's own checks. */
 const limitMilliseconds = 8_000;
 
 export class Client {
@@ -28,7 +28,7 @@ export class Client {
     return this.#credential !== undefined;
   }
 
-  /** Needs no credential. A node that isn't ready says so with the same body. @returns {Promise<Answer<Ready>>} */
+  /** Needs no credential. A 503 response has the same body format. @returns {Promise<Answer<Ready>>} */
   ready() {
     return this.get("/api/v1/ready", [503]);
   }
@@ -73,7 +73,7 @@ export class Client {
     return this.get("/api/v1/cluster/conditions");
   }
 
-  /** Reads the whole state of every member: not to be asked often. @returns {Promise<Answer<Integrity>>} */
+  /** Reads the entire state of every member, so call it rarely. @returns {Promise<Answer<Integrity>>} */
   integrity() {
     return this.get("/api/v1/cluster/integrity");
   }
@@ -85,7 +85,7 @@ export class Client {
 
   /**
    * @template Body
-   * @param {string} path @param {readonly number[]} [also] statuses besides 2xx that carry a body of the same form
+   * @param {string} path @param {readonly number[]} [also] non-2xx statuses with the same body format
    * @returns {Promise<Answer<Body>>}
    * @throws {NoAnswerError}
    */

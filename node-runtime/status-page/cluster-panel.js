@@ -1,4 +1,4 @@
-/** The cluster: its members, what is wrong with it, whether the states agree, its backups and what happened. */
+/** The cluster panel: members, conditions, data integrity, backups and events. */
 import { age, byId, element, fill, setText, table } from "./dom.js";
 import { formatDetail, formatName, formatNumber } from "./format.js";
 
@@ -7,7 +7,7 @@ import { formatDetail, formatName, formatNumber } from "./format.js";
  * @import { ClusterEvents, Conditions, Integrity, Replication } from "./answers.d.ts"
  */
 
-/** A comparison of the members reads the state of each of them. */
+/** An integrity check reads the entire state of every member. */
 const compareMilliseconds = 60_000;
 
 export class ClusterPanel {
@@ -21,14 +21,14 @@ export class ClusterPanel {
     this.#client = client;
   }
 
-  /** Asks and shows; a node that doesn't say how its cluster is has no panel. @returns {Promise<void>} */
+  /** Fetches and renders the panel. Hides it if the node returns no cluster status. @returns {Promise<void>} */
   async refresh() {
     const compare = Date.now() - this.#comparedAt > compareMilliseconds;
     const [replication, conditions, events, integrity] = await Promise.all([
       this.#client.replication(),
       this.#client.conditions(),
       this.#client.clusterEvents(),
-      // A large state takes longer than an answer may; the node answers all the same.
+      // With a large state this request may time out although the node is responsive.
       compare ? this.#client.integrity().catch(() => undefined) : undefined,
     ]);
     if (integrity?.ok) {

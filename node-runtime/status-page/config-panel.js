@@ -1,4 +1,4 @@
-/** The effective config: grouped, searchable, as the node gives it out, which is without secrets. */
+/** The config panel: the effective config, grouped and searchable. The node omits secrets. */
 import { byId, element, fill, setText } from "./dom.js";
 import { flatten, matches } from "./flatten.js";
 
@@ -50,7 +50,7 @@ function makeGroup(name, value) {
   return { group, count, rows };
 }
 
-/** Shows what matches; groups open while one searches, and go back to how they were afterwards. */
+/** Shows the matching options. Groups expand during a search and return to their previous state afterwards. */
 function search() {
   const text = byId("config-search", HTMLInputElement).value.trim();
   let found = 0;
@@ -74,7 +74,6 @@ function search() {
   setText(byId("config-found"), text === "" ? "" : found === 1 ? "1 option" : `${found} options`);
 }
 
-/** Makes the search field work. */
 export function startSearch() {
   byId("config-search").addEventListener("input", search);
 }

@@ -1,4 +1,4 @@
-/** Builds and changes the page. Text goes in as text only, so nothing that the node says can become markup. */
+/** DOM helpers. Text is inserted only as text, so data from the node can never become markup. */
 import { formatAgo, formatDateTime } from "./format.js";
 
 /** @typedef {string | Node} Child @typedef {Record<string, string>} Attributes */
@@ -28,7 +28,7 @@ export function drawing(tag, attributes = {}, ...children) {
 }
 
 /**
- * An element of index.html.
+ * Returns an element of index.html.
  *
  * @template {Element} [Kind=HTMLElement]
  * @param {string} id @param {new () => Kind} [kind]
@@ -41,7 +41,7 @@ export function byId(id, kind) {
 }
 
 /**
- * Leaves an unchanged text alone, so that a selection in it stays.
+ * Skips unchanged text, which preserves a selection in it.
  *
  * @param {Element} target @param {string} text
  */
@@ -53,8 +53,7 @@ export function setText(target, text) {
 const shown = new WeakMap();
 
 /**
- * Builds the content of an element anew if what it shows has changed. Otherwise focus, selection and scroll positions in
- * it stay.
+ * Rebuilds an element's content only if its inputs have changed, which preserves focus, selection and scroll position.
  *
  * @param {Element} target @param {unknown} shows everything that the content depends on
  * @param {() => Child[]} build
@@ -67,7 +66,7 @@ export function fill(target, shows, build) {
 }
 
 /**
- * How long ago a time was, kept up to date by {@link updateAges}.
+ * Creates a relative timestamp that {@link updateAges} keeps current.
  *
  * @param {string} time RFC 3339
  */
@@ -77,7 +76,7 @@ export function age(time) {
   return made;
 }
 
-/** Brings every {@link age} up to date. */
+/** Refreshes every {@link age} element. */
 export function updateAges() {
   for (const found of document.querySelectorAll("time[data-age]")) {
     setText(found, formatAgo(Date.now() - Date.parse(found.getAttribute("datetime") ?? "")));

@@ -1,13 +1,13 @@
-/** A config as a list of options, and the search in it. Pure. */
+/** Flattens a config into a searchable list of options. Pure. */
 import { formatValue } from "./format.js";
 
 /** @typedef {{ path: string, value: string, hidden: boolean }} Option */
 
-/** What the node puts in the place of a secret. */
+/** The node's placeholder for a secret. */
 const hiddenText = "(hidden)";
 
 /**
- * Every option with its whole path, in the order of the config. Lists of plain values are one option.
+ * Returns every option with its full path, in config order. A list of scalars is one option.
  *
  * @param {unknown} value @param {string} [path]
  * @returns {Option[]}

@@ -23,7 +23,7 @@ test("every option gets its path and its value as text", () => {
   ]);
 });
 
-test("a search wants every word, in the path or the value", () => {
+test("a search matches if every word is in the path or the value", () => {
   const option = { path: "api.request_timeout", value: "60s", hidden: false };
   assert.equal(matches(option, "TIMEOUT api"), true);
   assert.equal(matches(option, "60S"), true);

@@ -1,9 +1,9 @@
-/** Numbers, spans and times as people read them. Pure. */
+/** Human-readable formatting of numbers, durations and times. Pure. */
 
 const grouped = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
 /**
- * Three digits, and all of them from 1000 on.
+ * Rounds to three significant digits, but keeps all integer digits.
  *
  * @param {number} value
  */
@@ -21,7 +21,7 @@ export function formatBytes(bytes) {
 }
 
 /**
- * The two largest units of a span; tenths of a second below one second.
+ * Shows the two largest units of a duration, or tenths of a second below one second.
  *
  * @param {number} seconds
  */
@@ -35,7 +35,7 @@ export function formatSpan(seconds) {
 }
 
 /**
- * How long ago something was; coarse, so that it doesn't flicker.
+ * Formats a relative time, coarsely so that it does not flicker.
  *
  * @param {number} milliseconds
  */
@@ -52,7 +52,7 @@ const clock = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-dig
 const calendar = new Intl.DateTimeFormat("en-CA", { year: "numeric", month: "2-digit", day: "2-digit" });
 
 /**
- * The reader's own time of day.
+ * Formats the time of day in the browser's time zone.
  *
  * @param {Date} time
  */
@@ -76,7 +76,7 @@ export function formatName(name) {
 }
 
 /**
- * The end of an id: its beginning is a time, and so the same in many.
+ * Keeps the end of an ID. The start is a timestamp, which many IDs share.
  *
  * @param {string} id
  */
@@ -85,7 +85,7 @@ export function shortId(id) {
 }
 
 /**
- * A figure of a health check, with the unit that its name ends with.
+ * Formats a health check detail with the unit from its name's suffix.
  *
  * @param {string} name @param {unknown} value
  * @returns {{ name: string, value: string }}
@@ -98,7 +98,7 @@ export function formatDetail(name, value) {
   return { name: words, value: formats[unit]?.(value) ?? formatNumber(value) };
 }
 
-/** By the end of a name. @type {Readonly<Record<string, (value: number) => string>>} */
+/** Formatters by name suffix. @type {Readonly<Record<string, (value: number) => string>>} */
 const formats = { ms: (value) => `${formatNumber(value)} ms`, bytes: formatBytes, seconds: formatSpan };
 
 /** @param {unknown} value */

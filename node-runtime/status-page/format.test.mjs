@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatAgo, formatBytes, formatDetail, formatName, formatNumber, formatSpan, shortId } from "./format.js";
 
-test("numbers have three digits, and all of them from 100 on", () => {
+test("numbers have three significant digits, and all integer digits from 100 up", () => {
   const cases = [
     [0, "0"],
     [0.012345, "0.0123"],
@@ -25,7 +25,7 @@ test("sizes are in the largest binary unit that fits", () => {
   for (const [value, text] of cases) assert.equal(formatBytes(value), text);
 });
 
-test("spans have their two largest units", () => {
+test("durations show their two largest units", () => {
   const cases = [
     [-1, "0.0 s"],
     [0.29, "0.2 s"],
@@ -37,7 +37,7 @@ test("spans have their two largest units", () => {
   for (const [value, text] of cases) assert.equal(formatSpan(value), text);
 });
 
-test("ages are coarse, and a clock that is ahead doesn't confuse them", () => {
+test("ages are coarse and tolerate a clock that is ahead", () => {
   const cases = [
     [-5_000, "just now"],
     [1_999, "just now"],
@@ -49,7 +49,7 @@ test("ages are coarse, and a clock that is ahead doesn't confuse them", () => {
   for (const [value, text] of cases) assert.equal(formatAgo(value), text);
 });
 
-test("the figures of checks get the unit that their name ends with", () => {
+test("check details get the unit from their name's suffix", () => {
   const cases = [
     ["commit_p99_ms", 1.2345, "Commit p99", "1.23 ms"],
     ["wal_bytes", 2048, "Wal", "2 KiB"],
@@ -64,7 +64,7 @@ test("the figures of checks get the unit that their name ends with", () => {
   }
 });
 
-test("names become words, and long ids their end", () => {
+test("formats names as words and shortens long IDs to their end", () => {
   assert.equal(formatName("maintenance-enable"), "Maintenance enable");
   assert.equal(formatName(""), "");
   assert.equal(shortId("0198c7de-1111-7222-8333-444455556666"), "…55556666");

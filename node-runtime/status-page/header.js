@@ -1,11 +1,11 @@
-/** The top of the page: which node, how it is, and whether it answers at all. */
+/** The page header: the node's name, health and connection status. */
 import { byId, setText } from "./dom.js";
 import { formatClock, formatName, formatSpan } from "./format.js";
 
 /** @import { Health, Ready, Status } from "./answers.d.ts" */
 
 /**
- * The state in one word, and its colour.
+ * Returns the state as one word, with its color level.
  *
  * @param {{ ready: Ready | undefined, health: Health | undefined, answering: boolean }} known
  * @returns {{ word: string, level: "healthy" | "degraded" | "unhealthy" | "unknown" }}
@@ -33,7 +33,7 @@ export function showHeader(known) {
   setText(byId("node-id"), name);
   const cluster = status === undefined ? [] : [`cluster ${status.cluster}`, status.role];
   setText(byId("subtitle"), [`system ${ready.system}`, ...cluster, `version ${ready.version}`].join(" · "));
-  // The node's own measure: the clock of the reader's machine may differ from the node's.
+  // Uses the uptime that the node reports, because the browser's clock may differ from the node's.
   const sinceAnswer = answering ? Date.now() - answeredAt : 0;
   const uptime = health === undefined ? [] : [`up ${formatSpan(health.uptime_seconds + sinceAnswer / 1000)}`];
   setText(byId("freshness"), [...uptime, `answered at ${formatClock(new Date(answeredAt))}`].join(" · "));

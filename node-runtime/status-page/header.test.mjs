@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { showHeader, stateOf } from "./header.js";
 
-test("the state is that of the worst news", () => {
+test("the state reflects the most severe condition", () => {
   const ready = { ready: true };
   const cases = [
     [{ ready: undefined, health: undefined, answering: true }, "Connecting", "unknown"],
@@ -26,7 +26,7 @@ test("the state is that of the worst news", () => {
   for (const [known, word, level] of cases) assert.deepEqual(stateOf(known), { word, level });
 });
 
-test("name-not-in-heading: heading and tab have the node's name, and its id until that is known", (t) => {
+test("name-not-in-heading: the heading and tab show the node's name, or its ID until the name is known", (t) => {
   class Element {
     textContent = "";
   }

@@ -1,4 +1,4 @@
-/** What the node had to do over the last minutes. */
+/** Charts of the node's load over the last few minutes. */
 import { Chart } from "./chart.js";
 import { byId, setText } from "./dom.js";
 import { formatNumber } from "./format.js";
@@ -11,7 +11,7 @@ import { chartWindow } from "./scale.js";
 
 const mebibyte = 1024 ** 2;
 
-/** Finished tasks only ever add up; what a queue does is seen in these. */
+/** Counts of finished tasks only grow, so the chart shows these states. */
 const openStates = ["pending", "running", "scheduled"];
 
 /** @type {readonly { shape: Shape, columns: (load: Load) => Column[], factor?: number }[]} */

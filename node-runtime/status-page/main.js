@@ -1,4 +1,4 @@
-/** The status page: asks the node every few seconds and shows what it answers. */
+/** The status page: polls the node every few seconds and renders its responses. */
 import { Client, NoAnswerError } from "./client.js";
 import { ClusterPanel } from "./cluster-panel.js";
 import { showConfig, startSearch } from "./config-panel.js";
@@ -18,7 +18,6 @@ const client = new Client();
 const poller = new Poller(refresh);
 const cluster = new ClusterPanel(client);
 
-/** The latest answers. */
 const known = {
   /** @type {Ready | undefined} */
   ready: undefined,
@@ -32,23 +31,23 @@ const known = {
   version: undefined,
   /** @type {Config | undefined} */
   config: undefined,
-  /** Which process and which config `nodes`, `version` and `config` are of. */
+  /** Identifies the process and config that `nodes`, `version` and `config` were read from. */
   origin: "",
 };
 
-/** When the node answered last, in milliseconds since the epoch; 0 before the first time. */
+/** The time of the last response, in milliseconds since the epoch. 0 before the first. */
 let answeredAt = 0;
 let answering = true;
-/** Why the node shows no more than the probe, in its own words. */
+/** The node's error message if it denies access to everything but the probe. */
 let refused = "";
-/** What could not be read this time, and why. @type {string[]} */
+/** The requests that failed in this poll, with their reasons. @type {string[]} */
 let troubles = [];
 
-/** One round of questions. @returns {Promise<boolean>} whether the node answered */
+/** Polls the node once. @returns {Promise<boolean>} whether the node responded */
 async function refresh() {
   try {
     const probe = await client.ready();
-    // Something answers in the node's place: a proxy that lost it, perhaps.
+    // Something else responded instead of the node, such as a proxy that cannot reach it.
     if (!probe.ok) throw new NoAnswerError(probe.detail);
     known.ready = probe.body;
     troubles = [];
@@ -66,7 +65,7 @@ async function refresh() {
 
 /** @param {Ready} ready */
 async function refreshDetails(ready) {
-  // Answered in every phase of the node.
+  // The node serves this route in every phase.
   const health = await client.health();
   known.health = take("health", health);
   if (known.health === undefined) return;
@@ -84,7 +83,7 @@ async function refreshDetails(ready) {
   if (status !== undefined) known.status = take("status", status);
 }
 
-/** Asks for what changes only with the process or its config. @param {Ready} ready */
+/** Fetches the data that changes only with the process or its config. @param {Ready} ready */
 async function refreshOrigin({ started_at: started, config }) {
   const origin = `${started} ${config.checksum} ${config.generation}`;
   if (origin === known.origin) return;
@@ -96,7 +95,7 @@ async function refreshOrigin({ started_at: started, config }) {
 }
 
 /**
- * The body of an answer; for a refusal undefined, and the reason is kept.
+ * Returns the body of a response. On an error, records the reason and returns undefined.
  *
  * @template Body
  * @param {string} what @param {Answer<Body>} answer
@@ -126,7 +125,7 @@ function showAll(ready) {
   showCredentialForm();
 }
 
-/** Nothing that a credential opened stays on the page. */
+/** Removes everything that required a credential from the page. */
 function forget() {
   const nothing = { health: undefined, status: undefined, nodes: undefined, version: undefined, config: undefined };
   Object.assign(known, nothing, { origin: "" });
@@ -146,7 +145,7 @@ function showCredentialForm() {
   if (wanted) byId("credential-input").focus();
 }
 
-/** What moves on without the node: ages, the uptime, and how long it has been silent. */
+/** Updates the values that change between polls: ages, uptime and the time since the last response. */
 function tick() {
   updateAges();
   const { ready, health, status } = known;

@@ -1,4 +1,4 @@
-/** What the node is, and how it is. */
+/** The node panel: identity and health. */
 import { age, byId, element, fill } from "./dom.js";
 import { formatDateTime, formatDetail, formatName, formatNumber } from "./format.js";
 
@@ -6,7 +6,11 @@ import { formatDateTime, formatDetail, formatName, formatNumber } from "./format
 
 /** @typedef {Record<string, unknown>} Section */
 
-/** What the page may read of the node beside its probe. @typedef {{ status: Status | undefined, nodes: Nodes | undefined, version: Version | undefined, config: Config | undefined }} Details */
+/**
+ * The data that the page reads in addition to the probe.
+ * @typedef {{ status: Status | undefined, nodes: Nodes | undefined, version: Version | undefined, config: Config | undefined }}
+ * Details
+ */
 
 /** @param {Ready} ready @param {Details} details */
 export function showFacts(ready, { status, nodes, version, config }) {
@@ -57,7 +61,7 @@ function metricsAddress(config) {
   return `${String(monitoring["metrics_host"] ?? api?.["host"])}:${String(monitoring["metrics_port"])}/metrics`;
 }
 
-/** @param {Ready} ready @param {Health | undefined} health undefined where the node doesn't let us read it */
+/** @param {Ready} ready @param {Health | undefined} health undefined if the node denies access */
 export function showHealth(ready, health) {
   const reasons = [...new Set([...ready.reasons, ...(health?.reasons ?? [])])];
   fill(byId("reasons"), reasons, () => reasons.map((reason) => element("li", {}, reason)));

@@ -1,10 +1,9 @@
-/** Calls again and again while somebody looks: at a steady pace, and ever more rarely while it fails. */
+/** Polls at a fixed interval while the page is visible, and backs off after failures. */
 
-/** Between two calls. */
 const paceMilliseconds = 3_000;
 
 /**
- * How long to wait after so many failures in a row.
+ * Returns the delay after this many consecutive failures.
  *
  * @param {number} failures
  */
@@ -38,7 +37,7 @@ export class Poller {
     this.now();
   }
 
-  /** Calls at once; if a call is under way, right after it. */
+  /** Polls immediately, or right after the poll in progress. */
   now() {
     clearTimeout(this.#timer);
     if (this.#running) this.#again = true;

@@ -1,9 +1,9 @@
-/** Where a chart draws what. Pure. */
+/** Chart geometry. Pure. */
 
 /**
- * The round figure at the top of an axis: the smallest of 1, 2, 2.5 and 5 times a power of ten that is not below.
+ * Rounds the top of an axis up to 1, 2, 2.5 or 5 times a power of ten.
  *
- * @param {number} highest @param {number} least the axis goes at least this far
+ * @param {number} highest @param {number} least the minimum axis range
  */
 export function axisTop(highest, least) {
   const wanted = Math.max(highest, least);
@@ -13,13 +13,13 @@ export function axisTop(highest, least) {
 }
 
 /**
- * The path of a line. It is broken where a value is missing, and where no sample was taken for a while.
+ * Returns the SVG path of a line, with breaks at missing values and at gaps between samples.
  *
  * @param {readonly (number | null)[]} values
  * @param {readonly number[]} times milliseconds
- * @param {{ x: (time: number) => number, y: (value: number) => number, gap: number }} scale `gap`: longest time between
- *   two samples that belong together, in milliseconds
- * @returns {string} empty where there is nothing to draw
+ * @param {{ x: (time: number) => number, y: (value: number) => number, gap: number }} scale `gap`: the maximum time between
+ * two connected samples, in milliseconds
+ * @returns {string} empty if there is nothing to draw
  */
 export function linePath(values, times, { x, y, gap }) {
   let path = "";
@@ -31,7 +31,7 @@ export function linePath(values, times, { x, y, gap }) {
       continue;
     }
     const place = `${x(time).toFixed(1)} ${y(value).toFixed(1)}`;
-    // A move followed by a line of no length: a sample that stands alone is drawn as a dot.
+    // A move followed by a zero-length line draws an isolated sample as a dot.
     path += time - before <= gap ? `L${place}` : `M${place}h0`;
     before = time;
   }
@@ -39,7 +39,7 @@ export function linePath(values, times, { x, y, gap }) {
 }
 
 /**
- * Which time is nearest to another.
+ * Finds the time that is nearest to `wanted`.
  *
  * @param {readonly number[]} times ascending, not empty @param {number} wanted
  * @returns {number} its index
@@ -53,7 +53,7 @@ export function nearest(times, wanted) {
 }
 
 /**
- * How far back a chart goes: a third, two thirds or the whole of what is kept, so that a young node's figures fill it.
+ * Returns a third, two thirds or all of the retention, so that a recently started node's samples fill the chart.
  *
  * @param {readonly number[]} times ascending, milliseconds @param {number} whole milliseconds
  */

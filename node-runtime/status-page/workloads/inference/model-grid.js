@@ -1,4 +1,4 @@
-/** Where each model is: a row for each model, a column for each node. Pure. */
+/** The model placement grid: one row per model and one column per node. Pure. */
 
 /**
  * @import { Backend, Model } from "../../answers.d.ts"
@@ -7,10 +7,8 @@
 /**
  * A model on a node.
  *
- * @typedef {{
- *   node: string, state: "none" | "copy" | "loaded", usable: boolean, current: boolean, memory: number,
- *   backends: readonly string[]
- * }} Cell `usable`: a model server that has it takes requests; `current`: one has the newest version; `memory`: bytes
+ * @typedef {{ node: string, state: "none" | "copy" | "loaded", usable: boolean, current: boolean, memory: number, backends: readonly string[] }}
+ * Cell `usable`: a server with the model accepts requests; `current`: a server has the newest version; `memory`: bytes
  * @typedef {{ name: string, size: number, copies: number, wanted: number, cells: readonly Cell[] }} Row
  * @typedef {{ nodes: readonly string[], rows: readonly Row[] }} Grid
  */
@@ -18,7 +16,7 @@
 const natural = new Intl.Collator("en", { numeric: true });
 
 /**
- * Models that lack copies first, then by name; nodes in their natural order.
+ * Sorts under-replicated models first, then by name. Nodes are in natural order.
  *
  * @param {readonly Backend[]} backends @param {readonly Model[]} models
  * @returns {Grid}
@@ -57,7 +55,7 @@ function cellOf(node, { name, digest, copies }, byId) {
 }
 
 /**
- * Headings for columns that have little room: without what all names begin with, as long as something is left.
+ * Shortens narrow column headings by removing their common prefix, but never a whole name.
  *
  * @param {readonly string[]} names
  */

@@ -24,7 +24,7 @@ const model = (name, copies, wanted = 1) => ({
 });
 
 describe("the grid of models and nodes", () => {
-  test("has models that lack copies first, and nodes by their numbers", () => {
+  test("lists under-replicated models first, and nodes in numeric order", () => {
     const backends = ["m-10/local", "m-2/local", "m-1/local"].map((id) => backend(id));
     const models = [model("b", [["m-1/local"]]), model("a", [["m-1/local"]]), model("z", [["m-2/local"]], 2)];
     const { nodes, rows } = modelGrid(backends, models);
@@ -35,7 +35,7 @@ describe("the grid of models and nodes", () => {
     );
   });
 
-  test("puts the model servers of a node together", () => {
+  test("combines the model servers of a node", () => {
     const loaded = { name: "a", loaded: { size_vram: 7 } };
     const backends = [backend("m-1/cpu"), backend("m-1/gpu", { models: [loaded] })];
     const { rows } = modelGrid(backends, [model("a", [["m-1/cpu"], ["m-1/gpu", true]])]);
@@ -44,7 +44,7 @@ describe("the grid of models and nodes", () => {
     ]);
   });
 
-  test("tells copies that are old, and those that get no requests", () => {
+  test("marks outdated copies and copies that receive no requests", () => {
     const backends = [backend("m-1/a", { healthy: false }), backend("m-2/a", { draining: true }), backend("m-3/a")];
     const copies = [["m-1/a"], ["m-2/a"], ["m-3/a", false, "old"], ["m-4/gone"]];
     const { rows } = modelGrid(backends, [model("a", copies)]);
@@ -54,18 +54,18 @@ describe("the grid of models and nodes", () => {
         [false, true],
         [false, true],
         [true, false],
-        // Its model server is known to no node any more.
+        // No node lists its model server any more.
         [false, true],
       ],
     );
   });
 
-  test("is empty where nothing is", () => {
+  test("is empty without model servers and models", () => {
     assert.deepEqual(modelGrid([], []), { nodes: [], rows: [] });
   });
 });
 
-describe("short names of columns", () => {
+describe("short column names", () => {
   for (const [names, prefix, short] of [
     [["ollama-dev-1", "ollama-dev-12"], "ollama-dev-", ["1", "12"]],
     [["eu-1", "us-1"], "", ["eu-1", "us-1"]],

@@ -1,4 +1,4 @@
-/** The model servers, the models on them, and how requests fare, of the workload `inference`. */
+/** The panel of the `inference` workload: model servers, their models and request statistics. */
 import { byId, drawing, element, fill, setText, table } from "../../dom.js";
 import { formatBytes, formatNumber } from "../../format.js";
 import { modelGrid, shortNames } from "./model-grid.js";
@@ -10,7 +10,7 @@ import { modelGrid, shortNames } from "./model-grid.js";
  * @import { Cell, Grid, Row } from "./model-grid.js"
  */
 
-/** With more nodes than these the columns are narrow. */
+/** With more nodes than this, the columns are narrow. */
 const wideColumns = 6;
 
 /** @type {{ backends?: Backends | undefined, models?: Models | undefined, stats?: InferenceStats | undefined }} */

@@ -1,4 +1,4 @@
-/** The tasks, maintenance mode and the latest operations of the workload `tasks`. */
+/** The panel of the `tasks` workload: tasks, maintenance mode and recent operations. */
 import { age, byId, element, fill, setText, table } from "../../dom.js";
 import { formatClock, formatName, formatNumber, formatSpan, shortId } from "../../format.js";
 
@@ -39,7 +39,7 @@ function getActivity(health) {
   return { counts, queue, maintenance };
 }
 
-/** The tasks to ask for: the newest ones, or those of the chosen state in the order in which they matter. */
+/** Returns the path of the task list: newest first, except that pending and scheduled tasks are in ascending order. */
 function tasksPath() {
   if (chosen === undefined) return `/api/v1/tasks?limit=${rows}&order=descending`;
   const waiting = chosen === "pending" || chosen === "scheduled";
@@ -48,7 +48,7 @@ function tasksPath() {
 
 const operationsPath = `/api/v1/operations?limit=${rows}&order=descending`;
 
-/** @param {TasksActivity | undefined} activity undefined where the workload isn't tasks @param {() => void} choose asks for the tasks anew */
+/** @param {TasksActivity | undefined} activity undefined for other workloads @param {() => void} choose reloads the tasks */
 function showCounts(activity, choose) {
   byId("tasks").hidden = activity === undefined;
   byId("operations").hidden = activity === undefined;
