@@ -16,7 +16,7 @@ function failure(code: string): Error {
   return Object.assign(new Error(`${code}: something`), { code });
 }
 
-test("what a file system refuses is told with what to do", () => {
+test("translates file system errors into messages with advice", () => {
   const told = [
     ["ENOSPC", "backup-storage-full", /has no room left: free some/],
     ["EDQUOT", "backup-storage-full", /is over its quota: raise it/],
@@ -36,7 +36,7 @@ test("what a file system refuses is told with what to do", () => {
   }
 });
 
-test("what an S3 service refuses is told with what to do", () => {
+test("translates S3 errors into messages with advice", () => {
   const told = [
     [answer("NoSuchBucket", 404), "backup-config", /doesn't exist: make it/],
     [answer("InvalidAccessKeyId", 403), "backup-permission", /check backup\.storage\.access_key_id/],
@@ -64,7 +64,7 @@ test("what an S3 service refuses is told with what to do", () => {
   }
 });
 
-test("a service that refuses checksums, or asks for them, leads to the option", () => {
+test("names the option if a service rejects or requires checksums", () => {
   const told = [
     [answer("NotImplemented", 501, "A header is not implemented"), true, /set backup\.storage\.checksums to false/],
     [answer("InvalidArgument", 400, "Unsupported header 'x-amz-checksum-crc32'"), true, /checksums to false/],
@@ -81,7 +81,7 @@ test("a service that refuses checksums, or asks for them, leads to the option", 
   }
 });
 
-test("a refusal names the right that is missing", () => {
+test("names the missing permission if access is denied", () => {
   const refused = answer("AccessDenied", 403);
   const rightFor = (deed: string): string | undefined =>
     /needs (.*): AccessDenied\)$/.exec(bucketError(store, deed, refused).message)?.[1];

@@ -5,7 +5,7 @@ export interface StoredObject {
   readonly sizeBytes: number;
   /** Changes when the object is replaced. */
   readonly tag: string;
-  /** The listing suggests that reads fail, for example because of an archive storage class. Only a read can tell. */
+  /** The listing suggests that reads fail, for example because of an archive storage class. Only a read can confirm it. */
   readonly mayBeUnreadable?: boolean;
 }
 

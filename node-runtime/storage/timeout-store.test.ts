@@ -9,7 +9,7 @@ import { backupStoreOwner } from "../backup/repository/location.ts";
 
 const minute = 60_000;
 
-/** One that answers nothing until it is woken up, as a network file system whose server is gone. */
+/** A store that does not respond until it is woken, like a network file system whose server is down. */
 function hangingPlace(description: string): { place: ObjectStore; wake: () => void; taken: () => string } {
   let wake = (): void => undefined;
   let taken = "";
@@ -37,14 +37,14 @@ function hangingPlace(description: string): { place: ObjectStore; wake: () => vo
   return { place, wake, taken: () => taken };
 }
 
-/** Lets so much time pass that everything comes that does. */
+/** Advances the mock clock and lets all resulting callbacks run. */
 async function pass(t: TestContext, milliseconds: number): Promise<void> {
   await turn();
   t.mock.timers.tick(milliseconds);
   await turn();
 }
 
-test("a write that hangs fails, lets its content go, and never looks whole afterwards", async (t) => {
+test("a hanging write fails, releases its content, and never appears complete afterwards", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const { place, wake, taken } = hangingPlace("/mnt/hangs");
   const patient = new TimeoutObjectStore(place, minute);
@@ -66,7 +66,7 @@ test("a write that hangs fails, lets its content go, and never looks whole after
   await refused;
   assert.ok(released);
 
-  // Each call would hold one of the few threads that the node's other files need.
+  // Each call would block one of the few threads that the node needs for its other files.
   await assert.rejects(patient.list("full"), { message: /has not answered yet what it was asked before/ });
   wake();
   await turn();
@@ -74,7 +74,7 @@ test("a write that hangs fails, lets its content go, and never looks whole after
   assert.deepEqual(await patient.list("full"), []);
 });
 
-test("what takes long while something moves, or while the content is made, does not fail", async (t) => {
+test("a slow operation does not fail while it progresses or while its content is being produced", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const { place, wake, taken } = hangingPlace("/mnt/slow");
   wake();
@@ -105,7 +105,7 @@ test("a read that hangs fails", async (t) => {
   await refused;
 });
 
-test("whoever tries a place again that failed learns soon that it is still away", async (t) => {
+test("a retry fails fast if the store is still unavailable", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const { place, wake } = hangingPlace("/mnt/away");
   let failure: BackupError | undefined = new BackupError("backup-storage-unavailable", "it timed out");

@@ -68,9 +68,9 @@ export class BucketClient {
   }
 
   /**
-   * Runs a request. If the service says that the bucket is in a different region, switches to that region permanently and
-   * retries. The SDK's `followRegionRedirects` repeats the redirect for every request, and swaps the region of the shared
-   * client meanwhile, which is not safe with concurrent requests.
+   * Runs a request. If the service reports that the bucket is in a different region, switches to that region permanently and
+   * retries. The SDK's `followRegionRedirects` repeats the redirect for every request and temporarily swaps the shared
+   * client's region, which is not safe with concurrent requests.
    */
   async followingRedirect<Result>(request: () => Promise<Result>): Promise<Result> {
     try {

@@ -11,13 +11,13 @@ const lockMinutes = 10;
 const lockAttempts = 8;
 const lockContent = Buffer.from("lock\n");
 
-/** S3 asks for a retry if another client writes the same object at the same moment. */
+/** S3 requires a retry if another client writes the same object at the same time. */
 const retryConflicts = retry(
   handleWhen((error) => describeError(error).name === "ConditionalRequestConflict"),
   { maxAttempts: 5, backoff: new ExponentialBackoff({ initialDelay: 100 }) },
 );
 
-/** Tests this on a temporary object beside `name`: a service that ignores the header would overwrite the real one. */
+/** Tests with a temporary object next to `name`, because a service that ignores the header would overwrite the real one. */
 export async function supportsConditionalWrites(client: BucketClient, name: string): Promise<boolean> {
   const probe = uniqueName(`${name}.probe-`);
   try {
@@ -45,8 +45,8 @@ export async function createConditionally(client: BucketClient, name: string, co
 }
 
 /**
- * Each writer stores a lock object of its own, and then lists. Of two concurrent writers, at least one sees the other's lock
- * and backs off. This requires that listings show completed writes, and that no writer stalls until its lock expires.
+ * Each writer stores its own lock object and then lists the locks. Of two concurrent writers, at least one sees the other's
+ * lock and backs off. This requires that listings show completed writes, and that no writer stalls until its lock expires.
  * @returns whether the object was created
  */
 export async function createWithLock(client: BucketClient, name: string, content: Uint8Array): Promise<boolean> {

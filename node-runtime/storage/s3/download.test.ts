@@ -8,13 +8,13 @@ const name = "full/x.data";
 const content = randomBytes(10_000);
 
 interface Scenario {
-  /** How many of the first responses are cut off. */
+  /** How many of the first responses are truncated. */
   readonly drops: number;
   /** Runs before each later request is handled. */
   readonly onResume?: (request: S3Request, response: ServerResponse, s3: MockS3) => void;
 }
 
-/** Each response that is cut off delivers 1,000 bytes. Its connection drops when the reader has received them. */
+/** Each truncated response delivers 1,000 bytes. Its connection drops once the reader has received them. */
 async function read(t: TestContext, { drops, onResume }: Scenario): Promise<{ bytes: Buffer; ranges: unknown[] }> {
   const s3 = await MockS3.start(t);
   s3.store(name, content);

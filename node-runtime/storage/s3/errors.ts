@@ -1,7 +1,7 @@
 /** Translates the errors of S3 services into messages with advice. */
 import type { FailureKind, ObjectStore } from "../object-store.ts";
 
-/** `{options}` and `{freeSpaceAdvice}` in the advice stand for those properties of the store's owner. */
+/** `{options}` and `{freeSpaceAdvice}` in the advice are placeholders for those properties of the store's owner. */
 type Diagnosis = readonly [kind: FailureKind, advice: string];
 
 const keys: Diagnosis = [
@@ -124,7 +124,7 @@ export function isPreconditionFailed(error: unknown): boolean {
   return name === "PreconditionFailed" || status === 412;
 }
 
-/** The bucket's real region, if the error says that the request went to a different one. */
+/** Returns the bucket's actual region if the error indicates that the request went to a different one. */
 export function bucketRegionOf(error: unknown): string | undefined {
   const { name, status } = describeError(error);
   if (known[name] !== wrongRegion && status !== 301 && status !== 307) return undefined;

@@ -1,4 +1,4 @@
-/** What the SDK makes of services that are particular about checksums. */
+/** Tests the SDK against services that reject or require checksums. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders } from "node:http";
@@ -9,7 +9,7 @@ import { only } from "../../backup/repository/content.ts";
 import type { ObjectStore } from "../object-store.ts";
 import { backupStoreOwner } from "../../backup/repository/location.ts";
 
-/** A service that takes an object, or answers with a status, a code and a message. */
+/** A service that accepts an object, or responds with a status, a code and a message. */
 async function bucketAt(
   t: TestContext,
   refuse: (headers: IncomingHttpHeaders) => [number, string, string] | undefined,
@@ -36,7 +36,7 @@ async function bucketAt(
 const checksum = "x-amz-checksum-crc32";
 const write = (place: ObjectStore): Promise<void> => place.put("full/x.data", only(Buffer.from("content")));
 
-test("a service that refuses checksums is written to without them", async (t) => {
+test("writes without checksums to a service that rejects them", async (t) => {
   const refuse = (headers: IncomingHttpHeaders): [number, string, string] | undefined =>
     checksum in headers ? [501, "NotImplemented", "A header implies functionality that is not there"] : undefined;
   await write(await bucketAt(t, refuse));
@@ -47,7 +47,7 @@ test("a service that refuses checksums is written to without them", async (t) =>
   });
 });
 
-test("a service that asks for checksums gets them where the option says so", async (t) => {
+test("sends checksums to a service that requires them if the option is set", async (t) => {
   const refuse = (headers: IncomingHttpHeaders): [number, string, string] | undefined =>
     checksum in headers ? undefined : [400, "InvalidRequest", "x-amz-checksum- header is required"];
   await write(await bucketAt(t, refuse, true));

@@ -87,7 +87,7 @@ export class S3ObjectStore implements ObjectStore {
     return this.client.run(`writing ${name}`, () => create(this.client, name, content));
   }
 
-  /** The first call tests this with a temporary object beside `name`. */
+  /** The first call tests this with a temporary object next to `name`. */
   async supportsConditionalWrites(name: string): Promise<boolean> {
     this.#conditionalWrites ??= await this.client.run(`writing ${name}`, () =>
       supportsConditionalWrites(this.client, name),
