@@ -1,9 +1,9 @@
 import { formatSize } from "../common/format-size.ts";
 
-/** Whether a write that failed can have been applied: `unknown` means that only a read can tell. */
+/** Whether a failed write may have been applied. If `unknown`, only a read can determine that. */
 export type WriteOutcome = "not-applied" | "unknown";
 
-/** Base of every error that a store throws on purpose. `code` is stable and may be shown to API clients. */
+/** Base class of all expected store errors. `code` is stable and may be shown to API clients. */
 export abstract class StoreError extends Error {
   abstract readonly code: string;
 
@@ -13,7 +13,7 @@ export abstract class StoreError extends Error {
   }
 }
 
-/** The store was closed, or was being closed, when the call came. */
+/** The store was closed or closing when it was called. */
 export class StoreClosedError extends StoreError {
   readonly code = "store_closed";
 
@@ -22,7 +22,7 @@ export class StoreClosedError extends StoreError {
   }
 }
 
-/** The store cannot do this now: the disk fails or is full, or there is no quorum. Reads may still work. */
+/** The store is temporarily unavailable: the disk is failing or full, or there is no quorum. Reads may still work. */
 export class StoreUnavailableError extends StoreError {
   readonly code = "store_unavailable";
   readonly outcome: WriteOutcome;
@@ -33,7 +33,7 @@ export class StoreUnavailableError extends StoreError {
   }
 }
 
-/** Live data has reached the limit of the store, and the write would have added to it. */
+/** Live data has reached the store's size limit, and the write would have increased it. */
 export class StoreFullError extends StoreUnavailableError {
   constructor(maximumBytes: number) {
     const advice = "delete keys or tasks, or raise the limit; until then nothing can be added";
@@ -42,15 +42,15 @@ export class StoreFullError extends StoreUnavailableError {
 }
 
 /**
- * This node can't reach a majority of the members: nothing was done. Stale reads still work. A write that was under way
- * when the majority was lost fails with StoreUnavailableError and the outcome `unknown`.
+ * This node cannot reach a quorum, so nothing was applied. Stale reads still work. A write that was in flight when the
+ * quorum was lost fails with StoreUnavailableError and outcome `unknown` instead.
  */
 export class NoQuorumError extends StoreError {
   readonly code = "no_quorum";
   readonly outcome: WriteOutcome = "not-applied";
 }
 
-/** The asked revision is older than the history that is kept. `compactRevision` is the oldest one left, if known. */
+/** The requested revision has been compacted. `compactRevision` is the oldest remaining revision, if known. */
 export class RevisionCompactedError extends StoreError {
   readonly code = "revision_compacted";
   readonly revision: number;
@@ -64,7 +64,7 @@ export class RevisionCompactedError extends StoreError {
   }
 }
 
-/** The asked revision is above the store's own. */
+/** The requested revision is higher than the store's current revision. */
 export class RevisionInFutureError extends StoreError {
   readonly code = "revision_in_future";
 
@@ -73,7 +73,7 @@ export class RevisionInFutureError extends StoreError {
   }
 }
 
-/** There is no such lease, or it has ended. */
+/** The lease does not exist, has expired or was revoked. */
 export class LeaseNotFoundError extends StoreError {
   readonly code = "lease_not_found";
   readonly lease: string;
@@ -125,7 +125,7 @@ export class DuplicateKeyError extends StoreError {
   }
 }
 
-/** A malformed argument. The message names the field, the value and what is wanted. */
+/** A malformed argument. The message names the field and its actual and expected value. */
 export class InvalidRequestError extends StoreError {
   readonly code = "invalid_request";
 }
@@ -144,7 +144,7 @@ export class StoreLockedError extends StoreError {
   }
 }
 
-/** The files of the store are damaged. Nothing is written any more; restore a backup. */
+/** The store's files are corrupted. The store accepts no more writes; restore a backup. */
 export class StoreCorruptError extends StoreError {
   readonly code = "store_corrupt";
 }

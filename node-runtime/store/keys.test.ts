@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { compareKeys, intervalContains, prefixEnd } from "./keys.ts";
 
-/** Well-formed text, with the characters around the places where UTF-16 and UTF-8 order differ. */
+/** Well-formed strings with characters near the boundaries at which UTF-16 and UTF-8 order differ. */
 const text = fc.string({
   unit: fc.oneof(
     fc.constantFrom("\0", "a", "b", "é", "\u{d7ff}", "\u{e000}", "\u{ffff}", "\u{10000}", "\u{10ffff}"),
@@ -13,7 +13,7 @@ const text = fc.string({
 });
 
 describe("keys", () => {
-  it("compares as UTF-8 bytes do", () => {
+  it("compares keys by UTF-8 bytes", () => {
     fc.assert(
       fc.property(text, text, (left, right) => {
         assert.equal(Math.sign(compareKeys(left, right)), Buffer.compare(Buffer.from(left), Buffer.from(right)));
@@ -21,12 +21,12 @@ describe("keys", () => {
     );
   });
 
-  it("puts astral characters after the basic plane", () => {
+  it("sorts astral characters after the basic plane", () => {
     assert.ok(compareKeys("\u{ffff}", "\u{10000}") < 0);
     assert.ok(compareKeys("\u{d7ff}", "\u{10000}") < 0);
   });
 
-  it("ends a prefix exactly", () => {
+  it("computes the exact end of a prefix", () => {
     assert.equal(prefixEnd("a"), "b");
     assert.equal(prefixEnd("a\u{10ffff}"), "b");
     assert.equal(prefixEnd("\u{d7ff}"), "\u{e000}");

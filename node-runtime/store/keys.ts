@@ -1,7 +1,7 @@
-/** The order of keys, and intervals of them. */
+/** Key ordering and key intervals. */
 import type { KeySelection } from "./store.ts";
 
-/** Keys from `start` (included) to `end` (excluded; null: to the last key). */
+/** Keys from `start` (inclusive) to `end` (exclusive; null means unbounded). */
 export interface KeyInterval {
   readonly start: string;
   readonly end: string | null;
@@ -17,7 +17,7 @@ function unitRank(unit: number): number {
   return unit >= firstSurrogate ? unit + 0x2000 : unit;
 }
 
-/** Order of two well-formed strings by UTF-8 bytes: negative, zero or positive. */
+/** Compares two well-formed strings by their UTF-8 bytes. Returns a negative number, zero or a positive number. */
 export function compareKeys(left: string, right: string): number {
   const shared = Math.min(left.length, right.length);
   for (let index = 0; index < shared; index += 1) {
@@ -28,7 +28,7 @@ export function compareKeys(left: string, right: string): number {
   return left.length - right.length;
 }
 
-/** The smallest string above every string that starts with `prefix`; null when there is none. */
+/** Returns the smallest string greater than all strings that start with `prefix`, or null if there is none. */
 export function prefixEnd(prefix: string): string | null {
   const points = Array.from(prefix, (character) => character.codePointAt(0) ?? 0);
   for (let last = points.pop(); last !== undefined; last = points.pop()) {

@@ -1,4 +1,7 @@
-/** The store as the API and the workload hold it: there before it is open, since probes answer earlier, and timed. */
+/**
+ * A store proxy for the API and the workload. It exists before the store opens, because probes are served earlier, and it
+ * times writes.
+ */
 import { StoreClosedError, StoreUnavailableError } from "./errors.ts";
 import { storeLimits } from "./validate.ts";
 import type {
@@ -23,17 +26,17 @@ export class LateStore implements Store {
   #closed = false;
   readonly #onWrite: (milliseconds: number) => void;
 
-  /** @param onWrite told how long each transaction took until it was durable */
+  /** @param onWrite called with the time that each transaction took to become durable */
   constructor(onWrite: (milliseconds: number) => void = () => undefined) {
     this.#onWrite = onWrite;
   }
 
-  /** From now on calls reach this store. */
+  /** Forwards all further calls to `store`. */
   open(store: Store): void {
     this.#store = store;
   }
 
-  /** The store itself; undefined before it is open. */
+  /** The underlying store; undefined until it is open. */
   get opened(): Store | undefined {
     return this.#store;
   }

@@ -1,4 +1,4 @@
-/** Collects commit times: mean and maximum over all, percentiles over the latest ones. */
+/** Records commit latency: mean and maximum over all commits, percentiles over the most recent ones. */
 import type { CommitLatency } from "./store.ts";
 
 const sampleCount = 1024;

@@ -1,37 +1,36 @@
 /**
- * The one store interface of the node: an ordered key-value space with revisions, as etcd 3.6 has it.
- * `embedded/` implements it on node:sqlite for one machine; etcd stands behind it on several.
- *
+ * The node's store interface: an ordered key-value space with revisions, modelled on etcd 3.6. `embedded/` implements it on
+ * node:sqlite for a single host, and etcd backs it on several hosts.
  * Keys and values are well-formed strings (no lone surrogates), stored as UTF-8. Keys are ordered by their UTF-8 bytes,
- * which is the order of their code points (not of JavaScript's UTF-16 units).
- *
- * Revisions: one positive integer for the whole store, raised by one by each commit that changed something. Transactions
- * that are under way at the same time may share a commit, and so a revision; no two of them change the same key in it. An
- * answered transaction is durable. Errors are the classes of `errors.ts`, each with a stable `code`; every method can
- * also fail with StoreClosedError or StoreUnavailableError.
+ * which is code point order (not JavaScript's UTF-16 order).
+ * The revision is a store-wide positive integer that increases by one with each commit that changes something. Concurrent
+ * transactions may share a commit, and thus a revision, but never change the same key in it. An acknowledged transaction is
+ * durable.
+ * Errors are the classes in `errors.ts`, each with a stable `code`. Every method can also fail with StoreClosedError or
+ * StoreUnavailableError.
  */
 
-/** Opaque id of a lease: a positive decimal integer, at most 63 bits. */
+/** Opaque lease ID: a positive decimal integer of at most 63 bits. */
 export type LeaseId = string;
 
 /**
- * `linearizable`: sees every transaction that was acknowledged before the read began, anywhere in the cluster.
- * `stale`: what this node has at hand; it may lag, but never goes back within one store object and it works without a quorum.
+ * `linearizable`: sees every transaction that was acknowledged anywhere in the cluster before the read began.
+ * `stale`: reads this node's local data without a quorum. It may lag, but is monotonic within one store object.
  */
 export type Consistency = "linearizable" | "stale";
 
 /** One live key. */
 export interface Entry {
   readonly key: string;
-  /** Empty when a range asked for `keysOnly`. */
+  /** Empty if the range used `keysOnly`. */
   readonly value: string;
   /** Revision of the put that created the key (after its last deletion). */
   readonly createRevision: number;
   /** Revision of the latest put. */
   readonly modRevision: number;
-  /** 1 at creation, one more with each put; starts again at 1 after a deletion. */
+  /** Starts at 1 and increases with each put. A deletion resets it. */
   readonly version: number;
-  /** The lease whose end deletes this key; null for none. */
+  /** The attached lease, or null. The key is deleted when the lease expires or is revoked. */
   readonly lease: LeaseId | null;
 }
 
@@ -40,7 +39,7 @@ interface PrefixSelection {
   readonly prefix: string;
 }
 
-/** Keys from `start` (included) to `end` (excluded); without `end`, to the last key. An empty `start` is the first key. */
+/** Keys from `start` (inclusive) to `end` (exclusive; unbounded if omitted). An empty `start` begins at the first key. */
 interface IntervalSelection {
   readonly start: string;
   readonly end?: string;
@@ -54,11 +53,11 @@ export interface ReadOptions {
 }
 
 export interface RangeShape {
-  /** At most this many entries, a positive integer; default: all of them. */
+  /** Maximum number of entries, a positive integer. Default: unlimited. */
   readonly limit?: number;
-  /** Leave the values out (they come as ""). Default false. */
+  /** Returns "" instead of the values. Default false. */
   readonly keysOnly?: boolean;
-  /** Order of the keys; default `ascending`. With a limit, `descending` gives the last keys. */
+  /** Key order; default `ascending`. With a limit, `descending` returns the last keys. */
   readonly order?: "ascending" | "descending";
 }
 
@@ -66,17 +65,17 @@ export type RangeOptions = KeySelection & RangeShape & ReadOptions;
 
 export interface RangeResult {
   readonly entries: readonly Entry[];
-  /** Whether the limit left keys out. */
+  /** Whether the limit truncated the result. */
   readonly more: boolean;
-  /** The store's revision that these entries belong to: watching from `revision + 1` misses nothing. */
+  /** The store revision of these entries. A watch from `revision + 1` misses nothing. */
   readonly revision: number;
 }
 
 export type CompareOperator = "=" | "!=" | "<" | ">";
 
 /**
- * A condition on one key. Of a missing key, version and revisions are 0 and the lease is null (numerically 0); any
- * comparison of its value is false, `!=` too. Values are ordered by UTF-8 bytes.
+ * A condition on one key. For a missing key, version and revisions are 0, the lease is null (numerically 0), and every value
+ * comparison is false, including `!=`. Values are ordered by UTF-8 bytes.
  */
 export type Compare =
   | { readonly key: string; readonly target: "value"; readonly operator: CompareOperator; readonly value: string }
@@ -97,9 +96,9 @@ export interface PutOperation {
   readonly operation: "put";
   readonly key: string;
   readonly value: string;
-  /** Attach the key to this lease. A put without one detaches the key from the lease it had. */
+  /** Attaches the key to this lease. A put without a lease detaches the key from its current one. */
   readonly lease?: LeaseId;
-  /** Answer with the entry that was there before. Default false. */
+  /** Returns the previous entry. Default false. */
   readonly previous?: boolean;
 }
 
@@ -125,8 +124,8 @@ type RangeOperation = KeySelection & RangeShape & { readonly operation: "range" 
 export type Operation = PutOperation | DeleteOperation | DeleteRangeOperation | GetOperation | RangeOperation;
 
 /**
- * When all of `compare` hold (none: always), `then` is done, otherwise `else`; atomically, in order. Each list has at
- * most `limits.maximumOperations` items. In one list a key may be put once, and not both put and deleted.
+ * Runs `then` if all of `compare` are true (or there are none), otherwise `else`, atomically and in order. Each list has at
+ * most `limits.maximumOperations` items. A list may put a key only once, and may not both put and delete it.
  */
 export interface TxnRequest {
   readonly compare?: readonly Compare[];
@@ -134,7 +133,7 @@ export interface TxnRequest {
   readonly else?: readonly Operation[];
 }
 
-/** One result for each operation that was done, in order. `previous` is null or empty unless it was asked for. */
+/** One result per executed operation, in order. `previous` is null or empty unless it was requested. */
 export type OperationResult =
   | { readonly operation: "put"; readonly previous: Entry | null }
   | { readonly operation: "delete"; readonly deleted: number; readonly previous: Entry | null }
@@ -143,19 +142,19 @@ export type OperationResult =
   | { readonly operation: "range"; readonly entries: readonly Entry[]; readonly more: boolean };
 
 export interface TxnResult {
-  /** Whether the compares held, that is, whether `then` was done. */
+  /** Whether all comparisons were true, that is, whether `then` ran. */
   readonly succeeded: boolean;
-  /** The store's revision after this transaction: its own if it changed something. */
+  /** The store revision after this transaction. If the transaction changed something, this is its own revision. */
   readonly revision: number;
   readonly results: readonly OperationResult[];
 }
 
 export type WatchOptions = ({ readonly key: string } | KeySelection) & {
-  /** First revision wanted, a positive integer, also in the future; default: the one after the current revision. */
+  /** First revision to deliver, a positive integer that may be in the future. Default: the current revision + 1. */
   readonly fromRevision?: number;
-  /** Give each event the entry that it replaced or deleted. Default false. */
+  /** Includes the replaced or deleted entry in each event. Default false. */
   readonly previousValue?: boolean;
-  /** Give what waits together as one batch, for readers of much: its events are those of several revisions. Default false. */
+  /** Merges the pending events of several revisions into one batch, for high-volume consumers. Default false. */
   readonly joined?: boolean;
   /** Ends the iteration (without an error). */
   readonly signal?: AbortSignal;
@@ -166,9 +165,9 @@ export type WatchEvent =
   | { readonly type: "delete"; readonly key: string; readonly modRevision: number; readonly previous: Entry | null };
 
 /**
- * All matching events of one revision, in the order of the transaction (with `joined`: of several, the last of which is
- * `revision`); or, with no events, progress: everything up to `revision` has been delivered, so a later watch may start
- * from `revision + 1`.
+ * All matching events of one revision, in transaction order (with `joined`: of several revisions, ending at `revision`). A
+ * batch without events is a progress notification: everything up to `revision` has been delivered, so a later watch may
+ * start from `revision + 1`.
  */
 export interface WatchBatch<Event = WatchEvent> {
   readonly revision: number;
@@ -177,7 +176,7 @@ export interface WatchBatch<Event = WatchEvent> {
 
 export interface Lease {
   readonly id: LeaseId;
-  /** The time to live that was granted: what was asked for, or more where the engine has a coarser unit. */
+  /** The granted TTL. It may exceed the requested TTL if the engine has a coarser resolution. */
   readonly ttlMilliseconds: number;
 }
 
@@ -187,7 +186,7 @@ export interface Checksum {
   readonly checksum: string;
 }
 
-/** Times of the commits (write and fsync) since the store was opened; percentiles are over the latest 1024. */
+/** Commit latency (write and fsync) since the store was opened. Percentiles cover the latest 1024 commits. */
 export interface CommitLatency {
   readonly count: number;
   readonly meanMilliseconds: number;
@@ -199,15 +198,15 @@ export interface CommitLatency {
 export interface StoreStatus {
   readonly engine: "embedded" | "etcd";
   readonly revision: number;
-  /** Watches start from here at the earliest; 0 before the first compaction. */
+  /** The earliest revision from which a watch can start; 0 before the first compaction. */
   readonly compactRevision: number;
   /** Number of live keys. */
   readonly keys: number;
-  /** Bytes of the database file; null where the engine does not tell. */
+  /** Size of the database file; null if the engine does not report it. */
   readonly sizeBytes: number | null;
-  /** Bytes of the write-ahead log; null where the engine does not tell. */
+  /** Size of the write-ahead log; null if the engine does not report it. */
   readonly walBytes: number | null;
-  /** Share of its limit that live data takes; only the embedded store can tell that from history. */
+  /** Fraction of the size limit used by live data. Only the embedded store can distinguish live data from history. */
   readonly usedShare?: number;
   /** Whether writes are accepted. */
   readonly healthy: boolean;
@@ -216,7 +215,7 @@ export interface StoreStatus {
   readonly commitLatency: CommitLatency;
 }
 
-/** What one request may carry. Breaking a limit is an error which names it, and changes nothing. */
+/** Limits for one request. A request that exceeds a limit changes nothing and fails with an error that names the limit. */
 export interface StoreLimits {
   /** UTF-8 bytes of a key. */
   readonly maximumKeyBytes: number;
@@ -231,54 +230,54 @@ export interface StoreLimits {
 export interface Store {
   readonly limits: StoreLimits;
 
-  /** The entry of a key, or null. */
+  /** Returns the entry of a key, or null. */
   get(key: string, options?: ReadOptions): Promise<Entry | null>;
 
-  /** The entries of a prefix or interval, all from one revision. */
+  /** Returns the entries of a prefix or interval, all at one revision. */
   range(options: RangeOptions): Promise<RangeResult>;
 
   /**
-   * Runs one transaction. Once answered it is durable and every linearizable read sees it. A StoreUnavailableError says
-   * whether the transaction can have been applied (`outcome`).
-   * @throws InvalidRequestError, DuplicateKeyError, TooManyOperationsError, KeyTooLargeError, ValueTooLargeError,
-   * TransactionTooLargeError, LeaseNotFoundError; none of them changes anything.
+   * Runs one transaction. Once acknowledged, it is durable and visible to every linearizable read. The `outcome` of a
+   * StoreUnavailableError indicates whether it may have been applied. @throws InvalidRequestError, DuplicateKeyError,
+   * TooManyOperationsError, KeyTooLargeError, ValueTooLargeError, TransactionTooLargeError, LeaseNotFoundError; in these
+   * cases nothing is changed
    */
   txn(request: TxnRequest): Promise<TxnResult>;
 
   /**
-   * Every change of the selected keys from `fromRevision` on, in order, without gaps or repetition: one batch for each
-   * revision that touches them. The first batch is always progress and tells where the watch begins (`fromRevision - 1`,
-   * or the current revision); more progress comes now and then when other keys have changed. The watch begins when this
-   * is called, at the latest when the first batch arrives; leaving the loop ends it. It can be iterated once.
-   * @throws (by the iterator) RevisionCompactedError when revisions that it still has to deliver are gone; start over
-   * with a range. StoreClosedError when the store is closed.
+   * Streams all changes of the selected keys from `fromRevision` on, in order, without gaps or duplicates, as one batch per
+   * revision that touches them. The first batch is always a progress notification with the starting point (`fromRevision -
+   * 1`, or the current revision). Further ones follow periodically if other keys have changed. The watch starts between this
+   * call and the first batch, and ends when the loop exits. It can be iterated only once. @throws (from the iterator)
+   * RevisionCompactedError if undelivered revisions have been compacted, in which case start over with a range;
+   * StoreClosedError if the store is closed
    */
   watch(options: WatchOptions): AsyncIterable<WatchBatch>;
 
   /**
-   * A lease: unless kept alive, it ends after its time to live, and its keys are deleted in one revision.
-   * Time is monotonic; after a restart of the store each lease has its full time again.
-   * @param ttlMilliseconds a positive integer, at most ten years
+   * Grants a lease. Unless it is kept alive, it expires after its TTL and its keys are deleted in one revision. Expiry uses
+   * monotonic time, and a restart of the store resets every lease to its full TTL. @param ttlMilliseconds a positive
+   * integer, at most ten years
    */
   grantLease(ttlMilliseconds: number): Promise<Lease>;
 
-  /** Gives a lease its full time again. @throws LeaseNotFoundError when it has ended. */
+  /** Renews a lease to its full TTL. @throws LeaseNotFoundError if it has expired or was revoked */
   keepAliveLease(id: LeaseId): Promise<Lease>;
 
-  /** Ends a lease now and deletes its keys. @throws LeaseNotFoundError */
+  /** Revokes a lease and deletes its keys. @throws LeaseNotFoundError */
   revokeLease(id: LeaseId): Promise<{ readonly revision: number }>;
 
   /**
-   * Forgets the history before `revision`. Live keys stay; watches can start from `revision` on.
-   * @throws RevisionCompactedError at or below the compacted revision; RevisionInFutureError above the current one.
+   * Discards the history before `revision`. Live keys remain, and watches can start from `revision` on. @throws
+   * RevisionCompactedError at or below the compacted revision; RevisionInFutureError above the current one
    */
   compact(revision: number): Promise<void>;
 
-  /** A digest of all live keys at one revision. Reads in steps: memory stays small and other work goes on. */
+  /** Computes a digest of all live keys at one revision. Reads in chunks, to bound memory and avoid blocking other work. */
   checksum(): Promise<Checksum>;
 
   status(): Promise<StoreStatus>;
 
-  /** Refuses new work, finishes what was accepted, ends watches, releases everything. Can be called twice. */
+  /** Rejects new work, finishes accepted work, ends watches and releases all resources. Idempotent. */
   close(): Promise<void>;
 }

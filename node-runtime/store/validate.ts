@@ -1,4 +1,4 @@
-/** The rules for requests that every engine shares. */
+/** Request validation shared by all engines. */
 import {
   DuplicateKeyError,
   InvalidRequestError,
@@ -10,7 +10,7 @@ import {
 import { intervalContains, type KeyInterval, selectionInterval } from "./keys.ts";
 import type { Compare, KeySelection, Operation, RangeShape, StoreLimits, TxnRequest } from "./store.ts";
 
-/** Ten years: longer leases are a mistake of unit, and etcd counts them in seconds of 63 bits anyway. */
+/** Ten years. A longer TTL indicates a unit mistake, and etcd limits TTLs to 63 bits of seconds anyway. */
 export const maximumLeaseMilliseconds = 10 * 365 * 24 * 3600 * 1000;
 
 const operators: ReadonlySet<unknown> = new Set(["=", "!=", "<", ">"]);
@@ -37,7 +37,7 @@ function checkBound(field: string, key: unknown, limits: StoreLimits): number {
   return bytes;
 }
 
-/** @returns the bytes of the key */
+/** @returns the key's size in bytes */
 export function checkKey(field: string, key: unknown, limits: StoreLimits): number {
   if (key === "") throw invalid(field, key, "at least one character long");
   return checkBound(field, key, limits);
@@ -120,7 +120,7 @@ function checkOperation(field: string, operation: Operation, limits: StoreLimits
   }
 }
 
-/** etcd's rule: a key is put once, and not put and deleted in one list; deletions may overlap. */
+/** As in etcd, a list may put a key only once and may not both put and delete it. Deletions may overlap. */
 function checkDuplicates(list: string, operations: readonly Operation[]): void {
   if (operations.length < 2) return;
   const puts = new Set<string>();
@@ -157,9 +157,9 @@ function checkList<Item>(
 }
 
 /**
- * Checks a transaction against the rules that every engine shares.
- * @returns the bytes of the keys and values that it carries
- * @throws the error that names the first problem
+ * Validates a transaction.
+ * @returns the total bytes of its keys and values
+ * @throws an error for the first problem found
  */
 export function checkTransaction(request: TxnRequest, limits: StoreLimits): number {
   const bytes =
@@ -174,7 +174,7 @@ export function checkTransaction(request: TxnRequest, limits: StoreLimits): numb
   return bytes;
 }
 
-/** Of every engine. All that a store takes fits into etcd's defaults: 1.5 MiB and 128 operations a request. */
+/** Limits of all engines, chosen to fit etcd's defaults of 1.5 MiB and 128 operations per request. */
 export const storeLimits: StoreLimits = {
   maximumKeyBytes: 4096,
   maximumValueBytes: 1024 * 1024,

@@ -1,20 +1,19 @@
-/** One watch as every engine's hub keeps it: how far it has come, and the batches that its consumer has not taken yet. */
+/** The state of one watch in an engine's watch hub: its position and the batches that its consumer has not yet taken. */
 import { intervalContains, selectionInterval } from "./keys.ts";
 import type { WatchBatch, WatchEvent, WatchOptions } from "./store.ts";
 
-/** A watch whose consumer is this many batches behind is no longer fed, and reads the history itself later. */
+/** A watch whose consumer lags by this many batches gets no more live events and later catches up from the history. */
 const maximumPending = 256;
 
 export class Watcher<Shown = WatchEvent> {
   readonly options: WatchOptions;
-  /** The next revision that has not been looked at; below it everything is delivered or pending. */
+  /** The next revision to process. All earlier revisions are delivered or pending. */
   cursor = 0;
-  /** Revision of the latest batch put out. */
+  /** Revision of the latest emitted batch. */
   reported = 0;
   readonly #pending: { revision: number; readonly events: Shown[] }[] = [];
-  /** Revisions that wait; with `joined` they share one batch. */
+  /** With `joined`, all pending revisions share one batch. */
   #waiting = 0;
-  /** Whether a key is one of those that are watched. */
   readonly #matches: (key: string) => boolean;
   readonly #withPrevious: boolean;
   #wake: (() => void) | undefined;
@@ -29,31 +28,30 @@ export class Watcher<Shown = WatchEvent> {
     return this.#waiting >= maximumPending;
   }
 
-  /** Whether something waits for the consumer. */
   get hasPending(): boolean {
     return this.#pending.length > 0;
   }
 
-  /** Nothing before `first` is of interest. */
+  /** Ignores all revisions before `first`. */
   begin(first: number): void {
     this.cursor = first;
     this.reported = first - 1;
   }
 
-  /** With nothing to tell but how far the store is. */
+  /** Queues a progress notification. */
   pushProgress(revision: number): void {
     this.#batchFor(revision);
     this.#told(revision);
   }
 
-  /** What the consumer gets next; undefined while nothing waits. */
+  /** Returns the next pending batch, or undefined if there is none. */
   take(): WatchBatch<Shown> | undefined {
     const batch = this.#pending.shift();
     this.#waiting = this.#pending.length;
     return batch;
   }
 
-  /** Where what a revision has to tell goes: a batch for itself, or with `joined` that of all which waits already. */
+  /** Returns the event list for a revision: a new batch, or the pending batch if `joined` is set. */
   #batchFor(revision: number): Shown[] {
     const [waiting] = this.#pending;
     if (this.options.joined === true && waiting !== undefined) {
@@ -83,7 +81,7 @@ export class Watcher<Shown = WatchEvent> {
     });
   }
 
-  /** Looks at all events of a revision: those that match are put out, once. What matches nothing leaves no garbage. */
+  /** Emits the matching events of a revision, at most once. Allocates nothing if no event matches. */
   protected lookAt<Event>(
     revision: number,
     events: readonly Event[],
@@ -115,12 +113,10 @@ function keyMatcher(options: WatchOptions): (key: string) => boolean {
   return (key) => intervalContains(interval, key);
 }
 
-/** What every event of a watch has, whatever its type. */
 export function keyOf(event: WatchEvent): string {
   return event.type === "put" ? event.entry.key : event.key;
 }
 
-/** The revision that made it. */
 export function revisionOf(event: WatchEvent): number {
   return event.type === "put" ? event.entry.modRevision : event.modRevision;
 }

@@ -1,4 +1,4 @@
-/** Gathers concurrent writes into batches, one commit each, and answers each of them after its commit. */
+/** Group commit: batches concurrent writes into one commit and responds to each write after that commit. */
 import { setTimeout as delay } from "node:timers/promises";
 import {
   LeaseNotFoundError,
@@ -24,9 +24,9 @@ import {
   type WriteThreadHandle,
 } from "./write-thread.ts";
 
-/** Requests that share one commit, at most. */
+/** Maximum number of requests per commit. */
 const maximumBatchRequests = 128;
-/** A batch is closed once it has this many bytes of keys and values, so that one commit stays short. */
+/** A batch is closed at this many bytes of keys and values, to keep commits short. */
 const maximumBatchBytes = 4 * 1024 * 1024;
 const probeIntervalMilliseconds = 1000;
 
@@ -40,9 +40,9 @@ interface Waiting {
 }
 
 interface CommitterEvents {
-  /** After each commit, before its requests are answered. */
+  /** Called after each commit, before its requests are resolved. */
   committed(state: CommittedState, changes: Changes): void;
-  /** Writing works again after a failure; what was thought to be known may have changed. */
+  /** Called when writes work again after a failure. Cached state may be outdated. */
   recovered(state: OpenedState): void;
   healthChanged(healthy: boolean, error: StoreFailure | null): void;
 }
@@ -73,12 +73,12 @@ export class Committer {
   #thread: WriteThreadHandle | null = null;
   #queue: Waiting[] = [];
   /**
-   * The batch being committed. One at a time: a second one in flight measured no faster here, and on a slow disk it
-   * would halve the number of writes that share a sync.
+   * The batch being committed. Only one at a time: a second in-flight batch was no faster in measurements, and on a slow
+   * disk it would halve the number of writes per fsync.
    */
   #inFlight: readonly Waiting[] = [];
   #flushScheduled = false;
-  /** Why writes are refused now; null when they are not. */
+  /** The reason why writes are currently rejected; null if they are accepted. */
   #failure: StoreFailure | null = null;
   #lastFailure: StoreFailure | null = null;
   #draining = false;
@@ -115,7 +115,7 @@ export class Committer {
     return state;
   }
 
-  /** @throws the refusal of the request; StoreUnavailableError; StoreClosedError */
+  /** @throws the request's rejection error; StoreUnavailableError; StoreClosedError */
   async submit<Kind extends Accepted["kind"]>(
     request: WriteRequest & { readonly kind: Kind },
     bytes = 0,
@@ -130,7 +130,7 @@ export class Committer {
     throw refusalError(answer as WriteRefusal);
   }
 
-  /** Refuses new requests and waits for those that were accepted. */
+  /** Rejects new requests and waits for the accepted ones. */
   async drain(): Promise<void> {
     this.#draining = true;
     this.#stopProbing.abort();
@@ -140,12 +140,12 @@ export class Committer {
     });
   }
 
-  /** Ends the write thread, after `drain`. The last connection to close folds the log into the database file. */
+  /** Stops the write thread. Call it after `drain`. The last connection to close checkpoints the WAL into the database file. */
   async close(): Promise<void> {
     await this.#thread?.close();
   }
 
-  /** Waits for the end of this turn of the event loop, so that everything which it brings shares a commit. */
+  /** Defers the flush to the end of this event loop iteration, so that all its writes share a commit. */
   #scheduleFlush(): void {
     if (this.#flushScheduled || this.#inFlight.length > 0) return;
     this.#flushScheduled = true;
@@ -208,7 +208,7 @@ export class Committer {
     return new StoreUnavailableError(`the store cannot write (${failure.message}); ${certainty}`, outcome);
   }
 
-  /** Fails closed: everything that waits is refused, and so is everything to come until a probe has committed. */
+  /** Fails closed: rejects all pending writes, and all new ones until a probe commits. */
   #fail(outcome: WriteOutcome, code: string, message: string): void {
     const failure = { code, message, at: new Date() };
     const wasHealthy = this.#failure === null;

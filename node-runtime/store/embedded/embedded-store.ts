@@ -1,4 +1,4 @@
-/** The store of a lone node: SQLite in its own process. Opened by `openEmbeddedStore`, at the end. */
+/** The single-node store: in-process SQLite. See `openEmbeddedStore` at the end of this file. */
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { StoreClosedError, StoreFullError } from "../errors.ts";
@@ -44,12 +44,12 @@ interface EmbeddedParts {
   readonly reader: Reader;
   readonly hub: WatchHub;
   readonly leases: LeaseClock;
-  /** Of the database; the committer sends it along with each batch. */
+  /** The database size limit. The committer sends it with each batch. */
   readonly limit: { bytes: number };
   readonly onHealthChange: EmbeddedStoreOptions["onHealthChange"];
 }
 
-/** Between two steps of tidying, which leaves most of the write thread to writes. */
+/** Delay between cleanup steps, which leaves most of the write thread's time for writes. */
 const tidyPauseMilliseconds = 20;
 
 async function fileSize(path: string): Promise<number> {
@@ -59,17 +59,17 @@ async function fileSize(path: string): Promise<number> {
   );
 }
 
-/** The store of one machine; see `openEmbeddedStore`. */
+/** The single-host store; see `openEmbeddedStore`. */
 class EmbeddedStore implements Store {
   readonly limits = storeLimits;
   readonly #parts: EmbeddedParts;
   #state: CommittedState;
   /** Set while live data is at the limit. */
   #full: StoreFailure | null = null;
-  /** The next step of tidying, until it is done. */
+  /** Set from scheduling a cleanup step until that step completes. */
   #tidying: NodeJS.Timeout | undefined;
   #closing: Promise<void> | null = null;
-  /** Checksums and snapshots being made; closing waits for them. */
+  /** Checksums and snapshots in progress. `close` waits for them. */
   readonly #copies = new Set<Promise<unknown>>();
 
   constructor(parts: EmbeddedParts, opened: CommittedState) {
@@ -78,7 +78,7 @@ class EmbeddedStore implements Store {
     this.committed(opened);
   }
 
-  /** Called after each commit, before its writers are answered. */
+  /** Called after each commit, before its writes are acknowledged. */
   committed(state: CommittedState, changes?: Changes): void {
     this.#state = state;
     this.#parts.hub.advance(state.revision, changes);
@@ -86,19 +86,25 @@ class EmbeddedStore implements Store {
     if (state.untidy) this.#tidy();
   }
 
-  /** False for a file of an earlier release that could not be written anew: it uses its empty pages again, and keeps them. */
+  /**
+   * False for a file from an earlier release that could not be vacuumed. Such a file reuses its free pages but never
+   * releases them.
+   */
   get canShrink(): boolean {
     return this.#state.canShrink;
   }
 
-  /** Changes the limit of the database. */
+  /** Changes the database size limit. */
   limitTo(bytes: number): void {
     this.#parts.limit.bytes = bytes;
     this.#judgeRoom();
     this.#tidy();
   }
 
-  /** Every read is up to date. A stale one mostly follows another, and doesn't wait for the end of a turn again. */
+  /**
+   * All reads are up to date. A stale read usually follows another read, so it skips waiting for the end of the event loop
+   * iteration.
+   */
   get(key: string, { consistency }: ReadOptions = {}): Promise<Entry | null> {
     return this.#run(() => {
       checkKey("key", key, this.limits);
@@ -131,7 +137,7 @@ class EmbeddedStore implements Store {
     return this.#parts.hub.watch(options);
   }
 
-  /** A watch of everything that gives the rows of the history as they are; for backups. */
+  /** Watches all keys and yields raw history rows, for backups. */
   revisions(
     fromRevision: number,
     signal: AbortSignal,
@@ -171,10 +177,7 @@ class EmbeddedStore implements Store {
     return this.#run(() => this.#copy(computeChecksum(this.#parts.file)));
   }
 
-  /**
-   * Copies the store, as of one revision, to a new file on the same machine; for backups.
-   * @throws InvalidRequestError when the path exists
-   */
+  /** Copies the store at one revision to a new local file, for backups. @throws InvalidRequestError if the path exists */
   snapshotTo(path: string): Promise<Snapshot> {
     return this.#run(() => this.#copy(writeSnapshot(this.#parts.file, path)));
   }
@@ -212,7 +215,7 @@ class EmbeddedStore implements Store {
     hub.close();
     await Promise.allSettled(this.#copies);
     await written;
-    // Before the write connection: only the last one to close removes the log, and a read-only one cannot.
+    // Close the reader first: only the last connection to close removes the WAL, and a read-only one cannot.
     reader.close();
     await committer.close();
     lock.release();
@@ -245,7 +248,7 @@ class EmbeddedStore implements Store {
     if (committer.healthy) onHealthChange?.(!full, this.#full);
   }
 
-  /** Every batch trims the history; this goes on where none comes, and gives empty pages back. */
+  /** Every batch trims the history. This continues trimming while no writes arrive, and releases free pages. */
   #tidy(): void {
     if (this.#closing !== null) return;
     this.#tidying ??= setTimeout(() => {
@@ -254,7 +257,7 @@ class EmbeddedStore implements Store {
           this.#tidying = undefined;
           if (this.#state.untidy) this.#tidy();
         },
-        // A failure is the committer's to report; its recovery brings the next attempt.
+        // The committer reports the failure, and its recovery triggers the next attempt.
         () => {
           this.#tidying = undefined;
         },
@@ -264,19 +267,19 @@ class EmbeddedStore implements Store {
 }
 
 interface EmbeddedStoreOptions {
-  /** Data directory of the store alone; made if missing, with access for its owner only. */
+  /** The store's dedicated data directory. Created with owner-only access if missing. */
   readonly directory: string;
-  /** Revisions that watches can go back, fewer of large ones (see space.ts); default 10000. */
+  /** Number of revisions retained for watches, fewer if they are large (see space.ts). Default 10000. */
   readonly historyLimit?: number;
-  /** Limit of the database, without its log; default: none. */
+  /** Database size limit, excluding the WAL. Default: none. */
   readonly maximumBytes?: number;
-  /** What is refused at that limit; default: whatever adds. */
+  /** The writes to reject at that limit. Default: all writes that add data. */
   readonly additions?: Additions;
-  /** How often a watch that sees no changes learns how far the store is; default 5000. */
+  /** Interval of progress notifications for idle watches. Default 5000. */
   readonly progressIntervalMilliseconds?: number;
-  /** Files up to this size are checked for damage as a whole at open, larger ones in part; default 256 MiB. */
+  /** Files up to this size get a full integrity check on open, larger files a partial one. Default 256 MiB. */
   readonly quickCheckLimitBytes?: number;
-  /** Told when writing fails or the store is full, and when it works again. */
+  /** Called when writes fail or the store is full, and again on recovery. */
   readonly onHealthChange?: (healthy: boolean, error: StoreFailure | null) => void;
 }
 
@@ -290,9 +293,9 @@ async function openReader(file: string, committer: Committer): Promise<Reader> {
 }
 
 /**
- * Opens (or makes) the store in a directory, on node:sqlite. Commits run in a worker thread, reads on this one.
- * @throws StoreLockedError when the directory is in use; StoreCorruptError when a file is damaged; StoreFormatError when
- * it is of a newer version or not a store; StoreUnavailableError when it cannot be read or written.
+ * Opens or creates the store in a directory, using node:sqlite. Commits run in a worker thread, reads on this thread.
+ * @throws StoreLockedError if the directory is in use; StoreCorruptError if a file is corrupted; StoreFormatError if it is
+ * from a newer version or not a store; StoreUnavailableError if it cannot be read or written
  */
 export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<EmbeddedStore> {
   const { historyLimit = 10000, progressIntervalMilliseconds = 5000 } = options;

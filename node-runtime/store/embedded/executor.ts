@@ -1,4 +1,4 @@
-/** Runs batches of requests, each batch in one SQLite transaction. The only writer of the file. */
+/** Runs each batch of requests in one SQLite transaction. This is the only writer of the file. */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { WriteOutcome } from "../errors.ts";
 import { compareKeys, selectionInterval } from "../keys.ts";
@@ -42,12 +42,12 @@ function compareHolds(compare: Compare, entry: Entry | null): boolean {
   }
 }
 
-/** Whether all conditions hold for the entries that `get` finds. */
+/** Returns whether all comparisons are true for the entries that `get` returns. */
 function comparesHold(compares: readonly Compare[], get: (key: string) => Entry | null): boolean {
   return compares.every((compare) => compareHolds(compare, get(compare.key)));
 }
 
-/** A whole batch failed; the state is as before it. */
+/** A whole batch failed. The state is unchanged. */
 export class BatchFailure extends Error {
   readonly outcome: WriteOutcome;
 
@@ -63,17 +63,17 @@ interface BatchResult {
   readonly changes: Changes;
 }
 
-/** Longer events aren't sent along with the answers: often nobody watches them. */
+/** Larger events are not sent with the responses, because often no watch needs them. */
 const mostSentCharacters = 100_000;
 
-/** What the running batch has done so far. */
+/** The changes of the running batch so far. */
 class Batch {
   written = false;
   readonly #roots = new Set<string>();
   readonly #texts: string[] = [];
   #characters = 0;
 
-  /** @param text the events as the history keeps them */
+  /** @param text the events as encoded in the history */
   add(events: readonly StoredEvent[], text: string): void {
     this.written = true;
     for (const [, key] of events) this.#roots.add(key.slice(0, key.indexOf("/") + 1));
@@ -98,9 +98,9 @@ export class Executor {
   readonly #saveState: StatementSync;
   #state: StoreState;
   #leases: Map<LeaseId, number>;
-  /** Events of the transaction that is running. */
+  /** Events of the running transaction. */
   #events: StoredEvent[] = [];
-  /** The running batch; `written` once it has changed anything, so that its commit goes to disk. */
+  /** The running batch. `written` is set once it changes anything, so that its commit is written to disk. */
   #batch = new Batch();
 
   constructor(database: DatabaseSync, space: Space, additions: Additions) {
@@ -128,14 +128,14 @@ export class Executor {
     return { ...this.state, leases };
   }
 
-  /** @throws BatchFailure when the batch as a whole could not be committed */
+  /** @throws BatchFailure if the batch as a whole could not be committed */
   run(requests: readonly WriteRequest[]): BatchResult {
     const stateBefore = this.#state;
     this.#batch = new Batch();
     let outcome: WriteOutcome = "not-applied";
     try {
       this.#database.exec("BEGIN IMMEDIATE");
-      // First: watches have been handed every revision of earlier batches, and none of this one.
+      // Trim first: watches have received every revision of earlier batches, but none of this batch.
       this.#trim();
       const answers = requests.map((request) => this.#answer(request));
       if (this.#batch.written) {
@@ -143,7 +143,7 @@ export class Executor {
         this.#space.measure();
       }
       const started = performance.now();
-      // Once COMMIT has begun, only a restart or a read can tell whether it reached the disk.
+      // Once COMMIT has begun, only a restart or a read can determine whether it reached the disk.
       if (this.#batch.written) outcome = "unknown";
       this.#database.exec("COMMIT");
       const commitMilliseconds = this.#batch.written ? performance.now() - started : null;
@@ -155,7 +155,7 @@ export class Executor {
     }
   }
 
-  /** Undoes what a failed batch left open and tries a commit of the size of a small batch. @throws when it fails */
+  /** Rolls back a failed batch's open transaction and attempts a commit the size of a small batch. @throws if it fails */
   probe(): void {
     if (this.#database.isTransaction) this.#database.exec("ROLLBACK");
     this.#database.exec(
@@ -191,7 +191,7 @@ export class Executor {
     const succeeded = comparesHold(request.compare ?? [], (key) => this.#queries.get(key));
     const operations = (succeeded ? request.then : request.else) ?? [];
     for (const operation of operations) {
-      // Before the first change, so that a refused transaction leaves nothing to undo.
+      // Check before the first change, so that a rejected transaction needs no rollback.
       if (operation.operation !== "put" || operation.lease === undefined) continue;
       if (!this.#leases.has(operation.lease)) return { kind: "lease-not-found", lease: operation.lease };
     }
@@ -253,7 +253,7 @@ export class Executor {
     this.#state = { ...this.#state, keys: this.#state.keys - 1 };
   }
 
-  /** Gives the events of the running transaction their revision; without events there is none. */
+  /** Assigns the next revision to the running transaction's events. No events means no new revision. */
   #closeRevision(): void {
     if (this.#events.length === 0) return;
     const revision = this.#state.revision + 1;
@@ -268,7 +268,7 @@ export class Executor {
   #grant(ttlMilliseconds: number): WriteAnswer {
     const insert = this.#database.prepare("INSERT INTO lease (ttl_milliseconds) VALUES (?)");
     const lease = String(insert.run(ttlMilliseconds).lastInsertRowid);
-    // A failed batch reloads this map (see probe), as nothing is run before that.
+    // If the batch fails, `probe` reloads this map before any other request runs.
     this.#leases.set(lease, ttlMilliseconds);
     this.#batch.written = true;
     return { kind: "grant", lease };

@@ -89,7 +89,7 @@ async function assertAllKept(directory: string, told: readonly Told[]): Promise<
   }
 }
 
-/** Makes a store with some data, then closes it. @returns its file */
+/** Creates a store with some data and closes it. @returns the path of its file */
 async function makeStore(directory: string): Promise<string> {
   const store = await openEmbeddedStore({ directory });
   for (let index = 0; index < 50; index += 1) {
@@ -108,7 +108,7 @@ describe("embedded store under faults", () => {
   inDirectory("kill -9 under load loses nothing acknowledged, and does not block the next open", async (directory) => {
     const told: Told[] = [];
     for (let round = 1; round <= 3; round += 1) {
-      // Each round writes the keys of those before it anew, and then more.
+      // Each round rewrites the keys of the earlier rounds and then adds more.
       await withWriter(directory, async (writer) => {
         await writer.until(() => writer.count("acknowledged") >= round * 200);
         await writer.kill();

@@ -14,7 +14,7 @@ const entry = (key: string, value: string): Entry => ({
   lease: null,
 });
 
-test("the only put of a revision is cut out of its row", () => {
+test("extracts a revision's single put from its row", () => {
   const value = '{"a":["b",1],"c":"\\ é\u{1f600}\n\u0001"}';
   for (const previous of [null, entry("kv/a", '[["x"],["y"]]')]) {
     const expected = { key: "kv/a", pair: JSON.stringify(["kv/a", value]).slice(1, -1) };
@@ -22,7 +22,7 @@ test("the only put of a revision is cut out of its row", () => {
   }
 });
 
-test("what is cut out is what decoding gives, whatever keys and values look like", () => {
+test("extraction matches full decoding for arbitrary keys and values", () => {
   const pieces = [
     '"',
     "\\",
@@ -62,7 +62,7 @@ test("what is cut out is what decoding gives, whatever keys and values look like
   assert.ok(cut > 100, `${cut} were cut out`);
 });
 
-test("a damaged value isn't passed on", () => {
+test("does not pass on a corrupted value", () => {
   for (const value of ["\0", "\\x", "\\u12", '"']) {
     const row = `[["put","kv/a","${value}",1,1,null,null]]`;
     assert.equal(onlyPut(row), undefined);

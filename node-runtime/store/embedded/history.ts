@@ -1,4 +1,4 @@
-/** The JSON in which the history keeps the events of a revision. */
+/** The JSON encoding of a revision's events in the history table. */
 import type { Entry, WatchEvent } from "../store.ts";
 import { readable } from "./schema.ts";
 
@@ -48,33 +48,33 @@ export function decodeEvents(text: string): readonly StoredEvent[] {
   return JSON.parse(text) as readonly StoredEvent[];
 }
 
-/** The start of a put without a lease, to the end of its value. Only keys without escapes; the value is valid JSON. */
+/** Matches a put without a lease, up to the end of its value. The key must have no escapes and the value must be valid JSON. */
 const plainPut =
   // eslint-disable-next-line no-control-regex -- JSON has them only as escapes
   /\[\["put","[^"\\\0-\x1f]*","[^"\\\0-\x1f]*(?:\\(?:["\\bfnrt]|u[\da-f]{4})[^"\\\0-\x1f]*)*"(?=,\d+,\d+,null,)/y;
 const keyStart = '[["put","'.length;
-/** The expression needs stack for each escape. */
+/** The regular expression uses stack space for each escape. */
 const longestPlainPut = 100_000;
 
 /**
- * For the usual row, one put without a lease: its key, and `"key","value"` as JSON, cut out of it. Undefined for all
- * others, and for a few of these.
+ * Fast path for the common row, a single put without a lease: extracts its key and the JSON `"key","value"`. Returns
+ * undefined for all other rows and for a few such rows too.
  */
 export function onlyPut(row: string): { key: string; pair: string } | undefined {
   plainPut.lastIndex = 0;
   if (row.length > longestPlainPut || !plainPut.test(row)) return undefined;
   const end = plainPut.lastIndex;
-  // A second event would begin so.
+  // This sequence would start a second event.
   if (row.includes('],["', end)) return undefined;
   return { key: row.slice(keyStart, row.indexOf('"', keyStart)), pair: row.slice(keyStart - 1, end) };
 }
 
-/** Rows of the history, of revisions that follow each other. Their events are decoded when they are asked for. */
+/** History rows of consecutive revisions. Their events are decoded lazily. */
 export class StoredRevisions {
   readonly first: number;
   readonly last: number;
   readonly rows: readonly string[];
-  /** When the commit was handed to the watches. Undefined for rows that a watch reads from the history later. */
+  /** When the commit was published to the watches. Undefined for rows that a watch later reads from the history. */
   publishedAt: number | undefined;
   readonly #events: (readonly StoredEvent[] | undefined)[] = [];
 
@@ -84,7 +84,7 @@ export class StoredRevisions {
     this.rows = rows;
   }
 
-  /** A row is decoded once, however many watches ask. @throws StoreError where it is damaged */
+  /** Decodes each row once for all watches. @throws StoreError if the row is corrupted */
   eventsOf(revision: number): readonly StoredEvent[] {
     const index = revision - this.first;
     return (this.#events[index] ??= readable(() => decodeEvents(this.rows[index] ?? "")));

@@ -1,6 +1,6 @@
 /**
- * The clock of the leases. Their existence and time to live are in the database; deadlines are in memory only, so every
- * lease has its full time again after a restart.
+ * Lease expiry. Leases and their TTLs are stored in the database, but deadlines only in memory, so a restart resets every
+ * lease to its full TTL.
  */
 import { LeaseNotFoundError, StoreClosedError } from "../errors.ts";
 import { checkPositiveInteger, maximumLeaseMilliseconds } from "../validate.ts";
@@ -8,16 +8,16 @@ import type { Lease, LeaseId } from "../store.ts";
 import type { Committer } from "./committer.ts";
 import type { OpenedState } from "./write-thread.ts";
 
-/** Longest delay of a Node timer; a longer wait is cut into several. */
+/** The maximum delay of a Node.js timer. Longer waits are split. */
 const longestTimer = 2 ** 31 - 1;
-/** How soon an expiry that could not be committed is tried again. */
+/** Retry delay if an expiry could not be committed. */
 const retryMilliseconds = 1000;
 
 interface HeldLease {
   readonly ttlMilliseconds: number;
   /** On the monotonic clock (performance.now). */
   deadline: number;
-  /** Settles when the deletion of the ended lease was committed, or failed. */
+  /** Settles when the deletion of the expired lease has been committed or has failed. */
   ending: Promise<void> | null;
 }
 
@@ -32,7 +32,7 @@ export class LeaseClock {
     this.#committer = committer;
   }
 
-  /** Takes over the leases of the database, as after opening it. */
+  /** Synchronizes with the leases in the database, for example after opening it. */
   load(state: OpenedState): void {
     const known = new Set(state.leases.map(({ lease }) => lease));
     for (const lease of this.#leases.keys()) {
@@ -55,7 +55,7 @@ export class LeaseClock {
     const held = this.#leases.get(id);
     if (held === undefined) throw new LeaseNotFoundError(id);
     if (held.ending !== null || held.deadline <= performance.now()) {
-      // It has ended; say so once its keys are really gone.
+      // The lease has expired. Report that only after its keys are deleted.
       await (held.ending ?? this.#end(id, held));
       throw new LeaseNotFoundError(id);
     }
@@ -96,7 +96,7 @@ export class LeaseClock {
     this.#timer.unref();
   }
 
-  /** Ends what is over. Keeping a lease alive never moves the timer: it finds out here, and waits on. */
+  /** Revokes expired leases. A keep-alive never resets the timer; this method sees the later deadline and reschedules. */
   #endExpired(): void {
     const now = performance.now();
     let next = Infinity;
@@ -106,7 +106,7 @@ export class LeaseClock {
         next = Math.min(next, held.deadline);
         continue;
       }
-      // A failure is the store's to report; #end has set the next attempt.
+      // The store reports the failure, and #expire has scheduled a retry.
       this.#end(id, held).catch(() => undefined);
     }
     if (next !== Infinity) this.#wakeAt(next);

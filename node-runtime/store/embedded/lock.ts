@@ -1,11 +1,11 @@
-/** One data directory, one process. */
+/** Restricts a data directory to one process. */
 import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { howToOwn } from "../../common/files.ts";
 import { InvalidRequestError, StoreLockedError } from "../errors.ts";
 
-/** Held until `release` or the end of the process, however it ends. */
+/** Held until `release` or until the process exits for any reason. */
 export interface DirectoryLock {
   release(): void;
 }
@@ -45,9 +45,9 @@ function readHolder(file: string): number | null {
 }
 
 /**
- * Locks a data directory by an exclusive transaction on a small database in it: the operating system drops that lock
- * with the process. Nothing else in this process may open `lock.sqlite`: closing any descriptor of it drops the lock.
- * @throws StoreLockedError, InvalidRequestError
+ * Locks a data directory with an exclusive transaction on a small database in it, so the OS releases the lock when the
+ * process exits. Nothing else in this process may open `lock.sqlite`, because closing any descriptor of it releases the
+ * lock. @throws StoreLockedError, InvalidRequestError
  */
 export function lockDirectory(directory: string): DirectoryLock {
   prepareDirectory(directory);
@@ -59,7 +59,7 @@ export function lockDirectory(directory: string): DirectoryLock {
     database.close();
     throw new StoreLockedError(directory, readHolder(holderFile));
   }
-  // For the message of whoever comes second only; the lock itself never depends on it.
+  // Only for the error message of a second process. The lock itself never depends on this file.
   writeFileSync(holderFile, `${JSON.stringify({ process_id: process.pid })}\n`, { mode: 0o600 });
   return {
     release: () => {

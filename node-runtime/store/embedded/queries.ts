@@ -1,4 +1,4 @@
-/** The statements that read the live keys. */
+/** SQL statements that read the live keys. */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { KeyInterval } from "../keys.ts";
 import type { Entry, RangeShape } from "../store.ts";
@@ -22,7 +22,7 @@ function toEntry(row: EntryRow): Entry {
   return { key, value, createRevision, modRevision, version, lease: lease === null ? null : String(lease) };
 }
 
-/** Reads of the live keys, used by the read connection and inside write transactions alike. */
+/** Reads live keys, both on the read connection and inside write transactions. */
 export class Queries {
   readonly #database: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
@@ -48,7 +48,7 @@ export class Queries {
     );
     const bounds = interval.end === null ? [interval.start] : [interval.start, interval.end];
     const limit = shape.limit ?? Infinity;
-    // One row more than asked tells whether there is more; -1 is no limit.
+    // Fetch one extra row to detect whether there are more. -1 means no limit.
     const rows = statement.all(...bounds, limit >= Number.MAX_SAFE_INTEGER ? -1 : limit + 1) as unknown as EntryRow[];
     const more = rows.length > limit;
     if (more) rows.pop();

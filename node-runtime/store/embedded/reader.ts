@@ -1,4 +1,4 @@
-/** Reads of the store's file beside the writer: queries, checksums and copies. */
+/** Reads of the store's file that run concurrently with the writer: queries, checksums and snapshots. */
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { open, rename, rm, stat } from "node:fs/promises";
@@ -14,8 +14,8 @@ import { openForReading, readable } from "./schema.ts";
 import type { StoreState } from "./write-thread.ts";
 
 /**
- * The read connection, on the main thread. SQLite shows a commit to it only after the log was synced, and an answer to
- * a writer comes later still, so its reads are linearizable.
+ * The read connection, on the main thread. Its reads are linearizable: SQLite exposes a commit only after the WAL is synced,
+ * and the write is acknowledged later still.
  */
 export class Reader {
   readonly #database: DatabaseSync;
@@ -40,7 +40,7 @@ export class Reader {
     return readable(() => this.#queries.get(key));
   }
 
-  /** Reads at the end of this turn of the event loop, with all others of it: they take one lock, and are answered in one go. */
+  /** Batches all reads of this event loop iteration, so that they share one lock and resolve together. */
   getWithOthers(key: string): Promise<Entry | null> {
     const answer = Promise.withResolvers<Entry | null>();
     if (this.#asked.push({ key, answer }) === 1) {
@@ -62,7 +62,7 @@ export class Reader {
     return readable(() => this.#queries.state());
   }
 
-  /** Up to `limit` revisions from the history, and the revision where the history begins to be complete. */
+  /** Returns up to `limit` revisions from the history, and the revision from which the history is complete. */
   history(first: number, last: number, limit: number): { revisions: StoredRevisions[]; compactRevision: number } {
     return this.#snapshot(() => {
       const { compactRevision } = this.#queries.state();
@@ -90,7 +90,7 @@ export class Reader {
     }
   }
 
-  /** All reads of `read` see one revision. */
+  /** Runs `read` against a single revision. */
   #snapshot<Result>(read: () => Result): Result {
     return readable(() => {
       this.#begin.run();
@@ -106,8 +106,8 @@ export class Reader {
 const entriesPerStep = 200;
 
 /**
- * SHA-256 over all live keys in order, each as a JSON line of all that is kept of it. Uses a connection of its own, so
- * that it can stay at one revision over many turns of the event loop.
+ * Computes SHA-256 over all live entries in key order, each as one JSON line. Uses its own connection, so that it can stay
+ * at one revision across many event loop iterations.
  */
 export async function computeChecksum(file: string): Promise<Checksum> {
   const database = openForReading(file);
@@ -122,7 +122,7 @@ export async function computeChecksum(file: string): Promise<Checksum> {
       for (const { key, value, createRevision, modRevision, version, lease } of step.entries) {
         hash.update(`${JSON.stringify([key, value, createRevision, modRevision, version, lease])}\n`);
       }
-      // The smallest key above the last one.
+      // The smallest key after the last key read.
       start = `${step.entries.at(-1)?.key ?? ""}\0`;
       more = step.more;
       await nextTurn();
@@ -134,12 +134,12 @@ export async function computeChecksum(file: string): Promise<Checksum> {
 }
 
 export interface Snapshot {
-  /** The revision that the snapshot holds, complete. */
+  /** The revision that the snapshot contains in full. */
   readonly revision: number;
   readonly sizeBytes: number;
 }
 
-/** Pages copied in one go, off the main thread. */
+/** Pages copied per step, off the main thread. */
 const pagesPerStep = 1024;
 
 async function syncPath(path: string): Promise<void> {
@@ -152,9 +152,9 @@ async function syncPath(path: string): Promise<void> {
 }
 
 /**
- * Copies the store as of one revision into a new file, while writes go on. The file appears under its name only when it
- * is complete and on disk; put as `store.sqlite` into an empty data directory it is a store again.
- * @throws InvalidRequestError when the path exists
+ * Copies the store at one revision to a new file while writes continue. The file gets its final name only when it is
+ * complete and synced. To restore it, put it in an empty data directory as `store.sqlite`. @throws InvalidRequestError if
+ * the path exists
  */
 export async function writeSnapshot(file: string, path: string): Promise<Snapshot> {
   if (existsSync(path)) throw new InvalidRequestError(`snapshot path ${path} exists; give a new one`);

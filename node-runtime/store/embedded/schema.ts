@@ -1,4 +1,4 @@
-/** The tables of the store's file, and how the file is opened, checked and brought up to date. */
+/** The store's SQLite schema, and the opening, integrity checking and migration of its file. */
 import { existsSync, statfsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
@@ -8,8 +8,8 @@ import { StoreCorruptError, StoreFormatError, StoreUnavailableError } from "../e
 const applicationId = 0x716b7374;
 
 /**
- * One step for each format version, starting with version 1. Never change a step that was released: add one.
- * `history` has one row for each revision: its events as JSON (see queries.ts), with what they replaced.
+ * One migration per format version, starting at 1. Never change a released migration; add a new one. `history` has one row
+ * per revision with its events as JSON (see history.ts), including the replaced entries.
  */
 const migrations: readonly string[] = [
   `
@@ -48,20 +48,20 @@ const busyMilliseconds = 5000;
 const sqliteCorrupt = 11;
 const sqliteNotADatabase = 26;
 
-/** Whether SQLite reported a damaged file. */
+/** Returns whether SQLite reported a corrupted file. */
 export function isCorruption(error: unknown): boolean {
   if (!(error instanceof Error) || !("errcode" in error) || typeof error.errcode !== "number") return false;
   const primaryCode = error.errcode & 0xff;
   return primaryCode === sqliteCorrupt || primaryCode === sqliteNotADatabase;
 }
 
-/** The one number that a statement answers with; 0 for none. */
+/** Returns the single number that a statement yields, or 0 if there is none. */
 export function pragmaNumber(database: DatabaseSync, statement: string): number {
   const value = Object.values(database.prepare(statement).get() ?? {})[0];
   return typeof value === "number" ? value : 0;
 }
 
-/** SQLite drops the log of a missing or empty database file without a word, and acknowledged writes with it. */
+/** SQLite silently discards the WAL of a missing or empty database file, which would lose acknowledged writes. */
 function checkFilePresent(file: string): void {
   const log = `${file}-wal`;
   const size = (path: string): number => (existsSync(path) ? statSync(path).size : 0);
@@ -109,17 +109,14 @@ function migrate(database: DatabaseSync, file: string): void {
   database.exec("COMMIT");
 }
 
-/**
- * Opens the file for writing, makes it if missing, brings an older format up to date.
- * @throws StoreCorruptError, StoreFormatError
- */
+/** Opens or creates the file for writing and migrates it. @throws StoreCorruptError, StoreFormatError */
 export function openForWriting(file: string, quickCheckLimitBytes: number): DatabaseSync {
   checkFilePresent(file);
   const database = new DatabaseSync(file, { timeout: busyMilliseconds, enableForeignKeyConstraints: true });
   try {
-    // Only a file without a page takes this by itself; see makeShrinkable.
+    // This takes effect without a VACUUM only on an empty file; see enableIncrementalVacuum.
     if (statSync(file).size === 0) database.exec("PRAGMA auto_vacuum = INCREMENTAL");
-    // FULL: every commit is fsynced before it is answered. Checkpoints are the worker's, apart from commits.
+    // FULL: every commit is fsynced before it is acknowledged. The worker runs checkpoints separately from commits.
     database.exec(`
       PRAGMA encoding = 'UTF-8';
       PRAGMA cell_size_check = ON;
@@ -146,12 +143,13 @@ export function openForWriting(file: string, quickCheckLimitBytes: number): Data
   }
 }
 
-/** More would hold up the start for too long. */
+/** Vacuuming a larger file would delay startup for too long. */
 const largestRewriteBytes = 1024 ** 3;
 
 /**
- * Writes a file of an earlier release anew, so that it can give pages back; the format stays. It is one transaction: a crash
- * or a failure leaves the file as it was. Does nothing where it is too large, or the disk has no room for the copy and its log.
+ * Vacuums a file from an earlier release so that it can release free pages. The format is unchanged. This is one
+ * transaction, so a crash or failure leaves the file intact. Does nothing if the file is too large or the disk lacks space
+ * for the copy and its WAL.
  */
 export function makeShrinkable(database: DatabaseSync, file: string, usedBytes: number): void {
   const directory = dirname(file);
@@ -171,7 +169,7 @@ export function makeShrinkable(database: DatabaseSync, file: string, usedBytes: 
   }
 }
 
-/** Moves the log into the file and cuts both to their size, as far as readers allow: it waits for none. */
+/** Checkpoints the WAL and truncates both files, as far as readers allow. Never waits for a reader. */
 export function emptyLog(database: DatabaseSync): void {
   database.exec("PRAGMA busy_timeout = 0");
   try {
@@ -181,14 +179,14 @@ export function emptyLog(database: DatabaseSync): void {
   }
 }
 
-/** A second connection, which sees each commit as soon as it is durable, and never blocks the writer. */
+/** Opens a read connection, which sees each commit as soon as it is durable and never blocks the writer. */
 export function openForReading(file: string): DatabaseSync {
   const database = new DatabaseSync(file, { readOnly: true, timeout: 1000 });
   database.exec("PRAGMA cell_size_check = ON; PRAGMA trusted_schema = OFF; PRAGMA cache_size = -8192;");
   return database;
 }
 
-/** Reads, and says of SQLite's errors what they mean. @throws StoreCorruptError, StoreUnavailableError */
+/** Runs a read and translates SQLite errors. @throws StoreCorruptError, StoreUnavailableError */
 export function readable<Result>(read: () => Result): Result {
   try {
     return read();

@@ -1,11 +1,11 @@
-/** Makes the file of a store that begins with a state, at a revision of the caller's choice: a restored one. */
+/** Creates a store file with initial data at a given revision, for restores. */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { openForWriting } from "./schema.ts";
 
-/** A new file has nothing that could be damaged. */
+/** A new file needs no integrity check. */
 const quickCheckLimitBytes = 0;
 
-/** Characters of keys and values in one commit: each waits for the disk, and its log takes room until then. */
+/** Characters of keys and values per commit. Each commit waits for the disk, and its WAL uses space until then. */
 const commitCharacters = 16 * 1024 * 1024;
 
 interface SeedEntry {
@@ -14,25 +14,27 @@ interface SeedEntry {
 }
 
 /**
- * Fills a new store file. Every key is created at one revision, and everything up to that one is compacted, so that
- * whoever watched or compared an earlier state learns that it is over.
+ * Fills a new store file. All keys are created at one revision and the history up to it is compacted, so that clients that
+ * watched or compared an earlier state detect that it is obsolete.
  */
 export class EmbeddedSeed {
   readonly #database: DatabaseSync;
   readonly #insert: StatementSync;
   readonly #revision: number;
   #keys = 0;
-  /** Characters that are not committed. */
   #open = 0;
 
-  /** @param file a path where nothing is yet; @param revision of all keys, at least 1 */
+  /**
+   * @param file a path that does not exist yet
+   * @param revision the revision of all keys, at least 1
+   */
   constructor(file: string, revision: number) {
     this.#database = openForWriting(file, quickCheckLimitBytes);
     this.#insert = this.#database.prepare("INSERT INTO live VALUES (?, ?, ?, ?, 1, NULL)");
     this.#revision = revision;
   }
 
-  /** @throws where a key is there already, or the disk is full */
+  /** @throws if a key already exists or the disk is full */
   add(entries: readonly SeedEntry[]): void {
     if (!this.#database.isTransaction) this.#database.exec("BEGIN IMMEDIATE");
     for (const { key, value } of entries) {
@@ -43,7 +45,7 @@ export class EmbeddedSeed {
     if (this.#open >= commitCharacters) this.#commit();
   }
 
-  /** Writes the revision down and closes the file; from here on it is a store. */
+  /** Records the revision and closes the file, which is then a valid store. */
   finish(): void {
     if (this.#database.isTransaction) this.#commit();
     const next = this.#revision + 1;
@@ -57,7 +59,7 @@ export class EmbeddedSeed {
     this.#open = 0;
   }
 
-  /** Gives the file up. Can be called twice. */
+  /** Closes the file. Idempotent. */
   close(): void {
     if (this.#database.isOpen) this.#database.close();
   }

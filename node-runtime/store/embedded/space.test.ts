@@ -13,7 +13,7 @@ import { makeMemoryDirectory } from "./testing/memory-directory.ts";
 const large = "x".repeat(100_000);
 const megabyte = 1_000_000;
 
-/** Opens the store of one directory, again and again. */
+/** Returns a fixture that can reopen the store in one directory repeatedly. */
 async function place(t: TestContext) {
   const directory = await makeMemoryDirectory();
   let store: Awaited<ReturnType<typeof openEmbeddedStore>> | undefined;
@@ -40,7 +40,7 @@ async function untilBelow(store: Store, bytes: number): Promise<void> {
   });
 }
 
-test("of large revisions fewer stay: a watch that keeps up misses none, a late one is told", async (t) => {
+test("retains fewer large revisions: a watch that keeps up misses none and a late watch gets a compaction error", async (t) => {
   const store = await (await place(t)).open({ historyLimit: 100 });
   const watch = await startWatch(store, { key: "one" });
   const watched = watch.through(51);
@@ -48,13 +48,13 @@ test("of large revisions fewer stay: a watch that keeps up misses none, a late o
   assert.equal((await watched).length, 50);
   await watch.close();
   const { revision, compactRevision } = await store.status();
-  // 1 MB, of 200 kB each.
+  // A budget of 1 MB at 200 kB per revision.
   assert.ok(revision - compactRevision >= 3 && revision - compactRevision <= 5, `compacted at ${compactRevision}`);
   const late = store.watch({ key: "one", fromRevision: compactRevision - 1 })[Symbol.asyncIterator]();
   await assert.rejects(late.next(), RevisionCompactedError);
 });
 
-test("file and log shrink after much was deleted", async (t) => {
+test("shrinks the file and the WAL after a large deletion", async (t) => {
   const store = await (await place(t)).open({ historyLimit: 100 });
   await fill(store, 100, (index) => `gone/${index}`);
   await put(store, "stays", large);
@@ -64,7 +64,7 @@ test("file and log shrink after much was deleted", async (t) => {
   assert.equal((await store.get("stays"))?.value, large);
 });
 
-test("at the limit history goes, then what adds is refused, also after a start, until there is room", async (t) => {
+test("at the limit, trims the history and then rejects growing writes, even after a restart, until space is freed", async (t) => {
   const { open } = await place(t);
   const told: boolean[] = [];
   const options = {
@@ -102,7 +102,7 @@ test("at the limit history goes, then what adds is refused, also after a start, 
   assert.deepEqual(told.slice(2), [true, false, true]);
 });
 
-test("a file that can't shrink, as earlier releases made it, is written anew with all that it holds", async (t) => {
+test("vacuums a non-shrinkable file from an earlier release and keeps all its data", async (t) => {
   const { open, file } = await place(t);
   let store = await open({});
   await run(store, { operation: "put", key: "leased", value: "1", lease: (await store.grantLease(600_000)).id });

@@ -1,24 +1,24 @@
-/** The room that the store's file takes: how much history stays, whether the limit is reached, and pages given back. */
+/** Manages the size of the store's file: history retention, the size limit and the release of free pages. */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { pragmaNumber } from "./schema.ts";
 import type { SpaceState, StoreState } from "./write-thread.ts";
 
-/** What the revisions that are kept may take on average, also beside little live data; of larger ones fewer stay. */
+/** Average history budget per retained revision, even with little live data. Fewer revisions are retained if they are larger. */
 const bytesPerRevision = 10_000;
-/** Share of the limit that stays with the history of a full store, so that watches go on. */
+/** Fraction of the limit reserved for the history, so that watches keep working on a full store. */
 const leastHistoryShare = 0.01;
-/** One step of trimming: more than a batch adds, so that it keeps up. */
+/** One trim step removes more than a batch adds, so that trimming keeps up. */
 const trimRows = 512;
 const trimBytes = 16 * 1024 * 1024;
-/** Empty pages go back from so many bytes on, and such a share of those in use: fewer would soon be taken again. */
+/** Free pages are released only above this size and this fraction of the used bytes. Fewer would soon be reused. */
 const spareBytes = 4 * 1024 * 1024;
 const spareShare = 0.25;
-/** Writes wait for a step of shrinking. What a page costs depends on how many are empty, so time ends the step. */
+/** Writes wait for each shrink step. The cost per page depends on the number of free pages, so the step is limited by time. */
 const shrinkMilliseconds = 10;
 const shrinkPages = 64;
 const incrementalVacuum = 2;
 
-/** Share of the limit that live data takes; from 1 on the store is full. */
+/** Returns the fraction of the limit used by live data. The store is full at 1 or above. */
 export function usedShare(liveBytes: number, maximumBytes: number): number {
   return liveBytes / (maximumBytes * (1 - leastHistoryShare));
 }
@@ -31,7 +31,7 @@ export class Space {
   readonly #emptyPages: StatementSync;
   readonly #oldest: StatementSync;
   readonly #forget: StatementSync;
-  /** The limit of the database; it can change with each batch. */
+  /** The database size limit, which can change with each batch. */
   maximumBytes: number;
   #historyBytes = 0;
   /** The oldest revision that may still have a row. */
@@ -65,7 +65,7 @@ export class Space {
     return this.#liveBytes + this.#historyBytes;
   }
 
-  /** Reads anew what is counted along otherwise. */
+  /** Reloads the counters that are otherwise maintained incrementally. */
   load(): void {
     this.#historyBytes = pragmaNumber(this.#database, "SELECT sum(octet_length(events)) FROM history");
     this.#first = 0;
@@ -73,12 +73,11 @@ export class Space {
     this.measure();
   }
 
-  /** A revision was added to the history. */
   remembered(events: string): void {
     this.#historyBytes += Buffer.byteLength(events);
   }
 
-  /** After changes. */
+  /** Call after changes to update the sizes. */
   measure(): void {
     const empty = Number(this.#emptyPages.get()?.["freelist_count"]) * this.#pageBytes;
     const used = Number(this.#pages.get()?.["page_count"]) * this.#pageBytes - empty;
@@ -92,8 +91,8 @@ export class Space {
   }
 
   /**
-   * Deletes one step of the history that is compacted, or beyond its limits. The latest revision stays.
-   * @returns the revision up to which it is compacted now; undefined where nothing was to be done
+   * Deletes one chunk of history that is compacted or exceeds the limits. Always keeps the latest revision. @returns the new
+   * compact revision, or undefined if there was nothing to do
    */
   trim(store: StoreState): number | undefined {
     if (!this.#overdue(store)) return undefined;
@@ -118,7 +117,7 @@ export class Space {
     return Math.max(wanted, deleted === 0 ? 0 : this.#first);
   }
 
-  /** Gives one step of empty pages back; the file follows with the next checkpoint. @returns whether there were any */
+  /** Releases one chunk of free pages. The file shrinks at the next checkpoint. @returns whether there were any */
   shrink(): boolean {
     if (!this.#shrinking) return false;
     const end = performance.now() + shrinkMilliseconds;
@@ -129,15 +128,15 @@ export class Space {
   }
 
   /**
-   * More history than live data helps nobody who is behind: reading everything anew is less. And it gives way: it has half of
-   * what live data leaves of the limit.
+   * History larger than the live data is useless, because a lagging client can reread everything more cheaply. History also
+   * yields to live data: it gets half of the remaining limit.
    */
   #historyRoom(): number {
     const left = Math.max((this.maximumBytes - this.#liveBytes) / 2, this.maximumBytes * leastHistoryShare);
     return Math.min(left, Math.max(this.#liveBytes, this.#historyLimit * bytesPerRevision));
   }
 
-  /** Limits are passed by a hundredth before anything goes, so that not every commit has to delete. */
+  /** Allows 1 % over the limits before trimming, so that not every commit has to delete. */
   #overdue({ revision, compactRevision }: StoreState): boolean {
     if (this.#first < compactRevision) return true;
     if (revision - this.#historyLimit + 1 - compactRevision > Math.ceil(this.#historyLimit / 100)) return true;

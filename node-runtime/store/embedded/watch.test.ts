@@ -6,7 +6,7 @@ import { WatchHub } from "./watch.ts";
 
 const put = (key: string) => JSON.stringify([["put", key, "", 1, 1, null, null]]);
 
-test("the history is read only for commits that can concern a watch and come without their events", async (t) => {
+test("reads the history only for commits that may match a watch and arrive without their events", async (t) => {
   const read: number[] = [];
   const reader: Pick<Reader, "state" | "history"> = {
     state: () => ({ revision: 1, compactRevision: 0, keys: 0 }),
@@ -44,7 +44,7 @@ test("the history is read only for commits that can concern a watch and come wit
   }
 });
 
-test("rows aren't decoded for a watch of revisions, nor for those beside it that they don't concern", async (t) => {
+test("does not decode rows for a revision watch or for other watches that they cannot match", async (t) => {
   const reader: Pick<Reader, "state"> = { state: () => ({ revision: 1, compactRevision: 0, keys: 0 }) };
   const hub = new WatchHub(reader as Reader, 1, 60_000);
   t.after(() => {
@@ -65,7 +65,7 @@ test("rows aren't decoded for a watch of revisions, nor for those beside it that
   assert.partialDeepStrictEqual((await all.next()).value, { revision: 4, events });
 });
 
-test("a watch of revisions that begins within a commit gets the rest of it", async (t) => {
+test("a revision watch that starts within a commit receives the rest of it", async (t) => {
   const reader: Pick<Reader, "state"> = { state: () => ({ revision: 1, compactRevision: 0, keys: 0 }) };
   const hub = new WatchHub(reader as Reader, 1, 60_000);
   t.after(() => {

@@ -1,4 +1,4 @@
-/** Hands the events of each commit to the watches. They are decoded, or read from the history, only where one may be concerned. */
+/** Delivers each commit's events to the watches. Events are decoded or read from the history only if a watch may match. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { RevisionCompactedError, StoreClosedError } from "../errors.ts";
 import type { WatchBatch, WatchEvent, WatchOptions } from "../store.ts";
@@ -7,15 +7,15 @@ import { type StoredEvent, StoredRevisions, toWatchEvent } from "./history.ts";
 import type { Reader } from "./reader.ts";
 import type { Changes } from "./write-thread.ts";
 
-/** Revisions read from the history in one go. */
+/** Revisions read from the history per step. */
 const historyStep = 256;
 
-/** One watch: follows the hub while it keeps up, and reads the history where it does not. */
+/** One watch. It receives live events while it keeps up, and otherwise catches up from the history. */
 abstract class Watcher<Shown = unknown> extends StoreWatcher<Shown> {
   /** @param isLive whether the writers of these revisions still wait for their responses */
   abstract look(stored: StoredRevisions, isLive: boolean): void;
 
-  /** Whether keys that begin like this can be among those that are watched. */
+  /** Returns whether a key with this prefix could be among the watched keys. */
   concerns(root: string): boolean {
     const { options } = this;
     if ("key" in options) return options.key.startsWith(root);
@@ -31,7 +31,7 @@ class EventWatcher extends Watcher<WatchEvent> {
   }
 }
 
-/** Of all keys; its events are rows of the history, not decoded. */
+/** Watches all keys. Its events are undecoded history rows. */
 class RevisionWatcher extends Watcher<StoredRevisions> {
   readonly #now: () => number;
 
@@ -58,7 +58,7 @@ function keyOf([, key]: StoredEvent): string {
 export class WatchHub {
   readonly #reader: Reader;
   readonly #progressInterval: NodeJS.Timeout;
-  /** Every revision up to here was handed to the watches that keep up. */
+  /** Every revision up to this one has been delivered to the synced watches. */
   #tail: number;
   readonly #following = new Set<Watcher>();
   /** All watches being iterated, to be woken when the store closes. */
@@ -74,7 +74,10 @@ export class WatchHub {
     this.#progressInterval.unref();
   }
 
-  /** Revisions up to this one are committed. @param changes those of the last commit, where no other has come since the call before */
+  /**
+   * Publishes the revisions committed up to `revision`. @param changes the changes of the last commit, if it is the only
+   * commit since the previous call
+   */
   advance(revision: number, changes?: Changes): void {
     const concerned = [...this.#following].filter(
       (watcher) => changes?.roots.some((root) => watcher.concerns(root)) ?? true,
@@ -85,7 +88,7 @@ export class WatchHub {
         this.#show(concerned, [new StoredRevisions(revision, changes.events.split("\n"))], revision);
       while (this.#tail < revision && this.#following.size > 0) this.#followStep(concerned, revision);
     } catch {
-      // The commit stands. Each watch reads the history for itself, and gets the error if it is still there.
+      // The commit is unaffected. Each watch reads the history itself and gets the error if it persists.
       for (const watcher of this.#following) watcher.wake();
       this.#following.clear();
     }
@@ -153,7 +156,7 @@ export class WatchHub {
           begun = true;
           const { compactRevision } = this.#reader.state();
           if (watcher.cursor < compactRevision) throw new RevisionCompactedError(watcher.cursor, compactRevision);
-          // From here on a compaction takes nothing away from a watch that needs no history.
+          // From here on, a compaction cannot affect a watch that needs no history.
           if (watcher.cursor > this.#tail) this.#following.add(watcher);
           yield { revision: watcher.reported, events: [] };
           continue;
@@ -170,14 +173,14 @@ export class WatchHub {
     }
   }
 
-  /** One step through the history; at its end the watch follows the hub. */
+  /** Reads one chunk of history. At the end of the history, the watch becomes synced. */
   async #catchUp(watcher: Watcher): Promise<void> {
     if (watcher.cursor <= this.#tail) {
       const { revisions, compactRevision } = this.#reader.history(watcher.cursor, this.#tail, historyStep);
       if (watcher.cursor < compactRevision) throw new RevisionCompactedError(watcher.cursor, compactRevision);
       for (const stored of revisions) watcher.look(stored, false);
       if (watcher.cursor <= this.#tail) {
-        // A long history with few matches must not hold up the event loop.
+        // A long history with few matches must not block the event loop.
         await nextTurn();
         return;
       }

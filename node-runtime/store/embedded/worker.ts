@@ -1,4 +1,4 @@
-/** The thread that owns the write connection: a slow fsync holds up commits, never the event loop of the API. */
+/** The thread that owns the write connection, so that a slow fsync delays commits but never the API's event loop. */
 import type { DatabaseSync } from "node:sqlite";
 import { parentPort, workerData, type MessagePort } from "node:worker_threads";
 import { StoreError } from "../errors.ts";
@@ -7,9 +7,9 @@ import type { FromWorker, ToWorker, WorkerFailure, WorkerSettings, WriteRequest 
 import { emptyLog, isCorruption, makeShrinkable, openForWriting } from "./schema.ts";
 import { Space } from "./space.ts";
 
-/** Pages in the log, not yet in the database file, that start a checkpoint: 16 MiB of 4 KiB pages. */
+/** Number of uncheckpointed WAL pages that triggers a checkpoint: 16 MiB of 4 KiB pages. */
 const checkpointPages = 4000;
-/** Before 3.51, as Node.js has it up to 24.13, SQLite takes the word for a whole checkpoint. */
+/** SQLite before 3.51 (bundled with Node.js up to 24.13) treats NOOP as a real checkpoint. */
 const knowsNoop = "3.51".localeCompare(process.versions["sqlite"] ?? "", "en", { numeric: true }) <= 0;
 
 function failure(error: unknown): WorkerFailure {
@@ -30,7 +30,7 @@ class WriteThread {
   constructor(port: MessagePort, database: DatabaseSync, settings: WorkerSettings) {
     this.#port = port;
     this.#database = database;
-    // Then SQLite does it itself, while the commit that made the log too long waits.
+    // Fall back to SQLite's automatic checkpoint, which delays the commit that exceeds the threshold.
     if (!knowsNoop) database.exec(`PRAGMA wal_autocheckpoint = ${checkpointPages}`);
     this.#space = new Space(database, settings.historyLimit, settings.maximumBytes);
     this.#executor = new Executor(database, this.#space, settings.additions);
@@ -41,7 +41,7 @@ class WriteThread {
     this.#send({ kind: "opened", state: this.#executor.opened });
   }
 
-  /** History goes before, so that it isn't copied. A file that stays as it is works as well, and the next start tries again. */
+  /** Trims the history first, so that it is not copied. If the vacuum fails, the file still works and the next start retries. */
   #rewrite(file: string): void {
     try {
       while (this.#executor.state.untidy) this.#executor.run([]);
@@ -101,7 +101,7 @@ class WriteThread {
     }
   }
 
-  /** After the answer has left: copies the log into the database file. A failure loses nothing, the log still has it. */
+  /** Checkpoints the WAL after the response has been sent. A failure loses nothing, because the data is still in the WAL. */
   #checkpoint(shrunk: boolean): void {
     try {
       if (shrunk) emptyLog(this.#database);

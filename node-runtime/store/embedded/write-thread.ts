@@ -1,18 +1,18 @@
-/** The thread that owns the write connection, and the messages that go to it and back. */
+/** Starts the thread that owns the write connection and defines its messages. */
 import { Worker } from "node:worker_threads";
 import { workerUrl } from "../../common/worker-url.ts";
 import { StoreCorruptError, StoreFormatError, StoreUnavailableError, type WriteOutcome } from "../errors.ts";
 import type { LeaseId, TxnRequest, TxnResult } from "../store.ts";
 
-// The messages between the store object (main thread) and the thread that owns the write connection.
+// Messages between the store (main thread) and the write thread.
 
-/** One thing to be done inside a shared commit. */
+/** One request within a group commit. */
 export type WriteRequest =
   | { readonly kind: "txn"; readonly request: TxnRequest }
   | { readonly kind: "grant"; readonly ttlMilliseconds: number }
   | { readonly kind: "revoke"; readonly lease: LeaseId }
   | { readonly kind: "compact"; readonly revision: number }
-  /** One step of what is left to do for the size of the file. */
+  /** One step of the pending cleanup that reduces the file size. */
   | { readonly kind: "tidy" };
 
 export type WriteAnswer =
@@ -23,14 +23,14 @@ export type WriteAnswer =
   | { readonly kind: "tidy" }
   | WriteRefusal;
 
-/** The request broke a rule that only the data can tell; it changed nothing and the others of its batch stand. */
+/** The request violated a rule that depends on the data. It changed nothing and does not affect the rest of its batch. */
 export type WriteRefusal =
   | { readonly kind: "full"; readonly maximumBytes: number }
   | { readonly kind: "lease-not-found"; readonly lease: LeaseId }
   | { readonly kind: "compacted"; readonly revision: number; readonly compactRevision: number }
   | { readonly kind: "in-future"; readonly revision: number; readonly currentRevision: number };
 
-/** What the write thread knows of the store after a commit. */
+/** The store's state after a commit. */
 export interface StoreState {
   readonly revision: number;
   readonly compactRevision: number;
@@ -38,29 +38,29 @@ export interface StoreState {
 }
 
 export interface SpaceState {
-  /** Bytes of the database without history and empty pages. */
+  /** Database size without history and free pages. */
   readonly liveBytes: number;
-  /** History is to be deleted, or empty pages are to be given back. */
+  /** Whether history must be trimmed or free pages released. */
   readonly untidy: boolean;
-  /** False for a file of an earlier release that could not be written anew. */
+  /** False for a file from an earlier release that could not be vacuumed. */
   readonly canShrink: boolean;
 }
 
 export type CommittedState = StoreState & SpaceState;
 
-/** What a commit has changed, for the watches. */
+/** The changes of a commit, for the watches. */
 export interface Changes {
-  /** Each changed key begins with one of these: up to its first slash, empty where it has none. */
+  /** The prefixes of the changed keys, up to the first slash (empty if a key has none). */
   readonly roots: readonly string[];
-  /** Its rows of the history, a line each, which saves reading them there; null where they are long. */
+  /** The commit's history rows, one per line, which saves a read from the history. Null if they are too long. */
   readonly events: string | null;
 }
 
-/** What a full store refuses, by prefixes of keys. All else goes on: it is needed to get out again. */
+/** The writes that a full store rejects, by key prefix. All other writes are allowed, because recovery needs them. */
 export interface Additions {
-  /** No key is made here. */
+  /** No key may be created under these prefixes. */
   readonly keys: readonly string[];
-  /** No value gets longer here. */
+  /** No value may grow under these prefixes. */
   readonly values: readonly string[];
 }
 
@@ -70,16 +70,16 @@ export interface OpenedState extends CommittedState {
 
 export interface WorkerSettings {
   readonly file: string;
-  /** Check the whole file for damage if it is not larger than this; beyond it only the small tables. */
+  /** Files up to this size get a full integrity check. In larger files only the small tables are checked. */
   readonly quickCheckLimitBytes: number;
-  /** Revisions of history to keep, where they are small enough. */
+  /** Number of revisions to retain if they are small enough. */
   readonly historyLimit: number;
-  /** The limit of the database, until a batch brings another. */
+  /** The initial database size limit. Each batch can change it. */
   readonly maximumBytes: number;
   readonly additions: Additions;
 }
 
-/** Requests and answers travel as JSON text: measured to be cheaper than the structured clone of many small objects. */
+/** Requests and responses are sent as JSON text, which measured cheaper than a structured clone of many small objects. */
 export type ToWorker =
   | { readonly kind: "batch"; readonly requests: string; readonly maximumBytes: number }
   | { readonly kind: "probe" }
@@ -93,14 +93,14 @@ export type FromWorker =
       readonly answers: string;
       readonly state: CommittedState;
       readonly changes: Changes;
-      /** Time of the COMMIT (write and fsync); null when nothing had to be written. */
+      /** Duration of the COMMIT (write and fsync); null if nothing had to be written. */
       readonly commitMilliseconds: number | null;
     }
   | WorkerFailure
   | { readonly kind: "checkpoint-failed"; readonly message: string }
   | { readonly kind: "closed" };
 
-/** A batch or probe failed as a whole. `corrupt`: the files are damaged, trying again is no use. */
+/** A whole batch or probe failed. If `corrupt` is set, the files are corrupted and a retry is pointless. */
 export interface WorkerFailure {
   readonly kind: "failed";
   readonly outcome: WriteOutcome;
@@ -112,14 +112,14 @@ const workerFile = workerUrl("./worker", import.meta.url);
 
 interface WriteThreadEvents {
   message(message: FromWorker): void;
-  /** The thread ended without being asked to; what was sent to it may or may not have been committed. */
+  /** The thread exited unexpectedly. Requests sent to it may or may not have been committed. */
   died(reason: string): void;
 }
 
-/** The write thread as the main thread sees it. */
+/** The main thread's handle to the write thread. */
 export interface WriteThreadHandle {
   send(message: ToWorker): void;
-  /** Lets the thread finish what it was sent, close the file and end. */
+  /** Waits for the thread to finish its pending work, close the file and exit. */
   close(): Promise<void>;
 }
 
@@ -140,7 +140,7 @@ export function startWriteThread(
   const worker = new Worker(workerFile, {
     workerData: settings,
     name: "store-write",
-    // Its garbage is short-lived text of batches; the default of tens of megabytes would only make the process larger.
+    // The thread's garbage is short-lived batch text. The default of tens of megabytes would only waste memory.
     resourceLimits: { maxYoungGenerationSizeMb: 4 },
   });
   let opened = false;

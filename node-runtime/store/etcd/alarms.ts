@@ -1,19 +1,19 @@
-/** etcd's alarms, as its members tell them among their complaints. Each is of one member, and every member tells all. */
+/** Parses etcd alarms from a member's status errors. Each alarm belongs to one member, but every member reports all alarms. */
 
 export interface Alarm {
-  /** Decimal, as in etcd's answers; 0 where it found states that differ, and not whose is wrong. */
+  /** Decimal, as in etcd's responses. 0 if etcd found diverging data but could not identify the faulty member. */
   readonly memberId: string;
-  /** `NOSPACE`: its quota is used up. `CORRUPT`: its data differs from that of the others. */
+  /** `NOSPACE`: the member exceeded its quota. `CORRUPT`: its data differs from that of the other members. */
   readonly kind: "NOSPACE" | "CORRUPT";
 }
 
-/** Undefined where a complaint is none. */
+/** Returns undefined if the status error is not an alarm. */
 export function alarmIn(complaint: string): Alarm | undefined {
   const [, memberId = "0", kind] = /(?:memberID:(\d+)\s+)?alarm:(NOSPACE|CORRUPT)/.exec(complaint) ?? [];
   return kind === undefined ? undefined : { memberId, kind: kind as Alarm["kind"] };
 }
 
-/** Whether an alarm is up, whoever's it is: either stops the writes of all. */
+/** Returns whether any member has this alarm. Either kind blocks writes on all members. */
 export function hasAlarm(complaints: readonly string[], kind: Alarm["kind"]): boolean {
   return complaints.some((complaint) => alarmIn(complaint)?.kind === kind);
 }

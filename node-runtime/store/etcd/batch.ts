@@ -1,27 +1,29 @@
-/** Several client transactions as one of etcd's, and its answer as theirs. */
+/** Combines several client transactions into one etcd transaction and splits its response. */
 import { compareKeys, intervalContains, type KeyInterval, selectionInterval } from "../keys.ts";
 import type { Operation, TxnRequest, TxnResult } from "../store.ts";
 import { isEmptyInterval, toCompare, toRequestOp, toResult } from "./convert.ts";
 import type { TxnRequest as WireRequest, TxnResponse as WireResponse } from "./generated/messages.ts";
 
-/** etcd's limit of operations in a transaction; those of a nested one count from the length of the list around it. */
+/**
+ * etcd's limit of operations per transaction. A nested transaction's operations are added to the length of the enclosing
+ * list.
+ */
 const maximumBatchOperations = 128;
-/** Keys and values in a batch: etcd takes 1.5 MiB, with what surrounds them. */
+/** Limit for the keys and values in a batch. etcd accepts 1.5 MiB including the overhead. */
 const maximumBatchBytes = 1280 * 1024;
 
-/** What a batch has to know of a transaction. */
 interface BatchItem {
   readonly request: TxnRequest;
   /** Bytes of its keys and values. */
   readonly bytes: number;
 }
 
-/** Whether it has to be nested where it shares a transaction. */
+/** A conditional transaction must be nested if it shares an etcd transaction. */
 export function isConditional({ compare = [] }: TxnRequest): boolean {
   return compare.length > 0;
 }
 
-/** Whether items still fit into one etcd transaction, as they are added one by one. */
+/** Tracks whether items still fit into one etcd transaction as they are added. */
 export class BatchSize {
   readonly #maximumItems: number;
   #items = 0;
@@ -37,7 +39,7 @@ export class BatchSize {
     return this.#items >= this.#maximumItems;
   }
 
-  /** @returns whether it fits; nothing is added where it doesn't. The first always fits. */
+  /** Adds the item if it fits. The first item always fits. @returns whether it was added */
   add({ request, bytes }: BatchItem): boolean {
     const { compare = [], then = [], else: otherwise = [] } = request;
     const nested = isConditional(request);
@@ -66,7 +68,7 @@ function toWire({ compare = [], then = [], else: otherwise = [] }: TxnRequest): 
   };
 }
 
-/** Alone as it is; together unconditional ones as a row of operations, conditional ones each as a nested transaction. */
+/** Encodes a single request as is. In a batch, unconditional requests are flattened and conditional ones are nested. */
 export function encodeBatch(requests: readonly TxnRequest[]): WireRequest {
   const [first] = requests;
   if (requests.length === 1 && first !== undefined) return toWire(first);
@@ -102,7 +104,7 @@ export function decodeBatch(requests: readonly TxnRequest[], response: WireRespo
   });
 }
 
-// Transactions may share an etcd transaction where none writes what another reads or writes.
+// Transactions may share an etcd transaction if none of them writes a key that another reads or writes.
 
 /** All keys that a transaction can touch, whichever branch it takes. */
 export interface Footprint {
@@ -116,7 +118,7 @@ export function footprintOf(request: TxnRequest): Footprint {
   const reads = (request.compare ?? []).map(({ key }) => key);
   const footprint = { reads, writes: [], readIntervals: [], writtenIntervals: [] };
   for (const operation of request.then ?? []) addOperation(footprint, operation);
-  // Without a condition, `else` is never done.
+  // Without a condition, `else` never runs.
   if (reads.length > 0) for (const operation of request.else ?? []) addOperation(footprint, operation);
   return footprint;
 }
@@ -170,7 +172,7 @@ class KeyCounts {
     const count = this.#counts.get(key) ?? 0;
     if (count > 1) this.#counts.set(key, count - 1);
     else this.#counts.delete(key);
-    // A Map that has grown old makes each of its next tables among the old objects; see InFlight.
+    // Once a Map is in the old generation, its later tables are allocated there too; see InFlightList.
     if (this.#counts.size === 0) this.#counts = new Map();
   }
 
@@ -183,7 +185,7 @@ class KeyCounts {
   }
 }
 
-/** The footprints of many transactions together. */
+/** The combined footprints of many transactions. */
 export class FootprintIndex {
   readonly #reads = new KeyCounts();
   readonly #writes = new KeyCounts();
@@ -197,7 +199,7 @@ export class FootprintIndex {
     for (const interval of writtenIntervals) this.#writtenIntervals.add(interval);
   }
 
-  /** Takes out what was added before: the same object. */
+  /** Removes a footprint. It must be the same object that was added. */
   remove({ reads, writes, readIntervals, writtenIntervals }: Footprint): void {
     for (const key of reads) this.#reads.remove(key);
     for (const key of writes) this.#writes.remove(key);

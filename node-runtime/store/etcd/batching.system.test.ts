@@ -17,7 +17,7 @@ after(async () => {
   await cluster.stop();
 });
 
-/** One key after the other, one transaction after the other. */
+/** A reference model that applies keys and transactions sequentially. */
 class SequentialModel {
   readonly #live = new Map<string, Entry>();
 
@@ -111,14 +111,14 @@ const transaction: fc.Arbitrary<TxnRequest> = fc.oneof(
   fc.record({ compare: fc.array(compare, { minLength: 1, maxLength: 2 }), then: operations, else: operations }),
 );
 
-test("transactions that share batches do what they would do one after the other", { timeout: 300_000 }, async () => {
+test("batched transactions behave like sequential ones", { timeout: 300_000 }, async () => {
   let shared = 0;
   // A failure prints its seed and path.
   await fc.assert(
     fc.asyncProperty(fc.array(transaction, { minLength: 2, maxLength: 80 }), async (requests) => {
       await opened.store.txn({ then: [{ operation: "deleteRange", prefix: "b/" }] });
       const results = await Promise.all(requests.map((request) => opened.store.txn(request)));
-      // Those of one revision touch nothing of each other; what only reads at a revision may have come after it.
+      // Transactions of one revision do not conflict. A read-only transaction at a revision may have run after it.
       const order = requests
         .map((request, index) => ({ request, result: results[index] as TxnResult }))
         .sort(
@@ -135,7 +135,7 @@ test("transactions that share batches do what they would do one after the other"
   assert.ok(shared > 0, "some transactions shared a revision");
 });
 
-test("transactions of one caller that touch the same keys keep their order", async () => {
+test("conflicting transactions of one caller keep their order", async () => {
   const values = Array.from({ length: 300 }, (_, index) => String(index));
   await Promise.all(
     values.map((text) => opened.store.txn({ then: [{ operation: "put", key: "order", value: text }] })),
@@ -145,7 +145,7 @@ test("transactions of one caller that touch the same keys keep their order", asy
   assert.equal(entry?.version, values.length);
 });
 
-test("large transactions share batches only as far as etcd takes them", async () => {
+test("batches large transactions only up to etcd's size limit", async () => {
   const text = "v".repeat(400 * 1024);
   const requests = Array.from({ length: 12 }, (_, index): TxnRequest => {
     const put: Operation = { operation: "put", key: `large/${index}`, value: text };

@@ -9,7 +9,7 @@ const key = fc.oneof(
   fc.integer({ min: 0, max: 3000 }).map((number) => `k/${number}`),
 );
 
-test("sorted keys are what a sorted set is, through additions and deletions", () => {
+test("SortedKeys matches a sorted set under additions and deletions", () => {
   fc.assert(
     fc.property(
       fc.array(key, { maxLength: 200 }),
@@ -32,7 +32,7 @@ test("sorted keys are what a sorted set is, through additions and deletions", ()
   );
 });
 
-test("sorted keys split their blocks and stay in order", () => {
+test("SortedKeys splits its blocks and stays sorted", () => {
   const keys = new SortedKeys();
   const names = Array.from({ length: 5000 }, (_, index) => `k/${(index * 7919) % 5000}`);
   for (const name of names) keys.add(name);

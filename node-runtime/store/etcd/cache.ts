@@ -1,23 +1,23 @@
-/** The live keys in memory, in order, so that reads don't ask etcd. */
+/** A sorted in-memory cache of the live keys, so that reads need not query etcd. */
 import { compareKeys, type KeyInterval } from "../keys.ts";
 import type { Entry, RangeResult, RangeShape, WatchEvent } from "../store.ts";
 import { isEmptyInterval } from "./convert.ts";
 
-/** A block is split when it becomes longer than this. */
+/** A block is split when it exceeds this length. */
 const maximumBlock = 512;
 
-/** A set of keys in the order of their UTF-8 bytes: a list of short sorted lists. */
+/** A key set sorted by UTF-8 bytes, stored as a list of short sorted blocks. */
 export class SortedKeys {
-  /** None of them is empty. */
+  /** No block is empty. */
   readonly #blocks: string[][] = [];
 
-  /** Takes keys that are in order already. */
+  /** The keys must already be sorted. */
   constructor(sorted: readonly string[] = []) {
     const step = maximumBlock / 2;
     for (let from = 0; from < sorted.length; from += step) this.#blocks.push(sorted.slice(from, from + step));
   }
 
-  /** The key must not be there yet. */
+  /** The key must not be present yet. */
   add(key: string): void {
     const index = Math.max(0, this.#blockOf(key));
     const block = this.#blocks[index];
@@ -65,7 +65,7 @@ export class SortedKeys {
     }
   }
 
-  /** Index of the last block that begins at or below the key; -1 for none. */
+  /** Returns the index of the last block that starts at or before the key, or -1 if there is none. */
   #blockOf(key: string): number {
     let low = 0;
     let high = this.#blocks.length;
@@ -78,7 +78,7 @@ export class SortedKeys {
   }
 }
 
-/** Position of the first key that is not below `key`. */
+/** Returns the position of the first key that is not less than `key`. */
 function firstNotBelow(block: readonly string[], key: string): number {
   let low = 0;
   let high = block.length;
@@ -90,7 +90,7 @@ function firstNotBelow(block: readonly string[], key: string): number {
   return low;
 }
 
-/** What an entry takes besides its key and value, about. */
+/** Approximate memory use of an entry beyond its key and value. */
 const entryOverheadBytes = 200;
 
 export function entryBytes({ key, value }: Entry): number {
@@ -99,13 +99,13 @@ export function entryBytes({ key, value }: Entry): number {
 
 /** All live keys at one revision. */
 export class Cache {
-  /** Everything up to here is in it. */
+  /** The cache reflects all changes up to this revision. */
   #revision: number;
   #bytes = 0;
   readonly #entries: Map<string, Entry>;
   readonly #keys: SortedKeys;
 
-  /** @param entries in order */
+  /** @param entries sorted by key */
   constructor(revision: number, entries: readonly Entry[]) {
     this.#revision = revision;
     this.#entries = new Map(entries.map((entry) => [entry.key, entry]));
@@ -139,7 +139,7 @@ export class Cache {
     return result(false);
   }
 
-  /** Applies all events of a revision. @returns them with the entries that they replaced, as far as these were here */
+  /** Applies all events of a revision. @returns the events, with the previous entries that were cached */
   apply(revision: number, events: readonly WatchEvent[]): WatchEvent[] {
     this.#revision = revision;
     return events.map((event) => (event.type === "put" ? this.#put(event.entry) : this.#delete(event)));

@@ -1,4 +1,4 @@
-/** The client against servers of HTTP/2 that do what etcd seldom does. With etcd itself: the system part `store`. */
+/** Tests the client against HTTP/2 servers that simulate rare etcd behaviour. The `store` system tests use real etcd. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import {
@@ -37,7 +37,7 @@ async function start(t: TestContext, serve: Serve, before: string[] = []) {
   return { client, sessions };
 }
 
-/** A message with one field: the version of a status, the blob of a snapshot. */
+/** Frames a message with one field: a status version or a snapshot blob. */
 function framed(field: 2 | 3, text: string): Buffer {
   const writer = new Writer(5);
   writer.bytes(field * 8 + 2, text);
@@ -69,7 +69,7 @@ function failureOf(call: Promise<unknown>): Promise<EtcdCallError> {
   );
 }
 
-test("messages come whole, however they were cut on their way", async (t) => {
+test("reassembles messages however they were split in transit", async (t) => {
   const texts = ["a", "", "b".repeat(200_000), "c"];
   const { client } = await start(t, async (stream) => {
     begin(stream);
@@ -80,7 +80,7 @@ test("messages come whole, however they were cut on their way", async (t) => {
   assert.deepEqual(await blobsOf(client), texts);
 });
 
-test("a stream that ends without its status, or within a message, has failed", async (t) => {
+test("fails a stream that ends without a status or in the middle of a message", async (t) => {
   const endings: Serve[] = [
     (stream) => begin(stream, {}).end(framed(3, "whole")),
     (stream) => begin(stream).end(framed(3, "whole").subarray(0, -1)),
@@ -91,7 +91,7 @@ test("a stream that ends without its status, or within a message, has failed", a
   }
 });
 
-test("a refusal has etcd's code and words, and only calls that need a leader say so", async (t) => {
+test("reports etcd's code and message, and sends hasleader only on calls that need a leader", async (t) => {
   const { client } = await start(t, (stream, { hasleader }) => {
     if (hasleader === undefined) begin(stream).end(framed(2, "3.6.0"));
     else stream.respond({ "grpc-status": "14", "grpc-message": "no leader: 100%25 %C3%A4" }, { endStream: true });
@@ -101,14 +101,14 @@ test("a refusal has etcd's code and words, and only calls that need a leader say
   assert.equal((await client.status()).version, "3.6.0");
 });
 
-test("a write that found no connection is known to be unsent, and the next endpoint is tried", async (t) => {
+test("classifies a write without a connection as unsent, and tries the next endpoint", async (t) => {
   const [nobody = 0] = await freePorts(1);
   const { client } = await start(t, (stream) => begin(stream).end(framed(2, "3.6.0")), [`http://127.0.0.1:${nobody}`]);
   assert.equal(failureKind(await failureOf(client.txn({}))), "unsent");
   assert.equal((await client.status()).version, "3.6.0");
 });
 
-test("a write whose connection or stream ends may have been done, and the next one connects again", async (t) => {
+test("treats a write's outcome as unknown if its connection or stream ends, and reconnects for the next call", async (t) => {
   const steps: Serve[] = [
     (stream) => stream.session?.destroy(),
     (stream) => {
@@ -124,7 +124,7 @@ test("a write whose connection or stream ends may have been done, and the next o
   assert.equal((await client.status()).version, "3.6.0");
 });
 
-test("a call that is called off or takes too long ends on both sides", async (t) => {
+test("ends a cancelled or timed-out call on both sides", async (t) => {
   const abort = new AbortController();
   const ended = Promise.withResolvers<number | undefined>();
   const { client } = await start(t, (stream) => {
@@ -138,7 +138,7 @@ test("a call that is called off or takes too long ends on both sides", async (t)
   assert.equal((await failureOf(client.txn({}, { timeoutMilliseconds: 1 }))).code, status.DEADLINE_EXCEEDED);
 });
 
-test("after reconnecting, a call under way is still answered, and its connection ends then", async (t) => {
+test("after a reconnect, completes an in-flight call and then closes its connection", async (t) => {
   const held = Promise.withResolvers<ServerHttp2Stream>();
   const { client, sessions } = await start(t, (stream) => {
     if (sessions.length === 1) held.resolve(stream);
@@ -154,7 +154,7 @@ test("after reconnecting, a call under way is still answered, and its connection
   await closed;
 });
 
-test("closing also fails a call on a connection that another has replaced", async (t) => {
+test("closing also fails a call on a replaced connection", async (t) => {
   const came = Promise.withResolvers<undefined>();
   const { client } = await start(t, () => {
     came.resolve(undefined);
@@ -166,7 +166,7 @@ test("closing also fails a call on a connection that another has replaced", asyn
   assert.equal((await earlier).code, status.UNAVAILABLE);
 });
 
-test("a connection whose pings go unanswered fails its streams", async (t) => {
+test("fails a connection's streams if a ping gets no response", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const came = Promise.withResolvers<undefined>();
   const { client } = await start(t, () => {
@@ -174,13 +174,13 @@ test("a connection whose pings go unanswered fails its streams", async (t) => {
   });
   const failed = once(client.watch(), "error");
   await came.promise;
-  // No turn of the event loop lies between the two: the answer can't come.
+  // The event loop does not run between the two ticks, so the response cannot arrive.
   t.mock.timers.tick(5_000);
   t.mock.timers.tick(3_000);
   assert.match(String(await failed), /a ping was not answered/);
 });
 
-test("closing fails what is under way and what comes later", async (t) => {
+test("closing fails in-flight and later calls", async (t) => {
   const { client } = await start(t, () => undefined);
   const earlier = failureOf(client.status());
   await turn();

@@ -1,4 +1,4 @@
-/** A thin gRPC client of etcd 3.6: each method is one call of its API. What calls mean is left to those who make them. */
+/** A thin gRPC client for etcd 3.6 with one method per RPC. Callers interpret the results. */
 import * as methods from "./generated/methods.ts";
 import type {
   AlarmMember,
@@ -27,30 +27,33 @@ import type { Method } from "./grpc/wire.ts";
 export type { EtcdTls };
 
 interface EtcdClientOptions {
-  /** Client URLs, `http://127.0.0.1:2379`. One is used at a time; a call that can't reach it moves on to the next. */
+  /**
+   * Client URLs such as `http://127.0.0.1:2379`. One is used at a time; if a call cannot reach it, the client moves to the
+   * next.
+   */
   endpoints: readonly string[];
-  /** Needed where the endpoints are https. */
+  /** Required for https endpoints. */
   tls?: EtcdTls;
-  /** How long a call may take where it says nothing else. */
+  /** Default timeout of a call. */
   timeoutMilliseconds: number;
 }
 
 interface CallOptions {
   timeoutMilliseconds?: number;
-  /** Ends the call with the code CANCELLED. */
+  /** Aborts the call with the code CANCELLED. */
   signal?: AbortSignal | undefined;
 }
 
-/** For calls that a member without a leader can answer. */
+/** For calls that a member can serve without a leader. */
 const anyMember = false;
 
 export class EtcdClient {
   readonly #options: EtcdClientOptions;
-  /** Those that are open. */
+  /** The open streams. */
   readonly #streams = new Set<{ cancel(): void }>();
-  /** By endpoint; made with the first call, and again when one has ended. */
+  /** By endpoint. Created on the first call and recreated after a connection ends. */
   readonly #connections = new Map<string, Connection>();
-  /** Also those that only finish their calls. */
+  /** All open connections, including those that are draining. */
   readonly #open = new Set<Connection>();
   #endpoints: readonly string[];
   #tls: EtcdTls | undefined;
@@ -63,12 +66,12 @@ export class EtcdClient {
     this.#tls = options.tls;
   }
 
-  /** The endpoint that calls go to now. */
+  /** The current endpoint. */
   get endpoint(): string {
     return this.#endpoints[this.#current] ?? "";
   }
 
-  /** A serializable range is answered by the endpoint alone, without a leader too. */
+  /** The endpoint serves a serializable range locally, even without a leader. */
   range(request: RangeRequest, options?: CallOptions): Promise<RangeResponse> {
     return this.#call(methods.range, request, options, request.serializable !== true);
   }
@@ -77,7 +80,7 @@ export class EtcdClient {
     return this.#call(methods.txn, request, options);
   }
 
-  /** `physical`: answers when the endpoint has done it, not when it is decided. */
+  /** With `physical`, resolves when the endpoint has performed the compaction instead of when it is committed. */
   compact(
     revision: number,
     { physical = false, ...options }: CallOptions & { physical?: boolean } = {},
@@ -113,12 +116,12 @@ export class EtcdClient {
     return this.#call(methods.memberPromote, { ID: id }, options);
   }
 
-  /** Asks the endpoint itself; it answers without a leader too. */
+  /** Queries the endpoint itself, which responds even without a leader. */
   status(options?: CallOptions): Promise<StatusResponse> {
     return this.#call(methods.status, {}, options, anyMember);
   }
 
-  /** Hash of the endpoint's own state at a revision; 0 is its current one. */
+  /** Returns the hash of the endpoint's own state at a revision (0 for the current one). */
   hashKv(revision: number, options?: CallOptions): Promise<HashKVResponse> {
     return this.#call(methods.hashKV, { revision }, options, anyMember);
   }
@@ -135,7 +138,7 @@ export class EtcdClient {
     return this.#call(methods.alarm, { action: "DEACTIVATE", memberID: memberId, alarm }, options);
   }
 
-  /** Gives space back to the file system; the endpoint answers nothing else meanwhile. */
+  /** Releases free space to the file system. The endpoint serves no other requests meanwhile. */
   defragment(options?: CallOptions): Promise<{ header: ResponseHeader }> {
     return this.#call(methods.defragment, {}, options, anyMember);
   }
@@ -145,36 +148,36 @@ export class EtcdClient {
     return this.#call(methods.moveLeader, { targetID: targetId }, options);
   }
 
-  /** One stream for any number of watches. Errors come as the stream's `error`. */
+  /** Opens one stream for any number of watches. Errors are emitted as the stream's `error` event. */
   watch(): Exchange<WatchRequest, WatchResponse> {
     return this.#stream(methods.watch);
   }
 
-  /** One stream for any number of leases. */
+  /** Opens one stream for any number of leases. */
   leaseKeepAlive(): Exchange<LeaseKeepAliveRequest, LeaseKeepAliveResponse> {
     return this.#stream(methods.leaseKeepAlive);
   }
 
-  /** The endpoint's database file, in parts; the last 32 bytes are a SHA-256 of the rest. */
+  /** Streams the endpoint's database file. The last 32 bytes are the SHA-256 of the rest. */
   snapshot(): AsyncIterable<SnapshotResponse> {
     const stream = new Exchange(this.#target(methods.snapshot, anyMember));
     stream.write({}, true);
     return stream;
   }
 
-  /** From now on calls use these certificates. Streams that are open stay as they are until they end. */
+  /** Uses these certificates for new calls. Open streams are unaffected. */
   useTls(tls: EtcdTls): void {
     this.#tls = tls;
     this.reconnect();
   }
 
-  /** Goes on with new connections: open ones may lead to nobody, and calls that end soon leave no time to find that out. */
+  /** Switches to new connections. Open connections may be dead, and calls with short timeouts cannot detect that. */
   reconnect(): void {
     for (const connection of this.#connections.values()) connection.retire();
     this.#connections.clear();
   }
 
-  /** From now on calls go to other endpoints. Watches and streams of leases fail, so that they are opened there. */
+  /** Switches to other endpoints. Fails the watch and lease streams, so that they are reopened there. */
   redirect(endpoints: readonly string[]): void {
     this.#endpoints = endpoints;
     this.#current = 0;
@@ -182,12 +185,12 @@ export class EtcdClient {
     for (const stream of [...this.#streams]) stream.cancel();
   }
 
-  /** Moves on to the next endpoint, for streams that failed. */
+  /** Moves to the next endpoint after a stream failure. */
   rotate(): void {
     this.#current = (this.#current + 1) % this.#endpoints.length;
   }
 
-  /** Calls that are under way fail. */
+  /** In-flight calls fail. */
   close(): void {
     this.#closed = true;
     for (const connection of this.#open) connection.drop("the client was closed");

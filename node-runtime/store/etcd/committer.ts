@@ -1,6 +1,6 @@
 /**
- * Group commit: transactions that come while others are under way wait for a free flight and share an etcd transaction,
- * in the order in which they came as far as their keys touch.
+ * Group commit: transactions that arrive while others are in flight wait for a free slot and share one etcd transaction.
+ * Transactions with conflicting keys keep their arrival order.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { InFlight, type Place } from "../../common/in-flight.ts";
@@ -20,16 +20,16 @@ import { failureKind, toStoreError, unavailable } from "./failures.ts";
 import { Gathering } from "./gathering.ts";
 import type { Leadership } from "./health.ts";
 
-/** etcd transactions under way at the same time, as measured: fewer leave the disks idle, more make batches small. */
+/** Concurrent etcd transactions. In measurements, fewer left the disks idle and more led to small batches. */
 const maximumFlights = 3;
-/** Waiting transactions that are looked at for one batch. */
+/** Maximum number of queued transactions scanned for one batch. */
 const maximumScan = 512;
-/** A transaction that never came to a leader is sent again this much later. */
+/** Delay before resending a transaction that never reached a leader. */
 const resendMilliseconds = 20;
-/** What was under way when the leader changed is given up this much later: its answer was most likely lost. */
+/** Batches in flight during a leader change are aborted after this delay, because their responses were most likely lost. */
 const changeGraceMilliseconds = 300;
 
-/** One client transaction on its way. */
+/** A queued or in-flight client transaction. */
 interface Member {
   readonly request: TxnRequest;
   readonly bytes: number;
@@ -37,10 +37,10 @@ interface Member {
   readonly answer: PromiseWithResolvers<TxnResult>;
   /** On the monotonic clock. */
   readonly deadline: number;
-  /** A batch that it was in was refused, so it goes alone. */
+  /** Its batch was rejected, so it is retried on its own. */
   alone: boolean;
   sent: boolean;
-  /** Among those that are not answered; undefined once it is. */
+  /** Its entry in the pending list; undefined once it has settled. */
   place: Place<Member> | undefined;
 }
 
@@ -54,29 +54,28 @@ interface CommitterOptions {
   readonly leadership: Leadership;
   readonly maximumBatch: number;
   readonly requestTimeoutMilliseconds: number;
-  /** Told of each etcd transaction that was done. */
+  /** Called for each committed etcd transaction. */
   readonly committed: (revision: number, milliseconds: number) => void;
-  /** Told of each failure that is not the fault of a single request. */
+  /** Called for each failure that was not caused by a single request. */
   readonly failed: (error: unknown) => void;
 }
 
 export class Committer {
   readonly #options: CommitterOptions;
   #queue: Member[] = [];
-  /** Everything that is not answered, in the order of deadlines. */
+  /** All unsettled transactions, in deadline order. */
   readonly #unanswered = new InFlight<Member>();
-  /** Footprints of what is in flight. */
   readonly #inFlight = new FootprintIndex();
-  /** Flights that a new one waits for. */
+  /** The batches that count towards the concurrency limit. */
   readonly #flights = new InFlight<Flight>();
   readonly #gathering = new Gathering(() => {
     this.#scheduleDispatch();
   });
-  /** The last batch has left some behind: they have waited enough. */
+  /** The last batch left transactions in the queue, so the next one does not linger. */
   #backlog = false;
   #dispatching: NodeJS.Immediate | undefined;
   #deadlineTimer: NodeJS.Timeout | undefined;
-  /** There while nothing is sent, since the leadership moves. */
+  /** Set while sending is paused for a leadership transfer. */
   #holding: NodeJS.Timeout | undefined;
   #closed = false;
   #drained: (() => void) | undefined;
@@ -90,13 +89,13 @@ export class Committer {
         this.#release();
       },
       lost: () => {
-        // A move has a moment without a leader.
+        // A leadership transfer briefly has no leader.
         if (this.#holding === undefined) this.#refuseQueue();
       },
     });
   }
 
-  /** @throws what `Store.txn` throws, but for bad requests, which have to be checked before */
+  /** The caller must validate the request first. @throws the other errors of `Store.txn` */
   submit(request: TxnRequest, bytes: number): Promise<TxnResult> {
     if (this.#closed) throw new StoreClosedError();
     if (this.#holding === undefined) this.#options.leadership.check();
@@ -117,14 +116,14 @@ export class Committer {
     return member.answer.promise;
   }
 
-  /** Sends nothing until there is another leader, for half of a request's time at most. */
+  /** Pauses sending until there is a new leader, for at most half the request timeout. */
   hold(): void {
     this.#holding ??= setTimeout(() => {
       this.#release();
     }, this.#options.requestTimeoutMilliseconds / 2).unref();
   }
 
-  /** Takes nothing more and waits until everything is answered. */
+  /** Rejects new transactions and waits for the pending ones. */
   async close(): Promise<void> {
     this.#closed = true;
     if (this.#unanswered.size > 0) {
@@ -144,7 +143,7 @@ export class Committer {
     this.#scheduleDispatch();
   }
 
-  /** At the end of this turn of the event loop, so that what comes in it goes together. */
+  /** Defers dispatch to the end of this event loop iteration, so that all its transactions are sent together. */
   #scheduleDispatch(): void {
     if (this.#dispatching !== undefined) return;
     this.#dispatching = setImmediate(() => {
@@ -160,12 +159,12 @@ export class Committer {
     });
   }
 
-  /** Takes what may go now; what touches keys of something before it stays, in its place. */
+  /** Takes the transactions that can be sent now. Those that conflict with an earlier one keep their position in the queue. */
   #takeBatch(): Member[] {
     const batch: Member[] = [];
     const left: Member[] = [];
     const waiting = new FootprintIndex();
-    // etcd doesn't count what nested transactions write against its quota.
+    // etcd does not count the writes of nested transactions against its quota.
     const nests = !this.#options.leadership.isNearlyFull;
     const size = new BatchSize(this.#options.maximumBatch);
     let position = 0;
@@ -236,7 +235,7 @@ export class Committer {
       this.#reject(member, kind === "lease" ? leaseError(member) : toStoreError(error, full));
   }
 
-  /** Nothing came of it: it is sent again while there is a leader and time. */
+  /** The batch had no effect, so resend it as long as there is a leader and its deadlines allow. */
   async #resend(members: readonly Member[], error: unknown): Promise<void> {
     await Promise.all([this.#options.leadership.look(), pause(resendMilliseconds)]);
     if (this.#options.leadership.problem() === undefined) {
@@ -258,7 +257,7 @@ export class Committer {
     this.#scheduleDispatch();
   }
 
-  /** Lets new transactions pass those that the change of the leader has most likely swallowed. */
+  /** Lets new transactions overtake the batches that were most likely lost in the leader change. */
   #abandonFlights(): void {
     for (let place = this.#flights.oldest; place !== undefined; place = this.#flights.oldest) {
       const { abort } = place.item;
@@ -322,7 +321,7 @@ export class Committer {
   }
 }
 
-/** etcd doesn't say which lease it missed; of several in one transaction the first is named. */
+/** etcd does not report which lease is missing, so the error names the transaction's first lease. */
 function leaseError({ request }: Member): LeaseNotFoundError {
   const operations = [...(request.then ?? []), ...(request.else ?? [])];
   const lease = operations.map((operation) => (operation.operation === "put" ? operation.lease : undefined));

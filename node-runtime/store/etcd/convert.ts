@@ -1,4 +1,4 @@
-/** The store's terms as etcd's messages, and back. */
+/** Converts between the store's types and etcd's messages. */
 import { compareKeys, selectionInterval, type KeyInterval } from "../keys.ts";
 import type {
   Compare,
@@ -26,13 +26,13 @@ export interface KeyBytes {
   range_end: Buffer;
 }
 
-/** The first key there can be: keys aren't empty. As the end of a range it means that there is no end. */
+/** The smallest possible key, because keys are never empty. As a range end it means unbounded. */
 const zero = Buffer.from([0]);
 
-/** A range that no key is in, and that etcd takes. */
+/** An empty range that etcd accepts. */
 const nothing: KeyBytes = { key: Buffer.from([0, 0]), range_end: Buffer.from([0, 0]) };
 
-/** A key that the node never writes; reading it tells the revision and costs nothing. */
+/** A key that the node never writes. Reading it is a cheap way to get the revision. */
 export const absentKey = Buffer.from([0xff]);
 
 export const everything: KeyBytes = { key: zero, range_end: zero };
@@ -41,7 +41,7 @@ export function isEmptyInterval({ start, end }: KeyInterval): boolean {
   return end !== null && compareKeys(start === "" ? "\0" : start, end) >= 0;
 }
 
-/** The bytes of an interval that is not empty. */
+/** Encodes a non-empty interval. */
 export function intervalBytes({ start, end }: KeyInterval): KeyBytes {
   return { key: start === "" ? zero : Buffer.from(start), range_end: end === null ? zero : Buffer.from(end) };
 }
@@ -57,7 +57,7 @@ export function toEntry(kv: KeyValue): Entry {
   };
 }
 
-/** Without the previous entry where etcd was not asked for it, or doesn't have it any more. */
+/** The previous entry is null if it was not requested or etcd no longer has it. */
 export function toWatchEvent({ type, kv, prev_kv }: Event): WatchEvent {
   const previous = prev_kv === null ? null : toEntry(prev_kv);
   if (type === "PUT") return { type: "put", entry: toEntry(kv), previous };
@@ -92,7 +92,7 @@ export function toRequestOp(operation: Operation): RequestOp {
       return { request_delete_range: { key: operation.key, prev_kv: operation.previous ?? false } };
     case "deleteRange": {
       const interval = selectionInterval(operation);
-      // etcd's check of overlaps is not made for empty intervals; reading nothing does as much.
+      // etcd's overlap check does not handle empty intervals. An empty read has the same effect.
       if (isEmptyInterval(interval)) return { request_range: nothing };
       return { request_delete_range: { ...intervalBytes(interval), prev_kv: operation.previous ?? false } };
     }

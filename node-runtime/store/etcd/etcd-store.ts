@@ -1,4 +1,4 @@
-/** The store of several machines, on etcd. Opened by `openEtcdStore`, at the end. */
+/** The multi-host store, backed by etcd. See `openEtcdStore` at the end of this file. */
 import { InFlight } from "../../common/in-flight.ts";
 import { within } from "../../common/phases.ts";
 import { RevisionCompactedError, RevisionInFutureError, StoreClosedError } from "../errors.ts";
@@ -38,7 +38,7 @@ import { ReadBarrier, Reader } from "./reader.ts";
 import { CompactionProbe } from "./watch-call.ts";
 import { WatchHub } from "./watch-hub.ts";
 
-/** What a status waits for the feed to show what was acknowledged, at most. */
+/** Maximum time that `status` waits for the feed to catch up with the acknowledged writes. */
 const statusPatienceMilliseconds = 1000;
 
 interface EtcdStoreParts {
@@ -55,19 +55,19 @@ interface EtcdStoreParts {
   readonly requestTimeoutMilliseconds: number;
 }
 
-/** The store of several machines; see `openEtcdStore`. */
+/** The multi-host store; see `openEtcdStore`. */
 export class EtcdStore implements Store {
   readonly limits = storeLimits;
   readonly #parts: EtcdStoreParts;
   #closing: Promise<void> | null = null;
-  /** Calls under way; closing waits for them. */
+  /** In-flight calls. `close` waits for them. */
   readonly #running = new InFlight<Promise<unknown>>();
 
   constructor(parts: EtcdStoreParts) {
     this.#parts = parts;
   }
 
-  /** Whether reads come from memory now; not while everything is larger than `cacheBytes`. */
+  /** Whether reads are served from memory. False while the data exceeds `cacheBytes`. */
   get cached(): boolean {
     return this.#parts.feed.cache !== null;
   }
@@ -91,7 +91,7 @@ export class EtcdStore implements Store {
     return this.#parts.committer.submit(request, bytes);
   }
 
-  /** The leadership is about to move: writes wait until it has, for half of their time at most. */
+  /** Pauses writes for an upcoming leadership transfer, for at most half the request timeout. */
   holdWrites(): void {
     this.#parts.committer.hold();
   }
@@ -141,7 +141,7 @@ export class EtcdStore implements Store {
     });
   }
 
-  /** etcd's HashKV of this member: it covers the kept history too, so it is equal where that is. */
+  /** Returns this member's HashKV. It also covers the retained history, so it matches only if that matches too. */
   checksum(): Promise<Checksum> {
     return this.#run(async () => {
       const { hash, header } = await this.#ask(this.#parts.client.hashKv(0, this.#timeout()));
@@ -152,7 +152,7 @@ export class EtcdStore implements Store {
   status(): Promise<StoreStatus> {
     return this.#run(async () => {
       const { feed, health, monitor, probe } = this.#parts;
-      // Whoever asks often, as probes do, isn't kept waiting for a member that is known to be silent.
+      // Fail fast if the member is known to be unresponsive, so that frequent callers such as probes do not wait.
       const { current } = monitor;
       if (current === undefined) throw noAnswer();
       await within(feed.reach(health.acknowledged), statusPatienceMilliseconds).catch(() => undefined);
@@ -217,18 +217,17 @@ export class EtcdStore implements Store {
 }
 
 export interface EtcdStoreOptions {
-  /** Stays open when the store closes, as does the monitor. */
+  /** The client and the monitor stay open when the store closes. */
   readonly client: EtcdClient;
   readonly monitor: MemberMonitor;
-  /** Bytes of all keys and values, with what it takes to keep them, up to which reads come from memory; 0 is never. */
+  /** Reads are served from memory while all keys and values, plus overhead, fit into this size. 0 disables the cache. */
   readonly cacheBytes: number;
-  /** Client transactions in one of etcd's, 1 to 128. */
+  /** Maximum client transactions per etcd transaction, 1 to 128. */
   readonly maximumBatch: number;
-  /** A request that takes longer fails. */
   readonly requestTimeoutMilliseconds: number;
-  /** How often a watch that sees no changes learns how far the store is; default 5000. */
+  /** Interval of progress notifications for idle watches. Default 5000. */
   readonly progressIntervalMilliseconds?: number;
-  /** Told when writes are no longer accepted, and when they are again. */
+  /** Called when the store stops or resumes accepting writes. */
   readonly onHealthChange?: (healthy: boolean, error: StoreFailure | null) => void;
 }
 
@@ -242,8 +241,8 @@ async function openFeed(options: FeedOptions, health: StoreHealth): Promise<Feed
 }
 
 /**
- * Opens the store on etcd. Needs an endpoint that answers, but no leader: until there is one, stale reads work.
- * @throws StoreUnavailableError when no endpoint can be read
+ * Opens the store on etcd. Needs a responsive endpoint but no leader; stale reads work until there is one. @throws
+ * StoreUnavailableError if no endpoint can be read
  */
 export async function openEtcdStore(options: EtcdStoreOptions): Promise<EtcdStore> {
   const { client, monitor, cacheBytes, maximumBatch, requestTimeoutMilliseconds, onHealthChange } = options;
@@ -265,7 +264,7 @@ export async function openEtcdStore(options: EtcdStoreOptions): Promise<EtcdStor
     leadership.problem() === undefined ? barrier.pass() : Promise.resolve(Math.max(feed.tail, health.acknowledged));
   const { recent, tail } = feed;
   const hub = new WatchHub({ client, probe, recent, tail, progressIntervalMilliseconds, currentRevision });
-  // Nothing can have come since the feed was opened: it is still the same turn of the event loop.
+  // No event can have arrived since the feed was opened, because this is the same event loop iteration.
   feed.follow(hub);
   const committed = (revision: number, milliseconds: number): void => {
     health.committed(revision, milliseconds);

@@ -1,14 +1,14 @@
-/** What a failed call of etcd means for the one who asked. */
+/** Classifies failed etcd calls and converts them to store errors. */
 import { NoQuorumError, StoreError, StoreUnavailableError, type WriteOutcome } from "../errors.ts";
 import { EtcdCallError, status } from "./grpc/status.ts";
 
 /**
- * - `lease`: a lease that doesn't exist; nothing was done
- * - `refused`: etcd said no for another lasting reason; nothing was done
- * - `unsent`: it never came to a leader; nothing was done, and it may work in a moment or elsewhere
- * - `unknown`: it may have been done, or still be done
+ * - `lease`: the lease does not exist; nothing was applied
+ * - `refused`: etcd rejected it for another permanent reason; nothing was applied
+ * - `unsent`: it never reached a leader; nothing was applied, and a retry later or elsewhere may succeed
+ * - `unknown`: it may have been applied or may still be
  *
- * etcd looks at the quota before it proposes a write and again when it has done it, and says the same both times.
+ * etcd checks the quota both before proposing a write and after applying it, and returns the same error both times.
  */
 type FailureKind = "lease" | "refused" | "unsent" | "unknown";
 
@@ -23,12 +23,12 @@ const lastingCodes: ReadonlySet<number> = new Set([
   status.NOT_FOUND,
 ]);
 
-/** @param full whether the alarm was up before the call: then etcd refuses writes before it does anything */
+/** @param full whether the NOSPACE alarm was active before the call, in which case etcd rejects writes before proposing them */
 export function failureKind(error: unknown, full = false): FailureKind {
   if (!(error instanceof EtcdCallError) || (isSpaceExceeded(error) && !full)) return "unknown";
   const { code, details } = error;
   if (code === status.NOT_FOUND && details.includes("lease not found")) return "lease";
-  // Refused by etcd's raft node before it was in any log: while leadership is handed over, or without a leader.
+  // etcd's Raft node dropped it before it reached any log, during a leadership transfer or without a leader.
   if (details.includes("raft proposal dropped") || details.includes("no leader")) return "unsent";
   if (!error.sent) return "unsent";
   if (lastingCodes.has(code)) return "refused";
@@ -43,7 +43,7 @@ export function isFutureRevision(error: unknown): boolean {
   return error instanceof EtcdCallError && error.details.includes("future revision");
 }
 
-/** The error for a caller whose request failed for good. @param full as in {@link failureKind} */
+/** Converts a final failure to the error for the caller. @param full as in {@link classifyFailure} */
 export function toStoreError(error: unknown, full = false): StoreError {
   if (error instanceof StoreError) return error;
   if (!(error instanceof EtcdCallError)) {
@@ -63,14 +63,14 @@ export function toStoreError(error: unknown, full = false): StoreError {
   return unavailable(`etcd: ${details}`, failureKind(error) === "unknown" ? "unknown" : "not-applied", error);
 }
 
-/** The same for a read, which never changes anything. */
+/** Like `toStoreError`, but for a read, whose outcome is always `not-applied`. */
 export function toReadError(error: unknown): StoreError {
   const known = toStoreError(error);
   if (!(known instanceof StoreUnavailableError)) return known;
   return unavailable(known.message, "not-applied", known.cause);
 }
 
-/** A short name of a failure, for the status. */
+/** Returns a short failure code for the status. */
 export function failureCode(error: StoreError): string {
   const { cause } = error;
   if (cause instanceof EtcdCallError && cause.code === status.DATA_LOSS) return "corrupt_alarm";
@@ -85,13 +85,13 @@ function isSpaceExceeded(error: unknown): boolean {
   );
 }
 
-/** Every member refuses writes then, those whose data is sound too. */
+/** With this alarm all members reject writes, including those with intact data. */
 export function corruptAlarm(cause?: unknown): StoreUnavailableError {
   const why = "etcd has found that the data of a member differs, and refuses writes until that member is removed";
   return unavailable(why, "not-applied", cause);
 }
 
-/** The own member is known to be silent. */
+/** The local member is known to be unresponsive. */
 export function noAnswer(): StoreUnavailableError {
   return unavailable("this node's etcd member doesn't answer", "not-applied");
 }

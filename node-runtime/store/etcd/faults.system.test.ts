@@ -27,7 +27,7 @@ async function openAt(
   return opened;
 }
 
-/** Writes new keys from many callers until told to stop, and remembers what each was told. */
+/** Writes new keys from many concurrent callers until stopped, and records each outcome. */
 class Writers {
   readonly acknowledged: string[] = [];
   readonly unknown: string[] = [];
@@ -53,14 +53,14 @@ class Writers {
       } catch (error) {
         assert.ok(error instanceof StoreUnavailableError || error instanceof NoQuorumError, String(error));
         (error.outcome === "unknown" ? this.unknown : this.notApplied).push(key);
-        // A refusal takes no time; without a pause nothing else would run.
+        // A rejection is immediate, so without a pause nothing else would run.
         await new Promise((resolve) => setTimeout(resolve, 5));
       }
     }
   }
 }
 
-/** Refuses by itself, without a question that etcd would have to answer first. */
+/** Asserts that the store rejects requests locally, without calling etcd. */
 async function assertRefusedAtOnce(
   { mock }: TestContext,
   { client }: TestStore,
@@ -97,34 +97,30 @@ async function assertKept({ store }: TestStore, writers: Writers): Promise<void>
 }
 
 for (const place of ["a follower", "every member"]) {
-  test(
-    `a leader that dies under writes through ${place} loses nothing that was acknowledged`,
-    { timeout },
-    async (t) => {
-      const cluster = await startCluster(t, { members: 3 });
-      const { leader, followers } = await cluster.roles();
-      const endpoints = place === "a follower" ? followers.slice(0, 1).map((one) => one.clientUrl) : cluster.endpoints;
-      const opened = await openAt(t, endpoints);
-      const writers = new Writers(opened, 16);
-      await eventually("writes go", () => writers.acknowledged.length > 500);
-      await leader.kill();
-      const killed = performance.now();
-      const before = writers.acknowledged.length;
-      await eventually("writes go on", () => writers.acknowledged.length > before + 500);
-      t.diagnostic(`500 writes later after ${Math.round(performance.now() - killed)} ms`);
-      leader.start();
-      await leader.ready();
-      await writers.stop();
-      t.diagnostic(
-        `${writers.acknowledged.length} done, ${writers.unknown.length} unknown, ${writers.notApplied.length} refused`,
-      );
-      await assertKept(opened, writers);
-    },
-  );
+  test(`loses no acknowledged write if the leader crashes during writes through ${place}`, { timeout }, async (t) => {
+    const cluster = await startCluster(t, { members: 3 });
+    const { leader, followers } = await cluster.roles();
+    const endpoints = place === "a follower" ? followers.slice(0, 1).map((one) => one.clientUrl) : cluster.endpoints;
+    const opened = await openAt(t, endpoints);
+    const writers = new Writers(opened, 16);
+    await eventually("writes go", () => writers.acknowledged.length > 500);
+    await leader.kill();
+    const killed = performance.now();
+    const before = writers.acknowledged.length;
+    await eventually("writes go on", () => writers.acknowledged.length > before + 500);
+    t.diagnostic(`500 writes later after ${Math.round(performance.now() - killed)} ms`);
+    leader.start();
+    await leader.ready();
+    await writers.stop();
+    t.diagnostic(
+      `${writers.acknowledged.length} done, ${writers.unknown.length} unknown, ${writers.notApplied.length} refused`,
+    );
+    await assertKept(opened, writers);
+  });
 }
 
 for (const place of ["the leader", "a follower"]) {
-  test(`a leader that hands over refuses no write through ${place}`, { timeout }, async (t) => {
+  test(`rejects no write through ${place} during a leadership transfer`, { timeout }, async (t) => {
     const cluster = await startCluster(t, { members: 3 });
     const { leader, followers } = await cluster.roles();
     const [follower, target] = followers;
@@ -137,7 +133,7 @@ for (const place of ["the leader", "a follower"]) {
     });
     const writers = new Writers(opened, 16);
     await eventually("writes go", () => writers.acknowledged.length > 200);
-    // Where the processor is busy, the new leader may be heard of so late that the member has none for a moment.
+    // On a busy CPU, the member may learn of the new leader so late that it is briefly leaderless.
     let leaderless = 0;
     t.after(opened.monitor.subscribe((view) => (leaderless += view?.leaderId == null ? 1 : 0)));
     await atLeader.moveLeader(targetId);
@@ -153,7 +149,7 @@ for (const place of ["the leader", "a follower"]) {
 }
 
 test(
-  "without a majority writes and linearizable reads are refused at once, stale ones answered",
+  "without a quorum, rejects writes and linearizable reads immediately but serves stale reads",
   { timeout },
   async (t) => {
     const cluster = await startCluster(t, { members: 3 });
@@ -186,7 +182,7 @@ test(
     assert.deepEqual({ healthy, keys }, { healthy: false, keys: 1 });
     assert.ok((await store.checksum()).revision >= revision);
 
-    // Another store can be opened on this side, and serves what is there.
+    // Another store can be opened on the minority side and serves the local data.
     const late = await openAt(t, [left.clientUrl]);
     assert.equal((await late.store.get("a", { consistency: "stale" }))?.value, "1");
     await assert.rejects(late.store.get("a"), NoQuorumError);
@@ -197,22 +193,22 @@ test(
     assert.equal((await store.get("a"))?.value, "3");
     assert.equal((await watch.nextEvents()).revision, written.revision);
     await watch.close();
-    // On a busy machine the member may lose its leader more than once.
+    // On a busy host the member may lose its leader more than once.
     assert.deepEqual([health[0], health.at(-1)], [false, true]);
   },
 );
 
-test("a member that hangs holds no request longer than the limit", { timeout }, async (t) => {
+test("times out requests to a hung member", { timeout }, async (t) => {
   const cluster = await startCluster(t, {});
   const member = cluster.member(0);
   const opened = await openAt(t, [member.clientUrl], { requestTimeoutMilliseconds: 500 });
   const { store, monitor } = opened;
   await store.txn({ then: [{ operation: "put", key: "a", value: "1" }] });
-  // The node has it from here on.
+  // After this read, the key is cached on the node.
   await store.get("a");
   try {
     await member.freeze();
-    // It answers nothing any more: only the limit can end them.
+    // The member no longer responds, so only the timeout can end these calls.
     const [write, read] = await Promise.allSettled([
       store.txn({ then: [{ operation: "put", key: "a", value: "2" }] }),
       store.get("a"),
@@ -235,7 +231,7 @@ test("a member that hangs holds no request longer than the limit", { timeout }, 
   assert.match((await store.get("a"))?.value ?? "", /[12]/);
 });
 
-test("an etcd that can't be reached is no store", { timeout }, async () => {
+test("fails to open the store if etcd is unreachable", { timeout }, async () => {
   const [port = 0] = await freePorts(1);
   await assert.rejects(openTestStore([`http://127.0.0.1:${port}`]), StoreUnavailableError);
 });

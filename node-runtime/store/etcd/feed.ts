@@ -1,4 +1,4 @@
-/** Follows everything that changes, by one watch of etcd, and keeps the cache. */
+/** Follows all changes through a single etcd watch and maintains the cache. */
 import { StoreClosedError } from "../errors.ts";
 import type { Entry, WatchEvent } from "../store.ts";
 import { Cache, entryBytes } from "./cache.ts";
@@ -8,27 +8,27 @@ import type { Leadership } from "./health.ts";
 import { RecentRevisions, type RevisionEvents } from "./revisions.ts";
 import { Backoff, WatchCall } from "./watch-call.ts";
 
-/** Bytes that a page of keys should have, about. */
+/** Target size of a page of keys. */
 const pageBytes = 1024 * 1024;
 const firstPageKeys = 64;
 const maximumPageKeys = 4096;
 
-/** All keys at one revision; null entries where they take more than was allowed. */
+/** All keys at one revision. `entries` is null if they exceed the size limit. */
 interface Loaded {
   readonly revision: number;
   readonly keys: number;
   readonly entries: readonly Entry[] | null;
 }
 
-/** Only counts the keys of the endpoint. Works without a leader. @throws EtcdCallError */
+/** Counts the endpoint's keys without loading them. Works without a leader. @throws EtcdCallError */
 async function countAll(client: EtcdClient): Promise<Loaded> {
   const { header, count } = await client.range({ ...everything, count_only: true, serializable: true });
   return { revision: Number(header.revision), keys: Number(count), entries: null };
 }
 
 /**
- * Reads all keys of the endpoint in pages, from one revision. Works without a leader.
- * @throws EtcdCallError, also when the revision is compacted meanwhile: begin again then
+ * Reads all of the endpoint's keys in pages, at one revision. Works without a leader. @throws EtcdCallError, also if the
+ * revision is compacted meanwhile, in which case start over
  */
 async function loadAll(client: EtcdClient, maximumBytes: number): Promise<Loaded> {
   if (maximumBytes === 0) return countAll(client);
@@ -53,12 +53,12 @@ async function loadAll(client: EtcdClient, maximumBytes: number): Promise<Loaded
   }
 }
 
-/** A dropped cache comes back when everything takes less than this part of what it may take. */
+/** A dropped cache is restored when the data is smaller than this fraction of the cache limit. */
 const comebackFraction = 0.75;
-/** Where nobody knows how much everything takes, it is tried this often. */
+/** Interval between attempts to restore the cache if the data size is unknown. */
 const comebackMilliseconds = 300_000;
 
-/** Of the latest revisions. A cache that comes back needs all that came while it was loaded. */
+/** Buffer size for recent revisions. Restoring the cache needs all revisions that arrived while it was loading. */
 const recentBytes = { withCache: 1024 * 1024, withoutCache: 4 * 1024 * 1024 };
 
 export interface FeedOptions {
@@ -69,18 +69,18 @@ export interface FeedOptions {
 }
 
 interface FeedListener {
-  /** Told of each revision, in order. */
+  /** Called for each revision, in order. */
   publish(item: RevisionEvents): void;
-  /** Told when revisions were missed; it goes on after this one. */
+  /** Called if revisions were missed. The feed continues after `tail`. */
   missed(tail: number): void;
 }
 
 export class Feed {
   readonly recent: RecentRevisions;
   readonly #options: FeedOptions;
-  /** Null while everything is larger than it may be. */
+  /** Null while the data exceeds the cache limit. */
   #cache: Cache | null;
-  /** Without a cache: bytes of everything, if known. */
+  /** Total data size while there is no cache, if known. */
   #bytes: number | null = null;
   #tail: number;
   #keys: number;
@@ -110,7 +110,7 @@ export class Feed {
     this.#scheduleComeback();
   }
 
-  /** @throws EtcdCallError when the endpoint can't be read */
+  /** @throws EtcdCallError if the endpoint cannot be read */
   static async open(options: FeedOptions): Promise<Feed> {
     return new Feed(options, await loadAll(options.client, options.cacheBytes));
   }
@@ -119,22 +119,22 @@ export class Feed {
     return this.#cache;
   }
 
-  /** Every revision up to here was published. */
+  /** The latest published revision. */
   get tail(): number {
     return this.#tail;
   }
 
-  /** Live keys at the tail. Counted here: etcd would go through all of them for each probe. */
+  /** Number of live keys at the tail. Counted here, because etcd would scan all keys for each probe. */
   get keys(): number {
     return this.#keys;
   }
 
-  /** One listener is told of what comes from now on. */
+  /** Sets the single listener for future revisions. */
   follow(listener: FeedListener): void {
     this.#listener = listener;
   }
 
-  /** Resolves when everything up to the revision has come. */
+  /** Resolves when the feed has reached the revision. */
   async reach(revision: number): Promise<void> {
     if (revision <= this.#tail) return;
     if (this.#closed) throw new StoreClosedError();
@@ -210,13 +210,13 @@ export class Feed {
     }
   }
 
-  /** Drops the cache when it has become too large, and brings it back when it fits again. */
+  /** Drops the cache if it has grown too large, and restores it when the data fits again. */
   #keepSize(): void {
     const { cacheBytes } = this.#options;
     if (this.#cache !== null && this.#cache.bytes > cacheBytes) {
       this.#bytes = this.#cache.bytes;
       this.#cache = null;
-      // Only etcd can tell the previous entries now.
+      // Without the cache, etcd has to supply the previous entries.
       this.#connect();
       this.#scheduleComeback();
     } else if (this.#cache === null && this.#bytes !== null && this.#bytes < cacheBytes * comebackFraction) {
@@ -253,7 +253,7 @@ export class Feed {
     }
   }
 
-  /** Revisions were compacted before they came: reads everything anew. What is there is served as stale meanwhile. */
+  /** Reloads all keys after revisions were compacted before delivery. The old data serves stale reads meanwhile. */
   async #resync(): Promise<void> {
     this.#resyncing = true;
     const loaded = await this.#reload();
@@ -269,14 +269,14 @@ export class Feed {
     this.#scheduleComeback();
   }
 
-  /** @returns null when the feed was closed */
+  /** @returns null if the feed was closed */
   async #reload(): Promise<Loaded | null> {
     const { client, cacheBytes } = this.#options;
     for (;;) {
       if (this.#isClosed()) return null;
       try {
         const loaded = await loadAll(client, this.#cache === null ? 0 : cacheBytes);
-        // Another endpoint may be behind what was served already.
+        // Another endpoint may lag behind the revision that was already served.
         if (loaded.revision >= this.#tail) return this.#isClosed() ? null : loaded;
       } catch (error) {
         this.#options.failed(error);

@@ -8,7 +8,7 @@ function start(t: TestContext) {
   return { gathering: new Gathering(goOn, () => Date.now()), told: () => goOn.mock.callCount() };
 }
 
-test("few clients never wait", (t) => {
+test("never lingers with few clients", (t) => {
   const { gathering } = start(t);
   assert.equal(gathering.isComplete(1), true);
   gathering.answered(7, 100);
@@ -17,7 +17,7 @@ test("few clients never wait", (t) => {
   assert.equal(gathering.isComplete(1), true);
 });
 
-test("many go when all are back, or a moment after the answer", (t) => {
+test("with many clients, sends when all have returned or shortly after the response", (t) => {
   const { gathering, told } = start(t);
   gathering.answered(20, 100);
   assert.deepEqual([gathering.isComplete(19), gathering.isComplete(20)], [false, true]);
@@ -27,14 +27,14 @@ test("many go when all are back, or a moment after the answer", (t) => {
   assert.deepEqual([gathering.isComplete(1), told()], [true, 1]);
 });
 
-test("where calls are quick, so is the wait", (t) => {
+test("lingers less if calls are fast", (t) => {
   const { gathering } = start(t);
   gathering.answered(20, 1);
   t.mock.timers.tick(2);
   assert.equal(gathering.isComplete(1), true);
 });
 
-test("a slow call doesn't hold up those behind it", (t) => {
+test("a slow call does not block later ones", (t) => {
   const { gathering, told } = start(t);
   gathering.answered(20, 100);
   gathering.sent();

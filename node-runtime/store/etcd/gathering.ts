@@ -1,13 +1,14 @@
 /**
- * Most of what a call of etcd costs is the same for one request and for twenty. Left alone, clients fall into groups that take turns,
- * each with a call of its own. So where there are many, the next call waits a moment for those who were just answered.
+ * An etcd call costs about the same for one request as for twenty. Without a delay, clients split into groups that
+ * alternate, each with its own call. Under high concurrency, the next call therefore lingers briefly for the clients that
+ * just received a response.
  */
 
-/** Fewer than these never wait: there is little to save, and their latency is all that counts. */
+/** Fewer requests than this never linger: there is little to save, and only their latency matters. */
 const fewest = 8;
-/** Milliseconds that are waited after an answer, at most. */
+/** Maximum linger time after a response. */
 const returnMilliseconds = 10;
-/** A call that takes longer, since members are far apart or a disk is slow, holds the next one up no more. */
+/** A slower call (distant members, slow disk) delays the next call by no more than this. */
 const flightMilliseconds = 20;
 
 export class Gathering {
@@ -17,27 +18,26 @@ export class Gathering {
   #until = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param goOn called when those who were told to wait should ask again */
+  /** @param goOn called when a deferred caller should call `shouldSend` again */
   constructor(goOn: () => void, now: () => number = () => performance.now()) {
     this.#goOn = goOn;
     this.#now = now;
   }
 
-  /** A call has left. */
   sent(): void {
     this.#waitFor(flightMilliseconds);
   }
 
   /**
-   * A call is back. Nobody waits more than twice as long as it has taken.
-   * @param crowd the requests that it answers, and all others that are open
+   * Lingers for at most twice the duration of the completed call. @param crowd the requests that the call completed plus all
+   * other open requests
    */
   answered(crowd: number, milliseconds: number): void {
     this.#expected = crowd < fewest ? 0 : crowd;
     this.#waitFor(Math.min(2 * milliseconds, returnMilliseconds));
   }
 
-  /** Whether so many go now. */
+  /** Returns whether this many waiting requests should be sent now. */
   isComplete(waiting: number): boolean {
     if (waiting >= this.#expected) return true;
     const left = this.#until - this.#now();

@@ -1,4 +1,4 @@
-/** Whether the store can be written and read now, from what the monitor sees and from calls that fail. */
+/** Tracks whether the store is writable and readable, based on the member monitor and on failed calls. */
 import type { StoreError } from "../errors.ts";
 import { LatencyRecorder } from "../latency.ts";
 import type { StoreStatus } from "../store.ts";
@@ -7,9 +7,9 @@ import { corruptAlarm, failureCode, noAnswer, noQuorum, toStoreError, unavailabl
 import type { MemberMonitor, MemberView } from "./monitor.ts";
 
 interface LeadershipListener {
-  /** There is a leader, and not the one of before, or one again. */
+  /** A new leader was elected, or there is a leader again. */
   changed?(): void;
-  /** There is no leader any more, or the member doesn't answer. */
+  /** The leader was lost, or the member is unresponsive. */
   lost?(): void;
 }
 
@@ -23,10 +23,10 @@ function problemOf(view: MemberView | undefined): StoreError | undefined {
   return undefined;
 }
 
-/** Share of the quota from which on every write has to count against it. */
+/** Above this fraction of the quota, every write must be counted against it. */
 const nearlyFullShare = 0.9;
 
-/** Whether the member can take writes and linearizable reads, as far as the monitor knows. */
+/** Whether the member can serve writes and linearizable reads, according to the monitor. */
 export class Leadership {
   readonly #monitor: MemberMonitor;
 
@@ -34,23 +34,23 @@ export class Leadership {
     this.#monitor = monitor;
   }
 
-  /** Why a request can't be done now; undefined when it can. */
+  /** Returns the reason why requests cannot be served now, or undefined if they can. */
   problem(): StoreError | undefined {
     return problemOf(this.#monitor.current);
   }
 
-  /** @throws the problem, if there is one */
+  /** @throws the error from `getError`, if any */
   check(): void {
     const problem = this.problem();
     if (problem !== undefined) throw problem;
   }
 
-  /** The quota is used up, and etcd refuses what would add to it before it does anything. */
+  /** The quota is exhausted, so etcd rejects writes that add data before proposing them. */
   get isFull(): boolean {
     return hasAlarm(this.#monitor.current?.errors ?? [], "NOSPACE");
   }
 
-  /** The quota is used up, or nearly so. */
+  /** The quota is exhausted or nearly so. */
   get isNearlyFull(): boolean {
     const { sizeBytes = 0, quotaBytes = 0 } = this.#monitor.current ?? {};
     return this.isFull || (quotaBytes > 0 && sizeBytes > quotaBytes * nearlyFullShare);
@@ -79,10 +79,10 @@ interface StoreHealthOptions {
   readonly onHealthChange?: ((healthy: boolean, error: StoreFailure | null) => void) | undefined;
 }
 
-/** Whether writes are accepted, and what went wrong last. */
+/** Tracks whether writes are accepted, and the last error. */
 export class StoreHealth {
   readonly latency = new LatencyRecorder();
-  /** The latest revision that a write was told. */
+  /** The latest revision acknowledged to a writer. */
   acknowledged = 0;
   readonly #options: StoreHealthOptions;
   #lastError: StoreFailure | null = null;
@@ -110,7 +110,7 @@ export class StoreHealth {
     this.latency.record(milliseconds);
   }
 
-  /** A call failed: remembers it, and has the member looked at. */
+  /** Records a failed call and polls the member. */
   failed(error: unknown): void {
     this.#remember(toStoreError(error));
     void this.#options.leadership.look();

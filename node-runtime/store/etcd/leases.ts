@@ -1,4 +1,4 @@
-/** Leases of etcd. Those that are kept alive share one stream, opened when it is needed. */
+/** etcd leases. All keep-alives share one lazily opened stream. */
 import { LeaseNotFoundError, StoreClosedError } from "../errors.ts";
 import type { Lease, LeaseId } from "../store.ts";
 import type { EtcdClient } from "./client.ts";
@@ -23,14 +23,14 @@ type KeepAliveStream = ReturnType<EtcdClient["leaseKeepAlive"]>;
 export class Leases {
   readonly #options: LeasesOptions;
   #stream: KeepAliveStream | undefined;
-  /** By lease, in the order of asking, which is that of the answers. */
+  /** By lease, in request order, which is also the response order. */
   readonly #waiting = new Map<LeaseId, Waiting[]>();
 
   constructor(options: LeasesOptions) {
     this.#options = options;
   }
 
-  /** etcd counts in whole seconds, and has a minimum that grows with its election timeout. */
+  /** etcd's TTLs are whole seconds, with a minimum that grows with its election timeout. */
   async grant(ttlMilliseconds: number): Promise<Lease> {
     const { client, leadership } = this.#options;
     leadership.check();
@@ -108,7 +108,7 @@ export class Leases {
     else first.answer.reject(new LeaseNotFoundError(response.ID));
   }
 
-  /** Ends the stream, as answers could no longer be told apart. */
+  /** Closes the stream, because responses could no longer be matched to requests. */
   #fail(error: Error): void {
     const stream = this.#stream;
     this.#stream = undefined;

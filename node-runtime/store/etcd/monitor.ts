@@ -1,56 +1,56 @@
-/** What a node knows of its own etcd member, looked at again and again. */
+/** Polls the status of the node's own etcd member. */
 import { isDeepStrictEqual } from "node:util";
 import type { EtcdClient } from "./client.ts";
 import type { StatusResponse } from "./generated/messages.ts";
 
-/** One look. Ids are decimal strings, as in etcd's answers. */
+/** The result of one poll. IDs are decimal strings, as in etcd's responses. */
 export interface MemberView {
   clusterId: string;
   memberId: string;
-  /** Null while the member knows of no leader: then there is no quorum on its side. */
+  /** Null while the member has no leader, which means that its side has no quorum. */
   leaderId: string | null;
   term: number;
   raftIndex: number;
   appliedIndex: number;
-  /** Follows the log, doesn't vote yet. */
+  /** A learner replicates the log but does not vote yet. */
   learner: boolean;
   version: string;
-  /** Latest revision that it has. */
+  /** The member's latest revision. */
   revision: number;
-  /** Of its database file. */
+  /** Size of the database file. */
   sizeBytes: number;
-  /** Without the pages of the file that hold nothing. */
+  /** Size without free pages. */
   sizeInUseBytes: number;
-  /** Size of the file at which writes are refused. */
+  /** File size at which writes are rejected. */
   quotaBytes: number;
-  /** Active alarms (NOSPACE, CORRUPT) and other complaints of etcd about itself. */
+  /** Active alarms (NOSPACE, CORRUPT) and other errors from etcd's status. */
   errors: readonly string[];
 }
 
-/** Looks at the local member from time to time, and at once when a call failed. */
+/** Polls the local member periodically, and immediately after a failed call. */
 export interface MemberMonitor {
-  /** Undefined while the member doesn't answer. */
+  /** Undefined while the member is unresponsive. */
   readonly current: MemberView | undefined;
-  /** Looks now. @returns what it saw; undefined where the member doesn't answer */
+  /** Polls now. @returns the member's status, or undefined if it does not respond */
   look(): Promise<MemberView | undefined>;
-  /** Told after each look that differs in leader, term, learner, errors or reachability. @returns what ends it */
+  /** Calls the listener whenever leader, term, learner, errors or reachability change. @returns a function that unsubscribes */
   subscribe(listener: (view: MemberView | undefined, before: MemberView | undefined) => void): () => void;
   close(): void;
 }
 
 interface MemberMonitorOptions {
-  /** Pause between two looks; default 250. */
+  /** Delay between polls. Default 250. */
   readonly intervalMilliseconds?: number;
-  /** How long a look may take before the member counts as not answering; default 2000. */
+  /** Poll timeout, after which the member counts as unresponsive. Default 2000. */
   readonly timeoutMilliseconds?: number;
 }
 
-/** After so long without any answer the connections are given up. */
+/** The client reconnects after this long without any response. */
 const silenceMilliseconds = 10_000;
 
 type Listener = (view: MemberView | undefined, before: MemberView | undefined) => void;
 
-/** Starts looking at once and goes on until closed. Does not keep the process alive. */
+/** Polls immediately and then until closed. Does not keep the process alive. */
 export function startMemberMonitor(client: EtcdClient, options: MemberMonitorOptions = {}): MemberMonitor {
   const monitor = new PollingMonitor(client, options);
   void monitor.look();
@@ -75,7 +75,7 @@ function toView(answer: StatusResponse): MemberView {
   };
 }
 
-/** What listeners are told about. */
+/** Returns the fields whose changes trigger the listeners. */
 function essence(view: MemberView | undefined): unknown {
   if (view === undefined) return undefined;
   const { memberId, leaderId, term, learner, errors } = view;
@@ -143,7 +143,7 @@ class PollingMonitor implements MemberMonitor {
     return view;
   }
 
-  /** Asks one endpoint after the other until one knows of a leader, and leaves the client there. */
+  /** Tries each endpoint until one reports a leader, and leaves the client on that endpoint. */
   async #ask(): Promise<MemberView | undefined> {
     const asked = new Set<string>();
     let leaderless: MemberView | undefined;
@@ -155,7 +155,7 @@ class PollingMonitor implements MemberMonitor {
         if (view.leaderId !== null) return view;
         leaderless ??= view;
       } catch {
-        // Not answering is what the view tells then.
+        // The returned view already reflects the missing response.
       }
       if (this.#client.endpoint === endpoint) this.#client.rotate();
     }

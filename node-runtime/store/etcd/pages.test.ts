@@ -9,7 +9,7 @@ const all = { start: "t/", end: "t0" };
 const keyOf = (index: number): string => `t/${String(index).padStart(6, "0")}`;
 const entryOf = (key: string) => ({ key, value: key, createRevision: 1, modRevision: 1, version: 1, lease: null });
 
-/** Stands for etcd, and counts the keys that it would go through. */
+/** Simulates etcd and counts the keys that it would scan. */
 function start(size: number) {
   const state = new Cache(
     1,
@@ -27,7 +27,7 @@ function start(size: number) {
       state.apply(state.revision + 1, [{ type: "put", entry: entryOf(keyOf(index)), previous: null }]),
     remove: (index: number) =>
       state.apply(state.revision + 1, [{ type: "delete", key: keyOf(index), modRevision: 1, previous: null }]),
-    /** Asserts that the page is right. @returns the keys that were gone through for it */
+    /** Asserts that the page is correct. @returns the number of keys scanned for it */
     cost: async (shape: RangeShape): Promise<number> => {
       passed = 0;
       assert.deepEqual(await pages.read(all, shape, read), state.range(all, shape));
@@ -36,7 +36,7 @@ function start(size: number) {
   };
 }
 
-test("the latest keys of a large range cost a page from the third time on, also while it grows", async () => {
+test("scans about one page for the latest keys of a large range from the third read on, even while it grows", async () => {
   const { put, cost } = start(5_000);
   const latest = { limit: 12, order: "descending" } as const;
   assert.deepEqual([await cost(latest), await cost(latest), await cost(latest)], [5_000, 5_000, 28]);
@@ -44,7 +44,7 @@ test("the latest keys of a large range cost a page from the third time on, also 
   assert.deepEqual([await cost(latest), await cost(latest), await cost(latest)], [3_028, 3_028, 28]);
 });
 
-test("the latest keys are right where those that they were looked for among have gone", async () => {
+test("returns the correct latest keys if those in the narrowed range were deleted", async () => {
   const { put, remove, cost } = start(500);
   const latest = { limit: 12, order: "descending" } as const;
   for (let time = 0; time < 3; time += 1) await cost(latest);
@@ -54,20 +54,20 @@ test("the latest keys are right where those that they were looked for among have
   assert.deepEqual([await cost(latest), await cost(latest)], [5 + 405, 28]);
 });
 
-test("the head of a queue is right while it is worked off to its end, and seldom costs the whole queue", async () => {
+test("returns the correct head of a draining queue and rarely scans the whole queue", async () => {
   const { put, remove, cost } = start(3_000);
   const head = { limit: 10, keysOnly: true };
   const costs: number[] = [];
   for (let index = 0; index < 3_000; index += 1) {
     remove(index);
-    // A task of a higher priority comes first.
+    // A task with a higher priority is inserted at the head.
     if (index === 100) put(0);
     if (index % 10 === 9) costs.push(await cost(head));
   }
   assert.equal(costs.slice(0, 90).filter((keys) => keys > 300).length, 5);
 });
 
-test("a small range is asked for as it is", async () => {
+test("does not narrow a small range", async () => {
   const { cost } = start(100);
   for (const shape of [{ limit: 5 }, { limit: 5 }, { limit: 5 }, {}]) assert.equal(await cost(shape), 100);
 });

@@ -1,28 +1,32 @@
 /**
- * The first keys of a large range, from etcd. It goes through all keys of a range whatever the limit is, and for a descending one
- * it reads and sorts their values too (measured with 100,000 keys: 11 ms and 150 ms). So where the same page is asked for again,
- * as the head of a queue or the latest tasks are, it is looked for only up to a key that lay a little behind it. The answer is
- * that of one call, and counts only where more keys follow in it: so it is what the whole range would have given.
+ * Speeds up reading the first page of a large range. etcd scans all keys of a range regardless of the limit, and for
+ * descending order it also reads and sorts their values (measured with 100,000 keys: 11 ms and 150 ms). If the same page is
+ * requested again, such as the head of a queue or the latest tasks, the range is therefore narrowed to end at a key slightly
+ * past the previous page. The result always comes from one call, and a narrowed result is used only if more keys follow
+ * within it, so it equals the result for the whole range.
  */
 import type { KeyInterval } from "../keys.ts";
 import type { RangeResult, RangeShape } from "../store.ts";
 
-/** Reads a range, and tells how many keys it has in all. */
+/** Reads a range and also returns its total key count. */
 type Read = (interval: KeyInterval, shape: RangeShape) => Promise<{ page: RangeResult; count: number }>;
 
-/** Pages of so many keys are asked for as they are. */
+/** Requests with at least this limit are passed through unchanged. */
 const longPage = 1_024;
-/** Large ranges that are remembered; a walk through many pages brings a new one with each. */
+/** Maximum number of remembered ranges. Paginating adds a new range with each page. */
 const mostRanges = 256;
 
-/** The part of a large range in which its page is looked for. */
+/** The part of a large range that is searched for its page. */
 interface Near {
   readonly interval: KeyInterval;
-  /** It is large itself: the next read narrows it. */
+  /** The interval is still large, so the next read narrows it. */
   readonly large: boolean;
 }
 
-/** From how many keys on a range is large, and how many are taken in behind the page. Both are few where etcd reads values. */
+/**
+ * Returns the key count from which a range is large, and the number of keys to read ahead. Both are small if etcd reads
+ * values.
+ */
 function sizesFor(limit: number, { order, keysOnly = false }: RangeShape): { many: number; ahead: number } {
   if (order === "descending") return { many: 2 * limit + 32, ahead: 16 };
   return { many: 2 * longPage, ahead: keysOnly ? 256 : Math.max(16, limit) };

@@ -5,7 +5,7 @@ import { TestCluster } from "./testing/etcd-cluster.ts";
 import { eventually } from "./testing/eventually.ts";
 import { openTestStore } from "./testing/store.ts";
 
-test("a full etcd takes no more writes, says so, and still deletes", { timeout: 300_000 }, async (t) => {
+test("a full etcd rejects writes with a quota error but still allows deletes", { timeout: 300_000 }, async (t) => {
   const cluster = await TestCluster.start({ flags: ["--quota-backend-bytes=8388608"] });
   t.after(() => cluster.stop());
   const opened = await openTestStore(cluster.endpoints);
@@ -18,7 +18,7 @@ test("a full etcd takes no more writes, says so, and still deletes", { timeout: 
   };
   const full = await fill().catch((error: unknown) => error);
   assert.ok(full instanceof StoreUnavailableError, String(full));
-  // etcd looks at the quota again when it has done a write, and answers the same.
+  // etcd checks the quota again after applying a write, and returns the same error.
   assert.equal(full.outcome, "unknown");
   assert.match(full.message, /quota/);
   await eventually("etcd complains", () => (monitor.current?.errors.length ?? 0) > 0);

@@ -1,4 +1,4 @@
-/** Linearizable reads, from the cache where there is one. */
+/** Linearizable reads, served from the cache if there is one. */
 import { setTimeout as pause } from "node:timers/promises";
 import { InFlight, type Place } from "../../common/in-flight.ts";
 import { selectionInterval } from "../keys.ts";
@@ -12,9 +12,9 @@ import type { Leadership } from "./health.ts";
 import { Pages } from "./pages.ts";
 import type { RangeRequest, RangeResponse } from "./generated/messages.ts";
 
-/** Barriers on their way to etcd at the same time: with one, the reads that come meanwhile all share the next. */
+/** Concurrent barrier requests to etcd. With one, all reads that arrive meanwhile share the next request. */
 const maximumFlights = 1;
-/** A barrier that failed while there is a leader is tried again this much later. */
+/** Retry delay for a barrier that failed although there is a leader. */
 const retryMilliseconds = 20;
 
 /** Reads that wait for the same barrier. */
@@ -22,7 +22,7 @@ interface Group {
   readonly passed: PromiseWithResolvers<number>;
   readonly timer: NodeJS.Timeout;
   reads: number;
-  /** Among those that are not passed; undefined once it is. */
+  /** Its entry in the list of pending groups; undefined once it has settled. */
   place: Place<Group> | undefined;
 }
 
@@ -36,12 +36,12 @@ interface ReadBarrierOptions {
 }
 
 /**
- * Makes reads linearizable: asks etcd for its revision, once for all reads that wait, and lets them go when that revision
- * is here. A read never shares an answer that was asked for before it began.
+ * Provides linearizable reads: fetches etcd's revision once for all waiting reads, and releases them when that revision has
+ * arrived locally. A read never uses a request that was sent before the read began.
  */
 export class ReadBarrier {
   readonly #options: ReadBarrierOptions;
-  /** Takes the reads that come now. */
+  /** The group that new reads join. */
   #next: Group | undefined;
   readonly #groups = new InFlight<Group>();
   readonly #gathering = new Gathering(() => {
@@ -61,7 +61,10 @@ export class ReadBarrier {
     });
   }
 
-  /** @returns a revision that holds everything acknowledged before the call. @throws NoQuorumError, StoreUnavailableError */
+  /**
+   * @returns a revision that includes everything acknowledged before the call
+   * @throws NoQuorumError, StoreUnavailableError
+   */
   pass(): Promise<number> {
     this.#options.leadership.check();
     this.#next ??= this.#newGroup();
@@ -88,7 +91,7 @@ export class ReadBarrier {
     return group;
   }
 
-  /** At the end of this turn of the event loop, so that the reads that come in it share one barrier. */
+  /** Defers the start to the end of this event loop iteration, so that all its reads share one barrier. */
   #scheduleStart(): void {
     if (this.#flights >= maximumFlights || this.#next === undefined || this.#starting !== undefined) return;
     this.#starting = setImmediate(() => {
@@ -112,7 +115,7 @@ export class ReadBarrier {
     }
   }
 
-  /** Asking changes nothing, so it is repeated while there is a leader and time. */
+  /** The request is read-only, so it is retried until the leader is lost or the group times out. */
   async #ask(group: Group): Promise<number | undefined> {
     const { client, leadership, requestTimeoutMilliseconds: timeoutMilliseconds } = this.#options;
     this.#flights += 1;
@@ -165,11 +168,11 @@ interface ReaderOptions {
   readonly failed: (error: unknown) => void;
 }
 
-/** Reads from the cache where there is one, else from etcd. */
+/** Reads from the cache if there is one, otherwise from etcd. */
 export class Reader {
   readonly #options: ReaderOptions;
   readonly #pages = new Pages();
-  /** The latest revision that a stale read has shown. */
+  /** The latest revision served to a stale read. */
   #shown = 0;
 
   constructor(options: ReaderOptions) {
@@ -200,7 +203,7 @@ export class Reader {
     this.#options.barrier.close(error);
   }
 
-  /** Reads never go back, whichever way they take. */
+  /** Keeps reads monotonic, whether they come from the cache or from etcd. */
   #isShowable(revision: number): boolean {
     if (revision < this.#shown) return false;
     this.#shown = revision;
@@ -211,7 +214,7 @@ export class Reader {
     if (consistency === "stale") {
       const response = await this.#range({ ...request, serializable: true });
       if (this.#isShowable(Number(response.header.revision))) return response;
-      // This endpoint is behind another that was read before.
+      // This endpoint lags behind an endpoint that was read earlier.
     }
     this.#options.leadership.check();
     const response = await this.#range(request);

@@ -17,7 +17,7 @@ before(async () => {
 });
 after(() => cluster.stop());
 
-/** An empty store behind a proxy, and another beside it that is always connected. */
+/** Opens an empty store behind a proxy, and a second store with a direct connection. */
 async function pair(
   t: TestContext,
   options: Partial<EtcdStoreOptions> = {},
@@ -58,7 +58,7 @@ function assertWithoutGap(batches: readonly WatchBatch[], first: number, last: n
   );
 }
 
-test("after a cut the cache and the watches go on without a gap", { timeout }, async (t) => {
+test("the cache and the watches resume without a gap after a disconnect", { timeout }, async (t) => {
   const { proxy, opened, direct } = await pair(t);
   const watch = await startWatch(opened.store, { prefix: "r/", previousValue: true });
   const first = (await putMany(direct, 5)) - 4;
@@ -75,7 +75,7 @@ test("after a cut the cache and the watches go on without a gap", { timeout }, a
   proxy.mend();
   const batches = await watch.through(last);
   assertWithoutGap(batches, first, last);
-  // By then each of the ten keys has been put.
+  // By then each of the ten keys has been written.
   for (const event of batches.slice(15).flatMap(({ events }) => events))
     assert.equal(event.previous?.key.slice(0, 2), "r/");
   await eventually("it is connected", () => opened.monitor.current !== undefined);
@@ -83,7 +83,7 @@ test("after a cut the cache and the watches go on without a gap", { timeout }, a
   await watch.close();
 });
 
-/** What ends the watch. */
+/** Returns the error that ends the watch. */
 async function failureOf(watch: WatchReader): Promise<unknown> {
   return watch.through(Number.MAX_SAFE_INTEGER).catch((error: unknown) => error);
 }
@@ -91,7 +91,7 @@ async function failureOf(watch: WatchReader): Promise<unknown> {
 for (const cacheBytes of [64 * 1024 * 1024, 0]) {
   const name = cacheBytes === 0 ? "a store without a cache" : "the cache";
   test(
-    `what was compacted while the connection was cut: ${name} is right, watches are told`,
+    `after a compaction during a disconnect, ${name} is correct and watches get an error`,
     { timeout },
     async (t) => {
       const { proxy, opened, direct } = await pair(t, { cacheBytes });
@@ -124,7 +124,7 @@ for (const cacheBytes of [64 * 1024 * 1024, 0]) {
   );
 }
 
-test("the cache goes when everything is too large and comes back when it fits", { timeout }, async (t) => {
+test("drops the cache if the data is too large and restores it when the data fits", { timeout }, async (t) => {
   const { opened, direct } = await pair(t, { cacheBytes: 200_000 });
   const { store } = opened;
   const watch = await startWatch(store, { prefix: "", previousValue: true });
@@ -165,7 +165,7 @@ test("the cache goes when everything is too large and comes back when it fits", 
   await watch.close();
 });
 
-test("a watch from far back gets large revisions whole, and then what is new", { timeout }, async (t) => {
+test("a watch from an old revision receives large revisions intact, then live events", { timeout }, async (t) => {
   const { opened, direct } = await pair(t);
   const value = "v".repeat(100 * 1024);
   const count = 8;
@@ -175,7 +175,7 @@ test("a watch from far back gets large revisions whole, and then what is new", {
       then: Array.from({ length: 12 }, (_, number) => ({ operation: "put", key: `large/${number}`, value })),
     });
   }
-  // Opened after them, it has to ask etcd for them.
+  // This store is opened after the writes, so it must fetch them from etcd.
   const late = await openTestStore(cluster.endpoints);
   t.after(() => late.close());
   const watch = await startWatch(late.store, { prefix: "large/", fromRevision: first, previousValue: true });
@@ -190,7 +190,7 @@ test("a watch from far back gets large revisions whole, and then what is new", {
   assert.equal(opened.store.cached, true);
 });
 
-test("a consumer that sleeps through thousands of revisions gets them all", { timeout }, async (t) => {
+test("a consumer that stalls for thousands of revisions receives them all", { timeout }, async (t) => {
   const { opened } = await pair(t);
   const watch = await startWatch(opened.store, { prefix: "r/", previousValue: true });
   const last = await putMany(opened.store, 3000);

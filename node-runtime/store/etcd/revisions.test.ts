@@ -7,7 +7,7 @@ function written(revision: number, value: string): RevisionEvents {
   return { revision, events: [{ type: "put", entry, previous: null }] };
 }
 
-test("the latest revisions are kept, by their number and by their size", () => {
+test("keeps the latest revisions within the count and size limits", () => {
   for (const [value, last, first] of [
     ["small", 2_000, 977],
     ["x".repeat(1_000_000), 20, 17],

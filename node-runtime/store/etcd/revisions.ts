@@ -1,4 +1,4 @@
-/** Revisions as a watch of etcd gives them: put together again, and the latest ones kept. */
+/** Reassembles revisions from etcd watch responses and buffers the most recent ones. */
 import type { WatchEvent } from "../store.ts";
 import { revisionOf } from "../watcher.ts";
 import { entryBytes } from "./cache.ts";
@@ -10,7 +10,7 @@ export interface RevisionEvents {
   readonly events: readonly WatchEvent[];
 }
 
-/** Puts the answers of a watch together again, so that each revision comes whole and once. */
+/** Reassembles fragmented watch responses, so that each revision is emitted complete and once. */
 export class RevisionJoiner {
   #revision = 0;
   #events: WatchEvent[] = [];
@@ -28,7 +28,7 @@ export class RevisionJoiner {
       }
       this.#events.push(event);
     }
-    // Where more fragments follow, they may go on with the last revision.
+    // Further fragments may continue the last revision.
     if (!response.fragment && this.#events.length > 0) {
       complete.push({ revision: this.#revision, events: this.#events });
       this.#events = [];
@@ -46,9 +46,9 @@ function bytesOf({ events }: RevisionEvents): number {
   }, 0);
 }
 
-/** The latest revisions with their events, for watches that are a little behind. */
+/** The most recent revisions and their events, for watches that lag slightly. */
 export class RecentRevisions {
-  /** Every revision from here on is in it. */
+  /** The buffer contains every revision from this one on. */
   #first: number;
   #items: { readonly item: RevisionEvents; readonly bytes: number }[] = [];
   #bytes = 0;
@@ -57,7 +57,7 @@ export class RecentRevisions {
     this.#first = tail + 1;
   }
 
-  /** @param maximumBytes of all that are kept from now on */
+  /** @param maximumBytes the new size limit of the whole buffer */
   push(item: RevisionEvents, maximumBytes: number): void {
     const bytes = bytesOf(item);
     this.#items.push({ item, bytes });
@@ -70,14 +70,14 @@ export class RecentRevisions {
     }
   }
 
-  /** Forgets everything, as revisions up to `tail` were missed. */
+  /** Clears the buffer, because revisions up to `tail` were missed. */
   reset(tail: number): void {
     this.#items = [];
     this.#bytes = 0;
     this.#first = tail + 1;
   }
 
-  /** The revisions from `revision` on; null where older ones are needed than it has. */
+  /** Returns the revisions from `revision` on, or null if the buffer does not reach back that far. */
   since(revision: number): readonly RevisionEvents[] | null {
     if (revision < this.#first) return null;
     const last = this.#items.findLastIndex(({ item }) => item.revision < revision);

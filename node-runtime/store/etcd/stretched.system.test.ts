@@ -1,4 +1,4 @@
-/** What a cluster over regions asks of the store: writes that wait for a new leader, and a way through another member. */
+/** Store features for stretched clusters: holding writes for a new leader, and redirecting to another member. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { TestCluster } from "./testing/etcd-cluster.ts";
@@ -14,7 +14,7 @@ after(() => cluster.stop());
 
 const put = ({ store }: TestStore, key: string) => store.txn({ then: [{ operation: "put", key, value: "" }] });
 
-test("writes that are held go when another member leads", async (t) => {
+test("sends held writes once another member is the leader", async (t) => {
   const { leader, followers } = await cluster.roles();
   const held = await openTestStore([followers[0]?.clientUrl ?? ""], { requestTimeoutMilliseconds: 600_000 });
   const other = await openTestStore([leader.clientUrl]);
@@ -28,14 +28,14 @@ test("writes that are held go when another member leads", async (t) => {
   assert.equal((await held.store.get("held"))?.version, 1);
 });
 
-test("writes that are held for a move that never comes go in time", async (t) => {
+test("sends held writes before their timeout if the leadership transfer never happens", async (t) => {
   const opened = await openTestStore(cluster.endpoints);
   t.after(() => opened.close());
   opened.store.holdWrites();
   assert.equal((await put(opened, "in-vain")).succeeded, true);
 });
 
-test("after a redirect a watch misses nothing, and nothing needs the member of before", async (t) => {
+test("after a redirect, a watch misses nothing and the previous member is no longer needed", async (t) => {
   const [first = "", second = ""] = cluster.endpoints;
   const proxy = await TcpProxy.start(first);
   const opened = await openTestStore([proxy.url]);

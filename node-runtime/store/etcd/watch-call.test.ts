@@ -5,7 +5,7 @@ import type { EtcdClient } from "./client.ts";
 import { EtcdCallError } from "./grpc/status.ts";
 import { CompactionProbe } from "./watch-call.ts";
 
-test("who asks for the compacted revision while another learns it is answered too", async () => {
+test("resolves a compact revision query while a concurrent query is in progress", async () => {
   const compacted = 500;
   const refusal = new EtcdCallError("Range", { code: 11, details: "required revision has been compacted" });
   const reads: (() => void)[] = [];
@@ -19,7 +19,7 @@ test("who asks for the compacted revision while another learns it is answered to
     watch: () => {
       const stream = new EventEmitter();
       const write = ({ create_request: request }: { create_request: { start_revision: number } }): void => {
-        // A watch that can begin is told nothing of compactions.
+        // A watch from a valid revision gets no compaction response.
         if (request.start_revision >= compacted) return;
         queueMicrotask(() => stream.emit("data", { canceled: true, compact_revision: String(compacted) }));
       };

@@ -1,4 +1,4 @@
-/** Single watches of etcd: one that follows the keys, and one that finds where the history begins. */
+/** Individual etcd watches: one that follows keys, and one that finds the compact revision. */
 import type { EtcdClient } from "./client.ts";
 import { absentKey } from "./convert.ts";
 import { isCompacted, isFutureRevision } from "./failures.ts";
@@ -6,14 +6,14 @@ import type { WatchRequest, WatchResponse } from "./generated/messages.ts";
 import { type RevisionEvents, RevisionJoiner } from "./revisions.ts";
 
 interface WatchCallEvents {
-  /** etcd follows the keys from now on. */
+  /** etcd has created the watch. */
   created?(): void;
   revisions(revisions: readonly RevisionEvents[]): void;
   /** Everything up to this revision has been delivered. */
   progress?(revision: number): void;
-  /** The wanted revisions are gone; the call is over. */
+  /** The requested revisions have been compacted. The call has ended. */
   compacted(compactRevision: number): void;
-  /** The call is over for another reason. Go on with a new one from the first revision that did not come. */
+  /** The call has ended for another reason. Resume with a new call from the first undelivered revision. */
   lost(error: unknown): void;
 }
 
@@ -21,7 +21,7 @@ type CreateRequest = NonNullable<WatchRequest["create_request"]>;
 
 const watchId = 1;
 
-/** One watch of etcd on a stream of its own. After it is over, or closed, nothing more is told. */
+/** One etcd watch on its own stream. Emits no events after it has ended or been closed. */
 export class WatchCall {
   readonly #stream: ReturnType<EtcdClient["watch"]>;
   readonly #client: EtcdClient;
@@ -87,7 +87,7 @@ export class WatchCall {
   }
 }
 
-/** Pauses between attempts that fail one after the other. */
+/** Exponential backoff between consecutive failed attempts. */
 export class Backoff {
   #milliseconds = 0;
 
@@ -101,11 +101,11 @@ export class Backoff {
   }
 }
 
-/** Finds out from which revision on the endpoint still has the history, which etcd doesn't tell when asked. */
+/** Determines the endpoint's compact revision, which etcd does not expose directly. */
 export class CompactionProbe {
   readonly #client: EtcdClient;
   readonly #timeoutMilliseconds: number;
-  /** Compactions known of. */
+  /** The highest known compact revision. */
   #known = 0;
 
   constructor(client: EtcdClient, timeoutMilliseconds: number) {
@@ -113,9 +113,9 @@ export class CompactionProbe {
     this.#timeoutMilliseconds = timeoutMilliseconds;
   }
 
-  /** The oldest revision that watches can start from; 0 before the first compaction. @throws EtcdCallError */
+  /** Returns the oldest revision from which a watch can start, or 0 before the first compaction. @throws EtcdCallError */
   async compactRevision(): Promise<number> {
-    // Taken once: another caller may learn more meanwhile, and a watch from there would never be refused.
+    // Read once: a concurrent caller may advance it, and a watch from the new value would never be rejected.
     const revision = Math.max(1, this.#known);
     if (!(await this.isCompacted(revision))) return this.#known;
     const learned = await this.#learn(revision);
@@ -123,11 +123,10 @@ export class CompactionProbe {
     return this.#known;
   }
 
-  /** Whether the history of a revision is gone. */
   async isCompacted(revision: number): Promise<boolean> {
     if (revision < this.#known) return true;
     try {
-      // Reading at a revision is refused exactly where watching from it is.
+      // etcd rejects a read at a revision if and only if it rejects a watch from it.
       const options = { timeoutMilliseconds: this.#timeoutMilliseconds };
       await this.#client.range({ key: absentKey, revision, serializable: true }, options);
       return false;
@@ -138,7 +137,7 @@ export class CompactionProbe {
     }
   }
 
-  /** A watch that can't begin is told why, with the revision. */
+  /** etcd rejects a watch from a compacted revision and includes the compact revision in the response. */
   #learn(compacted: number): Promise<number> {
     return new Promise((resolve, reject) => {
       const events = {

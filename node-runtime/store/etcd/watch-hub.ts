@@ -1,4 +1,4 @@
-/** Hands the revisions of the feed to the watches. */
+/** Delivers the feed's revisions to the watches. */
 import { RevisionCompactedError, StoreClosedError } from "../errors.ts";
 import { selectionInterval } from "../keys.ts";
 import type { WatchBatch, WatchEvent, WatchOptions } from "../store.ts";
@@ -9,11 +9,11 @@ import { toReadError } from "./failures.ts";
 import type { RecentRevisions, RevisionEvents } from "./revisions.ts";
 import { Backoff, type CompactionProbe, WatchCall } from "./watch-call.ts";
 
-/** etcd answers a progress request only when the watch has caught up, and drops it otherwise. */
+/** etcd responds to a progress request only if the watch has caught up, and drops it otherwise. */
 const askMilliseconds = 50;
 
 interface CatchUpEvents {
-  /** The watcher's cursor has moved on. */
+  /** The watcher's cursor has advanced. */
   advanced(): void;
   compacted(compactRevision: number): void;
 }
@@ -22,7 +22,7 @@ function bytesOf({ options }: Watcher): { key: Buffer } | KeyBytes {
   return "key" in options ? { key: Buffer.from(options.key) } : intervalBytes(selectionInterval(options));
 }
 
-/** Feeds a watcher from etcd's history, by a watch of etcd that is for it alone; a lost one is taken up where it ended. */
+/** Feeds a watcher from etcd's history through a dedicated etcd watch, which resumes from the cursor if it is lost. */
 class CatchUp {
   readonly #client: EtcdClient;
   readonly #watcher: Watcher;
@@ -39,7 +39,7 @@ class CatchUp {
     this.#connect();
   }
 
-  /** Goes on after the consumer had fallen behind. */
+  /** Resumes after a pause for a slow consumer. */
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
@@ -92,9 +92,9 @@ class CatchUp {
   }
 }
 
-/** One watch: follows the feed while it keeps up, and reads the history where it does not. */
+/** One watch. It follows the feed while it keeps up, and otherwise catches up from the history. */
 class Watcher extends StoreWatcher {
-  /** Ends the watch with this. */
+  /** If set, the watch fails with this error. */
   failure: Error | undefined;
   catchUp: CatchUp | undefined;
   /** Resolves when the watch is aborted or the store closes. */
@@ -119,13 +119,13 @@ interface WatchHubOptions {
   readonly recent: RecentRevisions;
   readonly tail: number;
   readonly progressIntervalMilliseconds: number;
-  /** The store's current revision, for a watch that begins now. */
+  /** Returns the store's current revision, for a watch that starts now. */
   readonly currentRevision: () => Promise<number>;
 }
 
 export class WatchHub {
   readonly #options: WatchHubOptions;
-  /** Every revision up to here was handed to the watches that keep up. */
+  /** Every revision up to this one has been delivered to the synced watches. */
   #tail: number;
   readonly #following = new Set<Watcher>();
   /** All watches being iterated. */
@@ -153,7 +153,7 @@ export class WatchHub {
     }
   }
 
-  /** The feed goes on after `tail` and has missed something: every watch reads that itself, or learns that it is gone. */
+  /** The feed has skipped to `tail`. Each affected watch reads the gap itself, or fails if it has been compacted. */
   missed(tail: number): void {
     this.#tail = tail;
     for (const watcher of this.#following) {
@@ -219,9 +219,9 @@ export class WatchHub {
     } catch (error) {
       throw toReadError(error);
     }
-    // What is at hand already is reported with its own batches.
+    // Read before attaching: revisions that are already available are reported in their own batches.
     const { reported } = watcher;
-    // It may have been given up meanwhile.
+    // The watch may have been cancelled meanwhile.
     if (this.#iterated.has(watcher)) this.#follow(watcher);
     return reported;
   }
@@ -231,7 +231,7 @@ export class WatchHub {
     return watcher.catchUp !== undefined || this.#following.has(watcher);
   }
 
-  /** Lets the watch follow the feed, by way of what the node remembers or else of what etcd has kept. */
+  /** Attaches the watch to the feed, after catching up from the recent revisions or else from etcd's history. */
   #follow(watcher: Watcher): void {
     const nothing = watcher.cursor > this.#tail || watcher.selectsNothing;
     const missing = nothing ? [] : this.#options.recent.since(watcher.cursor);

@@ -11,8 +11,8 @@ import { describeWatches } from "./contract/watches.ts";
 export type { OpenStore, StoreUnderTest } from "./contract/harness.ts";
 
 /**
- * What every engine behind `Store` must do, exactly. `openNew` gives a new, empty store that nobody else writes to,
- * with a progress interval of at most 100 ms and a history of at least 1000 revisions.
+ * The contract that every `Store` engine must satisfy. `openEmpty` returns a new, empty store with no other writers, a
+ * progress interval of at most 100 ms and a history of at least 1000 revisions.
  */
 export function describeStoreContract(name: string, openNew: OpenStore): void {
   describe(`store contract: ${name}`, () => {

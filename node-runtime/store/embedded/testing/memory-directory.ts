@@ -5,10 +5,7 @@ import { join } from "node:path";
 
 const memory = "/dev/shm";
 
-/**
- * A new directory, in memory where the system has that: a sync to a busy disk takes up to seconds, and what it is good for
- * only a crash of the machine would show.
- */
+/** Creates a directory, on tmpfs if available. An fsync to a busy disk can take seconds and matters only if the host crashes. */
 export function makeMemoryDirectory(): Promise<string> {
   return mkdtemp(join(existsSync(memory) ? memory : tmpdir(), "quorumkit-store-"));
 }

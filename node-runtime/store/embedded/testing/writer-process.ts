@@ -1,7 +1,7 @@
 /**
- * Writes numbered keys to the store in the directory given as the argument, with eight callers, until it is killed.
- * Tells each outcome on stdout, one JSON array a line: ["opened"], ["acknowledged", key], or, of a write that was
- * refused, ["refused", key, code, outcome, whether reads still work].
+ * Test program that writes numbered keys with eight concurrent writers until it is killed. Its argument is the store
+ * directory. Prints each outcome to stdout as one JSON array per line: ["opened"], ["acknowledged", key], or for a rejected
+ * write ["refused", key, code, outcome, whether reads still work].
  */
 import { writeSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,7 +10,7 @@ import { openEmbeddedStore } from "../embedded-store.ts";
 
 const store = await openEmbeddedStore({ directory: process.argv[2] ?? "" });
 
-/** Straight to the descriptor, so that a kill takes little of it along. A reader that is behind is waited for. */
+/** Writes directly to the descriptor, so that a kill loses little output. Waits for a slow reader. */
 async function tell(...line: unknown[]): Promise<void> {
   for (;;) {
     try {

@@ -1,6 +1,6 @@
 /**
- * Calls of gRPC, on the HTTP/2 of Node.js. Not by @grpc/grpc-js: its resolvers, balancers and filters, of which nothing is
- * needed here, cost a member a sixth of its processor time under load, and 6 MB.
+ * gRPC calls on Node.js's HTTP/2. @grpc/grpc-js is not used, because its resolvers, balancers and filters are not needed
+ * here and cost a member a sixth of its CPU time under load, plus 6 MB.
  */
 import { type ClientHttp2Session, type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "node:http2";
 import { unescape } from "node:querystring";
@@ -10,32 +10,32 @@ import type { Connection, Passenger } from "./connection.ts";
 import { EtcdCallError, status } from "./status.ts";
 import { type Method, noBytes, Reader, Writer } from "./wire.ts";
 
-/** Before each message: whether it is compressed, which etcd does only when asked, and its length. */
+/** Each message is prefixed by a compression flag (etcd compresses only on request) and its length. */
 const prefixBytes = 5;
 
-/** What is called, and where. */
+/** The method to call and the connection to use. */
 export interface Target<Request, Response> {
   readonly connection: Connection;
   readonly method: Method<Request, Response>;
-  /** A member that has no leader refuses such a call at once, instead of holding it. */
+  /** If true, a member without a leader rejects the call immediately instead of blocking. */
   readonly needsLeader: boolean;
 }
 
 interface Listener<Response> {
   message(response: Response): void;
-  /** Told once, and nothing after it. */
+  /** Called exactly once, as the last callback. */
   ended(error: EtcdCallError | undefined): void;
 }
 
 class Call<Request, Response> implements Passenger {
   place: Place<Passenger> | undefined;
   readonly #target: Target<Request, Response>;
-  /** Let go at the end: a stream lives until a full collection, and so would all that was asked and answered. */
+  /** Cleared at the end: a stream survives until a full GC and would otherwise retain all requests and responses. */
   #listener: Listener<Response> | undefined;
   #stream: ClientHttp2Stream | undefined;
-  /** What waits for the connection. */
+  /** Data waiting for the connection. */
   readonly #unsent: [bytes: Buffer, last: boolean][] = [];
-  /** What has come of the next message, and how much is needed to go on. */
+  /** The received parts of the next message. `#needed` is the number of bytes required to continue parsing. */
   #parts: Buffer[] = [];
   #length = 0;
   #needed = prefixBytes;
@@ -50,7 +50,7 @@ class Call<Request, Response> implements Passenger {
     return this.#listener === undefined;
   }
 
-  /** Gives it to its connection. */
+  /** Registers the call with its connection. */
   start(): void {
     this.#target.connection.add(this);
   }
@@ -68,14 +68,14 @@ class Call<Request, Response> implements Passenger {
     if (this.#over) return;
     const { method, needsLeader } = this.#target;
     const headers = { ":method": "POST", ":path": method.path, "content-type": "application/grpc", te: "trailers" };
-    // Told to go away before the first call.
+    // The server sent GOAWAY before the first call.
     if (session.closed || session.destroyed) {
       this.lose("the other side has closed it");
       return;
     }
     const stream = session.request(needsLeader ? { ...headers, hasleader: "true" } : headers);
     this.#stream = stream;
-    // A call that is refused at once has its status in the headers.
+    // A call that is rejected immediately has its status in the headers.
     const judge = (verdict: IncomingHttpHeaders): void => {
       this.#verdict = verdict;
     };
@@ -95,7 +95,7 @@ class Call<Request, Response> implements Passenger {
     this.fail(status.UNAVAILABLE, `${sent ? "the connection has ended" : "there is no connection"}: ${why}`, sent);
   }
 
-  /** Ends it from this side; etcd is told to stop. */
+  /** Fails the call locally and cancels it on etcd. */
   fail(code: number, details: string, sent = true): void {
     if (this.#over) return;
     this.#stream?.close(constants.NGHTTP2_CANCEL);
@@ -158,7 +158,7 @@ class Call<Request, Response> implements Passenger {
   #end(error: EtcdCallError | undefined): void {
     const listener = this.#listener;
     this.#listener = undefined;
-    // A stream is let go when both of its sides are at their end.
+    // A stream is released only when both of its sides have ended.
     this.#stream?.resume();
     if (this.#stream?.writable === true) this.#stream.end();
     this.#target.connection.remove(this);
@@ -166,7 +166,7 @@ class Call<Request, Response> implements Passenger {
   }
 }
 
-/** One request, one answer. @throws EtcdCallError */
+/** Performs a unary call. @throws EtcdCallError */
 export function ask<Request, Response>(
   target: Target<Request, Response>,
   request: Request,
@@ -202,7 +202,7 @@ export function ask<Request, Response>(
   });
 }
 
-/** Any number of requests and answers. A failure comes as its `error`, an {@link EtcdCallError}. */
+/** A bidirectional streaming call. Failures are emitted as an `error` event with an {@link EtcdCallError}. */
 export class Exchange<Request, Response> extends Readable {
   readonly #call: Call<Request, Response>;
 
@@ -224,7 +224,7 @@ export class Exchange<Request, Response> extends Readable {
     this.#call.send(request, last);
   }
 
-  /** It fails with the code CANCELLED. */
+  /** Fails the call with the code CANCELLED. */
   cancel(): void {
     this.#call.fail(status.CANCELLED, "it was called off");
   }

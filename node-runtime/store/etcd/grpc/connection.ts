@@ -1,31 +1,31 @@
-/** One HTTP/2 connection to an endpoint: made, watched by pings, and ended when it is needed no more. */
+/** One HTTP/2 connection to an endpoint, monitored by pings and closed when it is no longer needed. */
 import { type ClientHttp2Session, connect } from "node:http2";
 import { InFlight, type Place } from "../../../common/in-flight.ts";
 
-/** Certificates in PEM. Without a key and a certificate the client shows none. */
+/** PEM certificates. Without `key` and `cert`, the client presents no certificate. */
 export interface EtcdTls {
   ca?: Buffer;
   key?: Buffer;
   cert?: Buffer;
 }
 
-/** A call, as its connection sees it. */
+/** The interface through which a connection drives a call. */
 export interface Passenger {
   /** Set by the connection. */
   place: Place<Passenger> | undefined;
-  /** The connection stands; before this nothing of the call has left. */
+  /** The connection is established. No data of the call has been sent before this. */
   board(session: ClientHttp2Session): void;
   lose(why: string): void;
 }
 
-/** A new attempt asks for the address again, and doesn't inherit the growing pauses of TCP. */
+/** A new attempt resolves the address again and does not inherit TCP's growing backoff. */
 const connectMilliseconds = 5_000;
-/** etcd ends connections that ping more often, or without a call. */
+/** etcd closes connections that ping more often, or that ping without an active call. */
 const pingMilliseconds = 5_000;
 const pongMilliseconds = 3_000;
-/** Bytes of an answer that may be on their way; HTTP/2's usual 64 KB make large ones wait for each round trip. */
+/** Flow control window for a response. HTTP/2's default of 64 KB would stall large responses on every round trip. */
 const windowBytes = 1024 * 1024;
-/** HTTP/2 has 2^30 numbers for calls: a busy member would use them up within weeks. */
+/** HTTP/2 has 2^30 stream IDs for calls. A busy member would exhaust them within weeks. */
 const mostCalls = 2 ** 29;
 
 export class Connection {
@@ -40,20 +40,20 @@ export class Connection {
     const session = connect(endpoint, {
       ...tls,
       settings: { enablePush: false, initialWindowSize: windowBytes },
-      // In MB. Calls are bounded by those who make them.
+      // In MB. The callers bound the number of calls.
       maxSessionMemory: 1024,
     });
     this.#session = session;
     this.#timer = this.#dropAfter(connectMilliseconds, "it was not made in time");
     session.on("error", (error: NodeJS.ErrnoException) => {
-      // Where a name has several addresses, the error of them all has no message.
+      // If a name has several addresses, the aggregate error has no message.
       this.drop(error.message === "" ? String(error.code) : error.message);
     });
     session.on("close", () => {
       this.drop("the other side has closed it");
       onEnd(this);
     });
-    // Not "connect": a certificate is refused only after that.
+    // Not "connect", because a certificate can still be rejected after that event.
     session.once("remoteSettings", () => {
       if (session.destroyed) return;
       this.#ready = true;
@@ -63,7 +63,7 @@ export class Connection {
     });
   }
 
-  /** Whether it takes new calls. */
+  /** Whether the connection accepts new calls. */
   get usable(): boolean {
     return !this.#retired && !this.#session.closed && !this.#session.destroyed;
   }
@@ -80,7 +80,7 @@ export class Connection {
     if (this.#ready) call.board(this.#session);
   }
 
-  /** Without calls it doesn't keep the process alive. */
+  /** A connection without calls does not keep the process alive. */
   remove({ place }: Passenger): void {
     if (place === undefined) return;
     this.#calls.remove(place);
@@ -89,13 +89,13 @@ export class Connection {
     else this.#session.unref();
   }
 
-  /** Ends with the last of the calls that are under way. */
+  /** Drains the connection: it closes after its last in-flight call. */
   retire(): void {
     this.#retired = true;
     if (this.#calls.size === 0 || !this.#ready) this.drop("another one takes its place");
   }
 
-  /** Ends now, and its calls fail. */
+  /** Closes immediately and fails all calls. */
   drop(why: string): void {
     this.#retired = true;
     clearTimeout(this.#timer);

@@ -1,6 +1,6 @@
-/** How a call of gRPC ends. */
+/** gRPC status codes and call errors. */
 
-/** Those of gRPC's codes that mean something here. */
+/** The subset of gRPC codes used here. */
 export const status = {
   OK: 0,
   CANCELLED: 1,
@@ -17,12 +17,12 @@ export const status = {
   UNAUTHENTICATED: 16,
 } as const;
 
-/** A call that failed. `code` is gRPC's, `details` what etcd said. */
+/** A failed call. `code` is the gRPC status code and `details` is etcd's message. */
 export class EtcdCallError extends Error {
   override readonly name = "EtcdCallError";
   readonly code: number;
   readonly details: string;
-  /** False where there was no connection for it: etcd can't have seen it. */
+  /** False if the call never had a connection, so etcd cannot have received it. */
   readonly sent: boolean;
 
   constructor(method: string, { code, details, sent = true }: { code: number; details: string; sent?: boolean }) {

@@ -1,8 +1,8 @@
-/** The encoding of Protocol Buffers, as far as etcd's messages use it. What reads and writes each message is generated. */
+/** The subset of the Protocol Buffers encoding that etcd's messages use. The per-message codecs are generated. */
 
 export const noBytes: Buffer = Buffer.alloc(0);
 
-/** Reads the fields of a message, one after the other. */
+/** Reads the fields of a message sequentially. */
 export class Reader {
   position = 0;
   readonly #bytes: Buffer;
@@ -11,7 +11,7 @@ export class Reader {
     this.#bytes = bytes;
   }
 
-  /** Exact up to 2^53. @throws RangeError where the message ends before */
+  /** Reads a varint, exact up to 2^53. @throws RangeError if the message is truncated */
   number(): number {
     let value = 0;
     for (let factor = 1; ; factor *= 0x80) {
@@ -23,7 +23,7 @@ export class Reader {
     }
   }
 
-  /** All 64 bits, in decimal: ids use them. */
+  /** Reads a full 64-bit varint as a decimal string, as needed for IDs. */
   decimal(signed: boolean): string {
     const start = this.position;
     const value = this.number();
@@ -33,14 +33,14 @@ export class Reader {
     return String(signed ? BigInt.asIntN(64, whole) : whole);
   }
 
-  /** Where the message or the bytes that begin here end. @throws RangeError */
+  /** Reads a length prefix and returns the end position of that field. @throws RangeError */
   end(): number {
     const end = this.number() + this.position;
     if (end > this.#bytes.length) throw new RangeError("a message ends within a field");
     return end;
   }
 
-  /** No copy. */
+  /** Returns a view, not a copy. */
   bytes(): Buffer {
     const end = this.end();
     const start = this.position;
@@ -48,7 +48,7 @@ export class Reader {
     return this.#bytes.subarray(start, end);
   }
 
-  /** Passes a field of a later etcd over. @throws RangeError */
+  /** Skips an unknown field from a newer etcd. @throws RangeError */
   skip(tag: number): void {
     const type = tag % 8;
     if (type === 0) this.number();
@@ -59,15 +59,14 @@ export class Reader {
   }
 }
 
-/** Bytes of the longest number. */
 const longest = 10;
 
-/** Writes fields. A tag is the number of a field times 8, plus its wire type. */
+/** Writes fields. A tag is the field number times 8, plus the wire type. */
 export class Writer {
   #bytes = Buffer.allocUnsafe(256);
   #position: number;
 
-  /** @param room bytes that are left free at the beginning */
+  /** @param room bytes to leave free at the start */
   constructor(room: number) {
     this.#position = room;
   }
@@ -76,7 +75,7 @@ export class Writer {
     return this.#bytes.subarray(0, this.#position);
   }
 
-  /** @param value text is decimal, and may use all 64 bits */
+  /** @param value a string is decimal and may use all 64 bits */
   integer(tag: number, value: number | string): void {
     this.#reserve(2 * longest);
     this.#number(tag);
@@ -89,7 +88,7 @@ export class Writer {
     this.#byte(Number(rest));
   }
 
-  /** @param value text is written as UTF-8 */
+  /** @param value a string is written as UTF-8 */
   bytes(tag: number, value: Uint8Array | string): void {
     const length = Buffer.byteLength(value);
     this.integer(tag, length);
@@ -99,7 +98,7 @@ export class Writer {
     this.#position += length;
   }
 
-  /** Its length stands before it, and is known afterwards: where that takes more than one byte, it is moved. */
+  /** The length prefix is known only afterwards. If it needs more than one byte, the message is shifted. */
   message<Message>(tag: number, message: Message, write: (writer: Writer, message: Message) => void): void {
     this.integer(tag, 0);
     const start = this.#position;
@@ -134,7 +133,7 @@ export class Writer {
   }
 }
 
-/** A method of a service, with the messages that go and come. */
+/** An RPC method with its request encoder and response decoder. */
 export interface Method<Request, Response> {
   readonly name: string;
   readonly path: string;

@@ -2,7 +2,7 @@ import type { StoreUnderTest } from "../../testing/contract.ts";
 import { TestCluster } from "./etcd-cluster.ts";
 import { openTestStore } from "./store.ts";
 
-/** The store of a new cluster, at the endpoints that are chosen. */
+/** Starts a new cluster and opens a store on the selected endpoints. */
 export async function openContractCluster(
   members: number,
   endpointsOf: (cluster: TestCluster) => readonly string[] | Promise<readonly string[]>,

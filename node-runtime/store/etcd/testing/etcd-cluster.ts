@@ -1,4 +1,4 @@
-/** Real etcd clusters for tests: processes of this machine, with ports and directories of their own. */
+/** Real etcd clusters for tests, run as local processes with their own ports and directories. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -12,9 +12,9 @@ import { eventually } from "./eventually.ts";
 export interface ClusterOptions {
   /** Default 1. */
   readonly members?: number;
-  /** More of etcd's arguments, for each member. */
+  /** Additional etcd arguments for each member. */
   readonly flags?: readonly string[];
-  /** Whether acknowledged writes survive a crash of the machine too; default false, which is faster. */
+  /** Whether acknowledged writes also survive a host crash. Default false, which is faster. */
   readonly durable?: boolean;
 }
 
@@ -45,7 +45,7 @@ export class TestMember {
     return this.#process?.pid;
   }
 
-  /** Gives up all other members. */
+  /** Starts with `--force-new-cluster`, which drops all other members. */
   async startAlone(): Promise<void> {
     this.start(["--force-new-cluster"]);
     await this.ready();
@@ -62,7 +62,7 @@ export class TestMember {
     this.#process = child;
   }
 
-  /** Waits until it answers. */
+  /** Waits until the member responds and has a leader. */
   async ready(): Promise<void> {
     const client = new EtcdClient({ endpoints: [this.clientUrl], timeoutMilliseconds: 1000 });
     try {
@@ -87,7 +87,7 @@ export class TestMember {
     this.#process?.kill("SIGCONT");
   }
 
-  /** Ends it at once, as a crash would. */
+  /** Kills the process to simulate a crash. */
   async kill(): Promise<void> {
     const child = this.#process;
     this.#process = undefined;
@@ -107,7 +107,7 @@ export class TestCluster {
     this.members = members;
   }
 
-  /** Starts a new cluster and waits until each member knows its leader. */
+  /** Starts a new cluster and waits until every member has a leader. */
   static async start({ members: count = 1, flags = [], durable = false }: ClusterOptions = {}): Promise<TestCluster> {
     const directory = await mkdtemp(join(tmpdir(), "quorumkit-etcd-"));
     const ports = await freePorts(2 * count);
@@ -152,7 +152,7 @@ export class TestCluster {
     return member;
   }
 
-  /** The member that leads now, and the others. */
+  /** Returns the current leader and followers. */
   async roles(): Promise<{ leader: TestMember; followers: TestMember[] }> {
     const client = new EtcdClient({ endpoints: [this.member(0).clientUrl], timeoutMilliseconds: 5000 });
     try {

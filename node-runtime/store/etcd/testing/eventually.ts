@@ -1,9 +1,9 @@
 import { setTimeout as pause } from "node:timers/promises";
 
-/** A wait ends when the state is there, so its limit costs nothing: no pause of a busy machine is to reach it. */
+/** A wait ends as soon as its condition is true, so a long timeout is free. No stall of a busy host should reach it. */
 const limitSeconds = 60;
 
-/** Asks again and again until the answer is yes. @throws when it isn't within the limit */
+/** Polls until `check` returns true. @throws on timeout */
 export async function eventually(what: string, check: () => boolean | Promise<boolean>): Promise<void> {
   const deadline = performance.now() + limitSeconds * 1000;
   while (!(await check())) {

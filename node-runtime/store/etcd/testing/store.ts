@@ -2,7 +2,7 @@ import { EtcdClient } from "../client.ts";
 import { type EtcdStore, type EtcdStoreOptions, openEtcdStore } from "../etcd-store.ts";
 import { type MemberMonitor, startMemberMonitor } from "../monitor.ts";
 
-/** A store with the client and the monitor that it stands on. */
+/** A store with its underlying client and monitor. */
 export interface TestStore {
   readonly store: EtcdStore;
   readonly client: EtcdClient;

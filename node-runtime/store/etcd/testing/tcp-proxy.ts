@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 
-/** A way to a server of this machine that can be cut and mended. */
+/** A TCP proxy to a local server that can be cut and restored. */
 export class TcpProxy {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -32,7 +32,7 @@ export class TcpProxy {
     return `http://127.0.0.1:${address.port}`;
   }
 
-  /** Breaks every connection, and lets no new one through. */
+  /** Drops all connections and rejects new ones. */
   cut(): void {
     this.#open = false;
     for (const socket of this.#sockets) socket.destroy();

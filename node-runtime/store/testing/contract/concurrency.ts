@@ -3,7 +3,7 @@ import { describe } from "node:test";
 import type { Store } from "../../store.ts";
 import { currentRevision, put, startWatch, withStore, type OpenStore } from "./harness.ts";
 
-/** Reads a counter and raises it by compare-and-set, until that succeeds. @returns the number of lost races */
+/** Increments a counter by compare-and-set, retrying until it succeeds. @returns the number of lost races */
 async function increment(store: Store, key: string): Promise<number> {
   for (let lost = 0; ; lost += 1) {
     const current = await store.get(key);
@@ -61,7 +61,7 @@ export function describeConcurrency(open: OpenStore): void {
           }),
         );
         const last = Math.max(...revisions);
-        // Every revision holds a write: an engine that commits writes together has fewer of them than writes.
+        // Every revision contains a write. An engine with group commit has fewer revisions than writes.
         assert.deepEqual(
           [...new Set(revisions)].toSorted((left, right) => left - right),
           Array.from({ length: last - base }, (_, index) => base + 1 + index),

@@ -5,7 +5,7 @@ import type { Entry, Operation, OperationResult, Store, TxnResult, WatchBatch, W
 
 export interface StoreUnderTest {
   readonly store: Store;
-  /** Closes the store and opens it again on the same data. */
+  /** Closes the store and reopens it on the same data. */
   reopen(): Promise<Store>;
   /** Closes the store and removes its data. */
   dispose(): Promise<void>;
@@ -13,7 +13,7 @@ export interface StoreUnderTest {
 
 export type OpenStore = () => Promise<StoreUnderTest>;
 
-/** The same store for one test after the other, emptied for each: to start an engine takes longer than most tests. */
+/** Reuses one store across tests and empties it for each, because starting an engine takes longer than most tests. */
 export function shareStore(openNew: OpenStore): OpenStore {
   let shared: StoreUnderTest;
   let current: Store;
@@ -27,7 +27,7 @@ export function shareStore(openNew: OpenStore): OpenStore {
     return current;
   };
   return async () => {
-    // By a test of closing.
+    // A previous test may have closed the store.
     const closed = await current.status().then(
       () => false,
       (error: unknown) => error instanceof StoreClosedError,
@@ -38,7 +38,7 @@ export function shareStore(openNew: OpenStore): OpenStore {
   };
 }
 
-/** A test with an empty store to itself. */
+/** Defines a test with exclusive use of an empty store. */
 export function withStore(
   open: OpenStore,
   title: string,
@@ -62,7 +62,7 @@ export function remove(store: Store, key: string): Promise<TxnResult> {
   return store.txn({ then: [{ operation: "delete", key }] });
 }
 
-/** Does operations without a condition. */
+/** Runs operations in an unconditional transaction. */
 export async function run(store: Store, ...operations: Operation[]): Promise<readonly OperationResult[]> {
   return (await store.txn({ then: operations })).results;
 }
@@ -85,7 +85,7 @@ export async function rejectsWith(code: string, work: Promise<unknown>): Promise
   return error;
 }
 
-/** A watch whose batches are taken one by one. */
+/** Reads a watch one batch at a time. */
 export class WatchReader {
   readonly #abort = new AbortController();
   readonly #iterator: AsyncIterator<WatchBatch>;
@@ -94,13 +94,13 @@ export class WatchReader {
     this.#iterator = store.watch({ ...options, signal: this.#abort.signal })[Symbol.asyncIterator]();
   }
 
-  /** The next batch of any kind; null at the end. */
+  /** Returns the next batch of any kind, or null at the end. */
   async next(): Promise<WatchBatch | null> {
     const result = await this.#iterator.next();
     return result.done === true ? null : result.value;
   }
 
-  /** The next batch with events. */
+  /** Returns the next batch that has events. */
   async nextEvents(): Promise<WatchBatch> {
     for (;;) {
       const batch = await this.next();
@@ -109,7 +109,7 @@ export class WatchReader {
     }
   }
 
-  /** All batches with events, up to and with the one of `revision`, or progress to it. */
+  /** Reads until a batch reaches `revision`, and returns the batches that have events. */
   async through(revision: number): Promise<WatchBatch[]> {
     const batches: WatchBatch[] = [];
     for (;;) {
@@ -126,7 +126,7 @@ export class WatchReader {
   }
 }
 
-/** Starts a watch and waits until it has begun. */
+/** Starts a watch and waits for its first progress notification. */
 export async function startWatch(store: Store, options: WatchOptions): Promise<WatchReader> {
   const reader = new WatchReader(store, options);
   const first = await reader.next();

@@ -5,22 +5,22 @@ import { LeaseNotFoundError } from "../../errors.ts";
 import type { LeaseId, Store } from "../../store.ts";
 import { currentRevision, put, rejectsWith, startWatch, withStore, type OpenStore } from "./harness.ts";
 
-/** A time to live that no test waits for. */
+/** A TTL that never expires during a test. */
 const long = 600_000;
-/** One that tests wait for; etcd makes a second of it. */
+/** A TTL that tests wait out. etcd rounds it up to one second. */
 const brief = 200;
 
 async function keysOf(store: Store): Promise<string[]> {
   return (await store.range({ prefix: "" })).entries.map(({ key }) => key);
 }
 
-/** A busy machine can hold a test up until its lease is over, but no lease may be over before its time. */
+/** A busy host may delay a test until its lease expires, but a lease must never expire early. */
 function assertEnded(error: unknown, earliest: number): void {
   assert.ok(error instanceof LeaseNotFoundError, String(error));
   assert.ok(performance.now() >= earliest, "not before its time");
 }
 
-/** Writes a key with a brief lease, with another one if that is over before the key is written. */
+/** Writes a key with a short lease. Retries with a new lease if it expires before the write. */
 async function putBriefly(store: Store, key: string): Promise<{ id: LeaseId; revision: number; earliestEnd: number }> {
   for (;;) {
     const asked = performance.now();
@@ -35,7 +35,7 @@ async function putBriefly(store: Store, key: string): Promise<{ id: LeaseId; rev
   }
 }
 
-/** Keeps a brief lease alive for twice its time. @returns false when it was over before it could be renewed */
+/** Keeps a short lease alive for twice its TTL. @returns false if it expired before it could be renewed */
 async function outlivesItsTime(store: Store): Promise<boolean> {
   let renewed = performance.now();
   const { id, ttlMilliseconds } = await store.grantLease(brief);

@@ -14,7 +14,7 @@ import type {
 } from "../../store.ts";
 import { currentRevision, startWatch, withStore, type OpenStore } from "./harness.ts";
 
-/** The store as a plain map, with the batches that a watch of everything must see. */
+/** A reference model of the store: a plain map, plus the batches that a watch on all keys must deliver. */
 class Model {
   revision: number;
   readonly batches: WatchBatch[] = [];
@@ -113,7 +113,7 @@ const deletion: fc.Arbitrary<Operation> = fc.oneof(
   key.map((name) => ({ operation: "delete" as const, key: name, previous: true })),
   selection.map((selected) => ({ operation: "deleteRange" as const, ...selected, previous: true })),
 );
-/** Puts and reads, or deletions and reads: what may stand in one list. */
+/** A valid operation list: puts and reads, or deletions and reads. */
 const operations = fc
   .tuple(
     fc.oneof({ weight: 3, arbitrary: puts }, { weight: 1, arbitrary: fc.array(deletion, { maxLength: 2 }) }),
@@ -178,7 +178,7 @@ async function play(store: Store, steps: readonly Step[]): Promise<void> {
 export function describeModel(open: OpenStore): void {
   describe("model", () => {
     withStore(open, "random operations, watches and compactions do what a plain map does", async (store) => {
-      // A failure prints its seed and path; give them to fc.assert to see it again.
+      // A failure prints its seed and path. Pass them to fc.assert to reproduce it.
       await fc.assert(
         fc.asyncProperty(script, (steps) => play(store, steps)),
         { numRuns: 100 },

@@ -3,7 +3,7 @@ import { describe } from "node:test";
 import type { RangeOptions, Store } from "../../store.ts";
 import { currentRevision, entry, put, run, withStore, type OpenStore } from "./harness.ts";
 
-/** In the order of UTF-8 bytes, which is not the order of JavaScript strings. */
+/** Sorted by UTF-8 bytes, which differs from JavaScript's string order. */
 const unusualKeys = [
   "\0",
   "\0\0",

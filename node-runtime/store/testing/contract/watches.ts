@@ -18,7 +18,7 @@ function putEvent(key: string, value: string, create: number, modify: number, ve
   return { type: "put", entry: entry(key, value, create, modify, version), previous: null };
 }
 
-/** The error that ends a watch; batches without events may come before it. */
+/** Returns the error that ends a watch, skipping progress notifications. */
 async function watchError(reader: WatchReader): Promise<StoreError> {
   for (;;) {
     const batch = await reader.next().catch((error: unknown) => error);
