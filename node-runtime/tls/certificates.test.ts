@@ -9,7 +9,7 @@ import { CertificateFiles, CertificateSet } from "./certificates.ts";
 import { readMaterial } from "./material.ts";
 import { writeTestCertificate } from "./testing/certificates.ts";
 
-/** The certificate that a server shows, and the protocol that was agreed on. */
+/** Returns the certificate that a server presents and the negotiated protocol. */
 async function shownBy(port: number | undefined, options: { maxVersion?: "TLSv1.2" } = {}) {
   const socket = connect({ host: "127.0.0.1", port: port ?? 0, rejectUnauthorized: false, ...options });
   try {
@@ -21,7 +21,7 @@ async function shownBy(port: number | undefined, options: { maxVersion?: "TLSv1.
   }
 }
 
-/** Resolves at the first log record with a message. */
+/** Resolves with the first log record that has the given message. */
 async function logged(records: Record<string, unknown>[], message: string): Promise<Record<string, unknown>> {
   for (;;) {
     const found = records.find(({ msg }) => msg === message);
@@ -30,7 +30,7 @@ async function logged(records: Record<string, unknown>[], message: string): Prom
   }
 }
 
-test("a renewed certificate is served by API and metrics without a restart, and a broken one is not", async (t) => {
+test("API and metrics serve a renewed certificate without a restart, and ignore an invalid one", async (t) => {
   const directory = await temporaryDirectory(t);
   const { certFile, keyFile } = await writeTestCertificate(directory, { name: "first" });
   const tls = { enabled: true, cert_file: certFile, key_file: keyFile, min_version: "TLSv1.3" };
@@ -51,7 +51,7 @@ test("a renewed certificate is served by API and metrics without a restart, and 
   for (const port of [node.tlsPort, node.metricsPort]) assert.equal((await shownBy(port)).name, "second");
 });
 
-test("a reload looks at the certificates too", async (t) => {
+test("a reload also rechecks the certificates", async (t) => {
   const directory = await temporaryDirectory(t);
   const paths = await writeTestCertificate(directory);
   const { log } = recordingLog();
@@ -68,14 +68,14 @@ test("a reload looks at the certificates too", async (t) => {
   assert.equal(await files.check(), true);
   assert.deepEqual(told, [notAfter]);
   assert.deepEqual(files.notAfter, notAfter);
-  // An expired certificate does not take the place of a good one.
+  // An expired certificate does not replace a valid one.
   await writeTestCertificate(directory, { days: 10 });
   passed = 20 * 86_400_000;
   assert.equal(await files.check(), false);
   assert.deepEqual(files.notAfter, notAfter);
 });
 
-test("health counts the days, and the metric has the time", async (t) => {
+test("health reports the days left and the metric reports the expiry time", async (t) => {
   const directory = await temporaryDirectory(t);
   const { certFile, keyFile, notAfter } = await writeTestCertificate(directory, { days: 14 });
   const tls = { enabled: true, cert_file: certFile, key_file: keyFile };
@@ -100,7 +100,7 @@ test("health counts the days, and the metric has the time", async (t) => {
   assert.equal(new CertificateSet(log, Date.now).health(), undefined);
 });
 
-test("files that can't be used together fail the start, and say which", async (t) => {
+test("fails startup and names the files if they do not match", async (t) => {
   const [one, other] = [await temporaryDirectory(t), await temporaryDirectory(t)];
   const { certFile } = await writeTestCertificate(one);
   const { keyFile } = await writeTestCertificate(other);
@@ -117,7 +117,7 @@ test("files that can't be used together fail the start, and say which", async (t
   await assert.rejects(start(keyFile, { ca_file: keyFile }), /api\.tls\.ca_file: .* holds no certificate in PEM/);
 });
 
-test("a certificate between nodes has to be good for both sides", async (t) => {
+test("requires a peer certificate to be valid for both server and client authentication", async (t) => {
   const directory = await temporaryDirectory(t);
   const server = await writeTestCertificate(directory, { usage: "serverAuth" });
   await assert.rejects(readMaterial("p2p.tls", server), /p2p\.tls\.cert_file: .* lacks clientAuth; issue one with/);

@@ -1,4 +1,4 @@
-/** Certificate files that are followed while the node runs: a changed file is taken over, a broken one is not. */
+/** Watches certificate files while the node runs. Valid changes are reloaded, invalid ones rejected. */
 import { type FSWatcher, watch } from "node:fs";
 import { dirname } from "node:path";
 import type { Logger } from "pino";
@@ -6,9 +6,8 @@ import type { HealthCheck } from "../common/health-check.ts";
 import { reasonOf } from "../config/file.ts";
 import { type CertificateMaterial, type CertificatePaths, readMaterial } from "./material.ts";
 
-/** What is followed and for whom. */
 interface CertificateSettings {
-  /** What the certificate is for: `api`, `p2p`, … */
+  /** The certificate's purpose: `api`, `p2p`, … */
   use: string;
   /** The group's path in the config, for example `api.tls`. */
   option: string;
@@ -18,9 +17,9 @@ interface CertificateSettings {
   now: () => number;
 }
 
-/** Certificate and key are two files: after a change the other one is waited for. */
+/** Certificate and key are separate files, so after one changes, wait for the other. */
 const settleMilliseconds = 250;
-/** Some file systems tell of no changes. */
+/** Fallback poll interval, because some file systems emit no change events. */
 const checkMilliseconds = 10 * 60_000;
 
 export class CertificateFiles {
@@ -34,7 +33,7 @@ export class CertificateFiles {
   #checking: Promise<boolean> = Promise.resolve(false);
   #refused = "";
 
-  /** Reads the files and follows them from then on. @throws Error that names the option and the file */
+  /** Reads the files and starts watching them. @throws Error that names the option and the file */
   static async open(settings: CertificateSettings): Promise<CertificateFiles> {
     const material = await readMaterial(settings.option, settings.paths);
     return new CertificateFiles(settings, material);
@@ -50,7 +49,6 @@ export class CertificateFiles {
     this.#timer.unref();
   }
 
-  /** What to use now. */
   get current(): CertificateMaterial {
     return this.#current;
   }
@@ -59,13 +57,13 @@ export class CertificateFiles {
     return this.#current.notAfter;
   }
 
-  /** @returns what ends the subscription */
+  /** @returns a function that unsubscribes */
   onChange(listener: (material: CertificateMaterial) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Reads the files again. @returns whether others are used now; never throws */
+  /** Rereads the files. Never throws. @returns whether new certificates were applied */
   check(): Promise<boolean> {
     this.#checking = this.#checking.then(() => this.#checkNow());
     return this.#checking;
@@ -93,14 +91,14 @@ export class CertificateFiles {
       return true;
     } catch (error) {
       const reason = reasonOf(error);
-      // Said once for each thing that is wrong, not at each look.
+      // Log each distinct problem once, not on every check.
       if (reason !== this.#refused) log.error({ use, reason }, "changed certificate refused; the old one is kept");
       this.#refused = reason;
       return false;
     }
   }
 
-  /** Follows the directory, not the file: files are replaced by renaming, and links by changing what they point to. */
+  /** Watches the directory instead of the file, because files are replaced by renaming and symlinks by retargeting. */
   #follow(directory: string): void {
     const { log, use } = this.#settings;
     const lost = (error: unknown): void => {
@@ -124,10 +122,10 @@ export class CertificateFiles {
 }
 
 const dayMilliseconds = 86_400_000;
-/** Health is degraded from this many days before the end on. */
+/** Health is degraded from this many days before expiry. */
 const warningDays = 14;
 
-/** The certificates that a node uses, by what they are for. */
+/** The node's certificates, by purpose. */
 export class CertificateSet {
   readonly #log: CertificateSettings["log"];
   readonly #now: () => number;
@@ -138,10 +136,7 @@ export class CertificateSet {
     this.#now = now;
   }
 
-  /**
-   * Opens the files of one use and keeps them open; a second call gives the same.
-   * @throws Error that names the option and the file
-   */
+  /** Opens the files for one purpose, or returns those that are already open. @throws Error that names the option and the file */
   async open({ use, option, paths }: Omit<CertificateSettings, "log" | "now">): Promise<CertificateFiles> {
     const known = this.#files.get(use);
     if (known !== undefined) return known;
@@ -150,17 +145,16 @@ export class CertificateSet {
     return files;
   }
 
-  /** The files of a use; undefined where none were opened. */
+  /** Returns the files for a purpose, or undefined if none were opened. */
   get(use: string): CertificateFiles | undefined {
     return this.#files.get(use);
   }
 
-  /** All of them. */
   get all(): readonly CertificateFiles[] {
     return [...this.#files.values()];
   }
 
-  /** Reads all files again. */
+  /** Rereads all files. */
   async check(): Promise<void> {
     await Promise.all(this.all.map((files) => files.check()));
   }
@@ -170,7 +164,7 @@ export class CertificateSet {
     this.#files.clear();
   }
 
-  /** The check `certificates`; undefined where there are none. */
+  /** Returns the `certificates` health check, or undefined if there are no certificates. */
   health(): HealthCheck | undefined {
     if (this.#files.size === 0) return undefined;
     const days = this.all.map(({ use, notAfter }) => ({

@@ -1,32 +1,32 @@
-/** Reads and checks the certificate files of a TLS group. */
+/** Reads and validates the certificate files of a TLS group. */
 import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createSecureContext } from "node:tls";
 import { reasonOf } from "../config/file.ts";
 
-/** A TLS group of the config, as far as its files go. */
+/** The file options of a TLS group in the config. */
 export interface CertificatePaths {
   certFile?: string | undefined;
   keyFile?: string | undefined;
   caFile?: string | undefined;
 }
 
-/** What the files hold. */
+/** The contents of the files. */
 export interface CertificateMaterial {
   cert: Buffer;
   key: Buffer;
-  /** Undefined where there is no ca_file. */
+  /** Undefined if there is no ca_file. */
   ca: Buffer | undefined;
-  /** When the certificate, or the first of those that came with it, ends. */
+  /** The earliest expiry in the certificate chain. */
   notAfter: Date;
-  /** Equal exactly where the files are. */
+  /** A digest of the contents of all files. */
   digest: string;
 }
 
 /**
- * Reads the files and checks that they can be used together.
+ * Reads the files and verifies that they work together.
  * @param option the group's path in the config, for example `api.tls`
- * @throws Error that names the option, the file and what is wrong with it; never its content
+ * @throws Error that names the option, the file and the problem, but never the content
  */
 export async function readMaterial(option: string, paths: CertificatePaths): Promise<CertificateMaterial> {
   const { certFile, keyFile, caFile } = paths;
@@ -58,7 +58,7 @@ export async function readMaterial(option: string, paths: CertificatePaths): Pro
   };
 }
 
-/** Whether a certificate is good for all names and addresses that another one is good for. */
+/** Returns whether the first certificate covers all DNS names and IP addresses of the second. */
 export function coversNamesOf(
   one: Pick<CertificateMaterial, "cert">,
   other: Pick<CertificateMaterial, "cert">,
@@ -76,7 +76,7 @@ export async function readPem(option: string, path: string): Promise<Buffer> {
   }
 }
 
-/** The certificates in a PEM file. @param place starts the message of what is thrown */
+/** Parses the certificates in a PEM file. @param place prefix for error messages */
 function parseChain(place: string, pem: Buffer): [X509Certificate, ...X509Certificate[]] {
   const blocks = pem.toString("latin1").match(/-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----/g) ?? [];
   try {
@@ -88,9 +88,9 @@ function parseChain(place: string, pem: Buffer): [X509Certificate, ...X509Certif
   throw new Error(`${place} holds no certificate in PEM`);
 }
 
-/** Members are each other's clients too: with a certificate for servers alone a node would wait for the others for ever. */
+/** Members are also each other's clients. With a server-only certificate, a node would wait for its peers forever. */
 function checkUsage(place: string, certificate: X509Certificate): void {
-  // Without the extension it is good for both.
+  // Without the extension, the certificate is valid for both uses.
   const keyUsage = certificate.keyUsage as string[] | undefined;
   if (keyUsage === undefined) return;
   const missing = Object.entries({ serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" })
@@ -116,14 +116,14 @@ function checkKey(place: string, pem: Buffer, certificate: X509Certificate): voi
   if (!matches) throw new Error(`${place} is not the key of the certificate`);
 }
 
-// Authorities by names that stay the same when one is renewed with its key. Pure.
+// Pure functions that identify CAs by a fingerprint that stays the same if a CA is renewed with the same key.
 
-/** The authorities of a bundle, each once. */
+/** Returns the distinct CA fingerprints of a bundle. */
 export function anchorsIn(bundle: Buffer): string[] {
   return [...new Set(parseChain("the authorities", bundle).map(nameOf))];
 }
 
-/** The authority of `ca` that a certificate leads to; undefined where it is of none of them. */
+/** Returns the fingerprint of the CA in `ca` that the certificate chains to, or undefined if there is none. */
 export function anchorOf({ cert, ca }: Pick<CertificateMaterial, "cert" | "ca">): string | undefined {
   if (ca === undefined) return undefined;
   const trusted = parseChain("the authorities", ca);
@@ -132,14 +132,14 @@ export function anchorOf({ cert, ca }: Pick<CertificateMaterial, "cert" | "ca">)
     const issued: X509Certificate = current;
     const anchor = trusted.find((authority) => isIssuer(authority, issued));
     if (anchor !== undefined) return nameOf(anchor);
-    // Each is used once, so that a circle ends.
+    // Each intermediate is used only once, so that a cycle terminates.
     const next = between.findIndex((authority) => isIssuer(authority, issued));
     current = next < 0 ? undefined : between.splice(next, 1)[0];
   }
   return undefined;
 }
 
-/** Authorities that follow each other may have the same name: the signature tells. */
+/** Successive CAs may have the same name, so the signature must be verified too. */
 function isIssuer(authority: X509Certificate, issued: X509Certificate): boolean {
   return issued.checkIssued(authority) && issued.verify(authority.publicKey);
 }
@@ -149,7 +149,7 @@ function nameOf({ subject, publicKey }: X509Certificate): string {
   return createHash("sha256").update(subject).update("\0").update(key).digest("base64url").slice(0, 16);
 }
 
-/** A bundle with the authorities of both; of one that is in both, as `newer` has it. */
+/** Merges two CA bundles. If a CA is in both, the version from `newer` is used. */
 export function joinBundles(newer: Buffer, older: Buffer): string {
   const known = new Set(anchorsIn(newer));
   const further = parseChain("the authorities", older).filter((authority) => !known.has(nameOf(authority)));

@@ -1,10 +1,10 @@
-/** TLS of the servers of a node: options, and the change of certificates while they listen. */
+/** TLS options for the node's servers, and certificate reloading while they listen. */
 import type { SecureContextOptions, Server as TlsServer } from "node:tls";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { CertificateFiles } from "./certificates.ts";
 import type { CertificateMaterial } from "./material.ts";
 
-/** What api.tls and security.tls say, with these certificates. */
+/** Builds the options from api.tls, security.tls and the given certificates. */
 export function secureContextOf({ api, security }: NodeConfig, material: CertificateMaterial): SecureContextOptions {
   const { cert, key, ca } = material;
   const { ciphers, preferServerCiphers } = security.tls;
@@ -18,7 +18,7 @@ export function secureContextOf({ api, security }: NodeConfig, material: Certifi
   };
 }
 
-/** Gives a server each new certificate, until it is closed. Connections that are open keep what they began with. */
+/** Applies each new certificate to a server until it closes. Open connections keep their certificate. */
 export function followCertificates(server: TlsServer, config: NodeConfig, files: CertificateFiles): void {
   const end = files.onChange((material) => {
     server.setSecureContext(secureContextOf(config, material));

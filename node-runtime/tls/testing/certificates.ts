@@ -1,18 +1,18 @@
-/** Certificates for tests, made as they are needed. */
+/** Generates certificates for tests on demand. */
 import { execFile } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-/** Where a certificate was written, and when it ends. */
+/** The paths and expiry of a generated certificate. */
 export interface TestCertificate {
   certFile: string;
   keyFile: string;
   notAfter: Date;
 }
 
-/** Writes a self-signed certificate for the loopback address; files that are there are replaced, each in one step. */
+/** Writes a self-signed certificate for the loopback address. Each existing file is replaced atomically. */
 export async function writeTestCertificate(
   directory: string,
   { name = "localhost", days = 30, usage }: { name?: string; days?: number; usage?: string } = {},
