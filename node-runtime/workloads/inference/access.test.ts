@@ -16,7 +16,7 @@ function security(apiKey: Record<string, unknown>): Record<string, unknown> {
   return { security: { auth: { enabled: true }, api_keys } };
 }
 
-test("a key sees and uses only its models", async (t) => {
+test("a key can list and use only its allowed models", async (t) => {
   const server = await startStandIn(t, lines(done));
   const models = ["tiny:latest", "llama3.2:1b", "llama3.2:3b", "secret:latest"].map((name) => copyOf(name));
   const config = security({ inference: { models: ["llama3.2:*", "tiny"] } });
@@ -37,7 +37,7 @@ test("a key sees and uses only its models", async (t) => {
   assert.equal((await post(gateway, "/api/create", { model: "tiny", from: "secret" }, headers)).status, 403);
 });
 
-test("X-Priority lowers the priority of the key, and doesn't raise it", async (t) => {
+test("X-Priority can lower the key's priority but not raise it", async (t) => {
   const server = await startStandIn(t, lines(done));
   const backends = [backend({ url: server.url })];
   const gateway = await startGateway(t, { backends, config: security({}) });
@@ -52,7 +52,7 @@ test("X-Priority lowers the priority of the key, and doesn't raise it", async (t
   assert.equal(high.scheduler.asked[0]?.priority, "high");
 });
 
-test("tokens count against the day's quota after the answer; with nothing left it is 429", async (t) => {
+test("charges tokens to the daily quota after the response, and returns 429 once it is exhausted", async (t) => {
   const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
   t.after(() => store.close());
   const server = await startStandIn(t, lines(done));
@@ -67,7 +67,7 @@ test("tokens count against the day's quota after the answer; with nothing left i
   await other.quotas.settled(quota);
   for (const each of [gateway, other]) {
     const refused = await post(each, "/api/chat", chat, headers);
-    // A node may still have some that it leased before.
+    // A node may still hold tokens that it leased earlier.
     if (refused.status === 200) await each.quotas.settled(quota);
   }
   const refused = await post(gateway, "/api/chat", chat, headers);
@@ -78,7 +78,7 @@ test("tokens count against the day's quota after the answer; with nothing left i
   assert.match(openAi.text, /"code":"insufficient_quota"/);
 });
 
-test("while the store can't count, requests go on, and what they used is counted later", async (t) => {
+test("keeps serving while the store is down, and charges the tokens later", async (t) => {
   const real = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
   t.after(() => real.close());
   let down = true;

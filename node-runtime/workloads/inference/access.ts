@@ -1,4 +1,4 @@
-/** What the key of a request may ask of models. */
+/** Enforces the limits of an API key on inference requests. */
 import { type Quota, quotaExceeded, type Quotas } from "../../http/access/quotas.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { HolderLimits } from "../../http/access/holder-limits.ts";
@@ -12,7 +12,7 @@ export type MayUse = (model: string) => boolean;
 const any: MayUse = () => true;
 const checks = new WeakMap<HolderLimits, MayUse>();
 
-/** Whether a model, named with its tag, may be seen and used. Names are compared in small letters, as Ollama does. */
+/** Returns a filter for the tagged model names that a key may see and use. Case-insensitive, like Ollama. */
 export function mayUseOf(limits: HolderLimits | null): MayUse {
   if (limits === null || limits.models.length === 0) return any;
   let check = checks.get(limits);
@@ -24,7 +24,7 @@ export function mayUseOf(limits: HolderLimits | null): MayUse {
   return check;
 }
 
-/** A pattern without a tag means `latest`, as a name without one does; one that ends with `*` takes any tag. */
+/** A pattern without a tag means `latest`, like a model name. A pattern that ends with `*` matches any tag. */
 function patternOf(glob: string): RegExp {
   const full = glob.includes("*") ? glob : withTag(glob);
   const source = full
@@ -34,7 +34,7 @@ function patternOf(glob: string): RegExp {
   return new RegExp(`^${source}$`, "is");
 }
 
-/** The models that a key may see, each as the build that is served. */
+/** Returns the served build of each model that a key may see. */
 export function visibleModels(fleet: Pick<Fleet, "models" | "served">, mayUse: MayUse): ModelCopy[] {
   return fleet
     .models()
@@ -53,8 +53,8 @@ export function requireAllowed(model: string, mayUse: MayUse): void {
 const ranks: Readonly<Record<Priority, number>> = { high: 0, normal: 1, low: 2 };
 
 /**
- * The priority of a request: that of its key, unless it asks for a lower one.
- * @throws ApiProblem for a header that names no priority
+ * Returns the key's priority, or a lower one if the header requests it. @throws ApiProblem if the header is not a valid
+ * priority
  */
 export function priorityOf(header: string | string[] | undefined, limits: HolderLimits | null): Priority {
   const highest = limits?.priority ?? "normal";
@@ -69,16 +69,16 @@ export function priorityOf(header: string | string[] | undefined, limits: Holder
   return ranks[wanted] > ranks[highest] ? wanted : highest;
 }
 
-// What a request may ask for: the size of its text and of its answer.
+// Size limits for the prompt and the output of a request.
 
 type Limits = InferenceSettings["limits"];
 
-/** Parts of a request that hold images or what a client got from a model before, and no text that somebody wrote. */
+/** Request fields that hold images or earlier model output rather than user-written text. */
 const notText: ReadonlySet<string> = new Set(["images", "image_url", "context", "input_audio", "file"]);
 
-/** @throws ApiProblem body-too-large where the text of a request is longer than allowed */
+/** @throws ApiProblem body-too-large if the request's text exceeds the limit */
 export function requireTextSize(body: Buffer, value: unknown, { maxPromptBytes }: Limits): void {
-  // A body can't hold more text than it has bytes, so most are not looked into.
+  // The text cannot be larger than the body, so most requests need no inspection.
   if (body.length <= maxPromptBytes) return;
   const bytes = textBytes(value);
   if (bytes <= maxPromptBytes) return;
@@ -88,7 +88,7 @@ export function requireTextSize(body: Buffer, value: unknown, { maxPromptBytes }
   );
 }
 
-/** Of all texts in a request. */
+/** Returns the total size of all text in a request. */
 export function textBytes(value: unknown): number {
   let bytes = 0;
   const rest: unknown[] = [value];
@@ -102,7 +102,7 @@ export function textBytes(value: unknown): number {
   return bytes;
 }
 
-/** @throws ApiProblem invalid-request where more tokens are asked for than allowed, or any number of them */
+/** @throws ApiProblem invalid-request if the request asks for too many tokens, or for an unlimited number */
 export function requireOutputTokens(field: string, wanted: unknown, { maxOutputTokens }: Limits): void {
   if (maxOutputTokens === null || typeof wanted !== "number") return;
   if (wanted >= 0 && wanted <= maxOutputTokens) return;
@@ -113,9 +113,9 @@ export function requireOutputTokens(field: string, wanted: unknown, { maxOutputT
   );
 }
 
-// The tokens that a key may use in a day: looked at before a request, counted by proxy/tokens.ts.
+// The daily token quota of a key is checked before each request. proxy/tokens.ts counts the usage.
 
-/** Undefined where something is left: at once where this node knows. */
+/** Returns undefined if tokens remain. Synchronous if this node can decide locally. */
 export function tokenRefusal(
   quotas: Pick<Quotas, "hasLeft" | "resetsAt">,
   quota: Quota,

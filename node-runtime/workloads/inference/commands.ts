@@ -1,4 +1,4 @@
-/** `backends`, `models`, `drain` and `undrain`: the model servers of the cluster, as the running node sees them. */
+/** `backends`, `models`, `drain` and `undrain`: manage the cluster's model servers through the running node. */
 import { nearest, type NodeConfig, show, systems } from "@quorumkit/schema";
 import { z } from "zod";
 import { formatSize } from "../../common/format-size.ts";
@@ -58,13 +58,11 @@ const modelsAnswer = z.looseObject({
 
 const drainAnswer = z.looseObject({ id: z.string(), draining: z.boolean() });
 
-/** A model server, as the node lists it. */
 export type ListedBackend = z.infer<typeof backend>;
 
-/** A model and where it is, as the node lists it. */
 export type ListedModel = z.infer<typeof modelsAnswer>["models"][number];
 
-/** The running node of a config. */
+/** Client for a running node's inference API. */
 class InferenceClient {
   readonly #config: NodeConfig;
 
@@ -82,10 +80,7 @@ class InferenceClient {
     return (await this.#ask({ method: "GET", path: "/api/v1/inference/models" }, modelsAnswer)).models;
   }
 
-  /**
-   * Begins or ends a drain.
-   * @throws CommandError
-   */
+  /** Starts or ends a drain. @throws CommandError */
   async setDraining(
     { node_id: node, name }: Pick<ListedBackend, "node_id" | "name">,
     draining: boolean,
@@ -111,8 +106,8 @@ class InferenceClient {
 }
 
 /**
- * The running node that config files describe.
- * @throws ConfigError when the files aren't valid; CommandError when the node has another workload
+ * Creates a client for the node in the config files. @throws ConfigError if the files are invalid; CommandError if the node
+ * runs a different workload
  */
 async function inferenceClient(files: readonly string[], output: Output): Promise<InferenceClient> {
   const { config, warnings } = await checkConfig({ file: files, environment: process.env });
@@ -132,7 +127,6 @@ export async function backendsCommand({ config: files }: { config: readonly stri
   printResult(output, { ok: true, backends }, describeBackends(backends, output));
 }
 
-/** A line for each model server. */
 function describeBackends(backends: readonly ListedBackend[], output: Pick<Output, "style">): string {
   if (backends.length === 0) return "the cluster has no model server; inference.backends of its nodes names them";
   const columns = [
@@ -173,7 +167,7 @@ function stateOf({ healthy, draining }: ListedBackend): Cell {
   return draining ? { text: "drained", colour: "yellow" } : { text: "healthy", colour: "green" };
 }
 
-// `models`: every model of the cluster, and where its copies are.
+// `models`: lists the cluster's models and the locations of their copies.
 
 /** @throws ConfigError, CommandError */
 export async function modelsCommand({ config: files }: { config: readonly string[] }, output: Output): Promise<void> {
@@ -182,7 +176,6 @@ export async function modelsCommand({ config: files }: { config: readonly string
   printResult(output, { ok: true, models }, describeModels(models, output));
 }
 
-/** A line for each model. */
 function describeModels(models: readonly ListedModel[], output: Pick<Output, "style">): string {
   if (models.length === 0) {
     return "no model server has a model; `ollama pull NAME` with OLLAMA_HOST set to the node's address fetches one";
@@ -215,20 +208,19 @@ function modelRow({ name, size, digest, copies, wanted_copies: wanted }: ListedM
   ];
 }
 
-// `drain` and `undrain`: take model servers out of the rotation, and put them back.
+// `drain` and `undrain`: remove model servers from the rotation and add them back.
 
-/** What the command line says. */
 export interface DrainOptions {
   config: readonly string[];
-  /** `<node>/<name>` of a model server, or a node id: all of its model servers. */
+  /** `<node>/<name>` of a model server, or a node ID to select all of that node's model servers. */
   name: string;
   draining: boolean;
 }
 
-/** Names listed where a wrong one is like none of them. */
+/** Number of names to list if none is similar to the unknown name. */
 const listedNames = 10;
 
-/** @throws ConfigError; CommandError when there is no such model server, or the node refuses */
+/** @throws ConfigError; CommandError if there is no such model server or the node rejects the request */
 export async function drainCommand({ config: files, name, draining }: DrainOptions, output: Output): Promise<void> {
   const client = await inferenceClient(files, output);
   const backends = await client.backends();
@@ -257,7 +249,7 @@ export async function drainCommand({ config: files, name, draining }: DrainOptio
   printResult(output, { ok: true, backends: changed }, chosen.map((backend) => describe(backend, draining)).join("\n"));
 }
 
-/** Whether a name may be that of a drained model server which no node announces any more. */
+/** Whether the name may belong to a drained model server that no node announces any more. */
 function isGone(name: string, backends: readonly ListedBackend[]): boolean {
   return /^[^/]+\/[^/]+$/.test(name) && !backends.some(({ id }) => id === name);
 }
@@ -267,10 +259,7 @@ function partsOf(id: string): { node_id: string; name: string } {
   return { node_id: node, name };
 }
 
-/**
- * The model servers that a name means.
- * @throws CommandError where it means none, with the nearest name
- */
+/** Returns the model servers that match a name. @throws CommandError with the closest name if none matches */
 function chooseBackends(name: string, backends: readonly ListedBackend[]): ListedBackend[] {
   const chosen = backends.filter(({ id, node_id: node }) => id === name || node === name);
   if (chosen.length > 0) return chosen;

@@ -1,4 +1,4 @@
-/** The supervision of a model server, with a program that behaves as Ollama does. */
+/** Tests the supervision of a model server, using a fake Ollama. */
 import assert from "node:assert/strict";
 import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -47,7 +47,7 @@ async function prepare(t: TestContext, { variables = {}, startTimeout = "5m", ..
     for (const listener of listeners) listener();
   });
   t.after(() => modelServer.stop());
-  /** Resolves with the next state of this phase; each is given once. */
+  /** Resolves with the next state in this phase. Each state is returned only once. */
   const become = (phase: ProcessState["phase"]): Promise<ProcessState> =>
     new Promise((resolve) => {
       const look = (): void => {
@@ -63,13 +63,13 @@ async function prepare(t: TestContext, { variables = {}, startTimeout = "5m", ..
   return { modelServer, become, port, directory, records };
 }
 
-test("it runs with what the config says, and nothing else of the node's environment", async (t) => {
+test("runs with the configured variables and without the rest of the node's environment", async (t) => {
   const { modelServer, become, port, directory } = await prepare(t, { variables: { OLLAMA_NUM_PARALLEL: "3" } });
   await modelServer.start();
   await become("running");
   const response = await fetch(`http://127.0.0.1:${port}/environment`);
   const environment = (await response.json()) as Record<string, string>;
-  // Bash and Node.js, which stand in for Ollama, add some of their own.
+  // Bash and Node.js, which run the fake Ollama, add variables of their own.
   const names = Object.keys(environment).filter((name) => !/^(?:PWD|SHLVL|OLDPWD|_|__CF.*)$/.test(name));
   assert.deepEqual(names.sort(), [
     "HOME",
@@ -86,7 +86,7 @@ test("it runs with what the config says, and nothing else of the node's environm
   );
 });
 
-test("killed, it comes back, and the processes of its models go with it", async (t) => {
+test("restarts a killed server and kills its model processes", async (t) => {
   const { modelServer, become, port } = await prepare(t);
   await modelServer.start();
   const { pid } = await become("running");
@@ -104,7 +104,7 @@ test("killed, it comes back, and the processes of its models go with it", async 
   assert.equal(modelServer.state.phase, "stopped");
 });
 
-test("one that crashes is started again and again, and its last words are said", async (t) => {
+test("restarts a crashing server repeatedly and reports its last output", async (t) => {
   const { modelServer, become, records } = await prepare(t, { variables: { OLLAMA_TEST: "crash" } });
   await modelServer.start();
   assert.equal((await become("backing-off")).reason?.message, "it ended with code 3: Error: it is broken");
@@ -112,7 +112,7 @@ test("one that crashes is started again and again, and its last words are said",
   assert.ok(records.some(({ msg }) => msg === "model server: Error: it is broken"));
 });
 
-test("one that doesn't answer in time is ended", async (t) => {
+test("kills a server that does not respond in time", async (t) => {
   const { modelServer, become } = await prepare(t, { variables: { OLLAMA_TEST: "silent" }, startTimeout: "1s" });
   await modelServer.start();
   await become("starting");
@@ -123,7 +123,7 @@ test("one that doesn't answer in time is ended", async (t) => {
   assert.equal(await identify(pid), undefined);
 });
 
-test("one that ignores SIGTERM is killed", async (t) => {
+test("kills a server that ignores SIGTERM", async (t) => {
   const { modelServer, become, records } = await prepare(t, { variables: { OLLAMA_TEST: "stubborn" } });
   await modelServer.start();
   const { pid } = await become("running");
@@ -132,7 +132,7 @@ test("one that ignores SIGTERM is killed", async (t) => {
   assert.ok(records.some(({ msg }) => msg === "the model server did not end in time and is killed"));
 });
 
-test("a port in use is said with the option that sets it", async (t) => {
+test("reports a port in use with the option that sets it", async (t) => {
   const first = await prepare(t);
   await first.modelServer.start();
   await first.become("running");
@@ -152,7 +152,7 @@ test("a second start spawns nothing, and concurrent restarts replace the process
   assert.deepEqual([modelServer.state.phase, modelServer.restarts], ["running", 1]);
 });
 
-test("without the program the start fails with the fix", async (t) => {
+test("fails to start without the binary and names the fix", async (t) => {
   const { modelServer } = await prepare(t, { binary: "/nowhere/ollama" });
   await assert.rejects(
     modelServer.start(),
@@ -160,7 +160,7 @@ test("without the program the start fails with the fix", async (t) => {
   );
 });
 
-test("a process that has got the number of a noted one is left alone", async (t) => {
+test("does not signal a process that reuses a recorded PID", async (t) => {
   const { modelServer, become, directory, records } = await prepare(t);
   const note = { pid: process.ppid, started_at: "long ago", binary: "/x" };
   await mkdir(`${directory}/model-server`);
@@ -171,23 +171,23 @@ test("a process that has got the number of a noted one is left alone", async (t)
   assert.ok(!records.some(({ msg }) => String(msg).includes("of an earlier run")));
 });
 
-test("what outlived a killed node is ended before another one starts", async (t) => {
+test("stops processes that outlived a killed node before starting a new one", async (t) => {
   // The first supervisor stands in for the killed node, so it must not restart its process.
   const first = await prepare(t, { backoff: { first: 600_000, most: 600_000 } });
   await first.modelServer.start();
   const { pid } = await first.become("running");
   assert.ok(pid !== undefined);
   const model = Number(await (await fetch(`http://127.0.0.1:${first.port}/load`)).text());
-  // As if the node had been killed: the note is there, and another node takes over the directory.
+  // Simulate a killed node: the PID file remains, and another node uses the directory.
   const { directory } = first;
   const second = await prepare(t, { directory, binary: `${directory}/ollama` });
   await second.modelServer.start();
   await second.become("running");
-  // One that has ended and that nobody has asked about yet has no command line any more.
+  // A zombie process has an empty command line.
   for (const ended of [pid, model]) assert.deepEqual((await identify(ended))?.command ?? [], []);
 });
 
-test("the config goes before QUORUMKIT_OLLAMA, and that before the PATH", async (t) => {
+test("prefers the config, then QUORUMKIT_OLLAMA, then the PATH", async (t) => {
   const directory = await temporaryDirectory(t);
   const programs = await Promise.all(
     ["a", "b", "c"].map(async (name) => {
@@ -205,7 +205,7 @@ test("the config goes before QUORUMKIT_OLLAMA, and that before the PATH", async 
   assert.equal(await locateEngine(ollama, undefined, { ...environment, QUORUMKIT_OLLAMA: "" }), onPath);
 });
 
-test("where there is none, all ways to name one are named", async () => {
+test("lists every way to configure the binary if none is found", async () => {
   const fix =
     /inference\.model_server\.binary or QUORUMKIT_OLLAMA or put it on the PATH; or set inference\.model_server\.managed: false/;
   await assert.rejects(locateEngine(ollama, undefined, { PATH: "/nowhere" }), fix);
@@ -216,7 +216,7 @@ test("where there is none, all ways to name one are named", async () => {
   );
 });
 
-test("lines of all forms come into the node's log, whole, and the important ones are kept", () => {
+test("relays complete lines of any format to the node's log and retains the important ones", () => {
   const { log, records } = recordingLog();
   const output = new ProcessOutput((line) => logEngineLine(ollama, line, log));
   output.write(

@@ -4,7 +4,7 @@ import { Metrics } from "../../metrics/metrics.ts";
 import { InferenceMetrics } from "./metrics.ts";
 import { Figures, followRequests } from "./figures.ts";
 
-void test("figures are those of the last minute", () => {
+void test("stats cover the last minute", () => {
   let now = 1_700_000_000_000;
   const figures = new Figures(() => now);
   const requests = new InferenceMetrics(new Metrics("ollama_"), () => false);

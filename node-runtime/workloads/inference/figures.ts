@@ -1,4 +1,4 @@
-/** What this node's requests were like over the last minute, for the status page; the metrics have the whole history. */
+/** This node's request stats for the last minute, for the status page. The metrics have the full history. */
 import { LatencyHistogram } from "../../common/series.ts";
 import type { InferenceMetrics } from "./metrics.ts";
 import { SlidingCount } from "../../common/sliding-count.ts";
@@ -7,7 +7,7 @@ const windowSeconds = 60;
 const histograms = 6;
 const stepMilliseconds = (windowSeconds * 1_000) / histograms;
 
-/** Percentiles of the last 50 to 60 seconds: histograms that began at different times all take each value. */
+/** Percentiles over the last 50 to 60 seconds. Each value is recorded in several staggered histograms. */
 class RollingLatency {
   readonly #histograms = Array.from({ length: histograms }, () => new LatencyHistogram());
   #step = 0;
@@ -19,7 +19,7 @@ class RollingLatency {
 
   percentile(share: number, now: number): number | null {
     this.#advance(now);
-    // The one that is emptied next has counted for longest.
+    // The histogram that is cleared next covers the longest period.
     return this.#histograms[(this.#step + 1) % histograms]?.percentile(share) ?? null;
   }
 
@@ -31,7 +31,6 @@ class RollingLatency {
   }
 }
 
-/** Figures of one node over the last minute. */
 export interface RecentFigures {
   requestsPerSecond: number;
   tokensPerSecond: number;
@@ -40,7 +39,7 @@ export interface RecentFigures {
   cutStreams: number;
 }
 
-/** Told of each request. On the hot path: it allocates nothing. */
+/** Called for every request. It is on the hot path, so it does not allocate. */
 export class Figures {
   readonly #now: () => number;
   readonly #requests = new SlidingCount(windowSeconds);
@@ -53,22 +52,22 @@ export class Figures {
     this.#now = now;
   }
 
-  /** A request is over, however. */
+  /** Counts a finished request, regardless of its outcome. */
   request(): void {
     this.#requests.add(this.#now());
   }
 
-  /** A model server has written this many tokens. */
+  /** Counts output tokens. */
   tokens(count: number): void {
     this.#tokens.add(this.#now(), count);
   }
 
-  /** From the request to the first part of its answer. */
+  /** Records the time from the request to the first chunk of its response. */
   firstToken(milliseconds: number): void {
     this.#firstToken.record(milliseconds, this.#now());
   }
 
-  /** What the gateway itself added. */
+  /** Records the latency that the gateway added. */
   overhead(milliseconds: number): void {
     this.#overhead.record(milliseconds, this.#now());
   }
@@ -92,7 +91,7 @@ export class Figures {
   }
 }
 
-/** Takes the figures from the requests as they end. @returns what ends it */
+/** Records each request when it finishes. @returns an unsubscribe function */
 export function followRequests(figures: Figures, requests: Pick<InferenceMetrics, "onFinished" | "onCut">): () => void {
   const ends = [
     requests.onFinished(({ outputTokens, firstTokenMilliseconds, overheadMilliseconds }) => {

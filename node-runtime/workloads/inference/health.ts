@@ -1,4 +1,4 @@
-/** What is checked of the workload, and what it is doing. */
+/** Health checks and activity report of the inference workload. */
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { ProcessState } from "../../process/supervisor.ts";
 import type { RecentFigures } from "./figures.ts";
@@ -10,14 +10,14 @@ export interface HealthParts {
   scheduler: Pick<Scheduler, "queued">;
   queueLimit: () => number;
   figures: () => RecentFigures;
-  /** Undefined where the node runs none. */
+  /** Undefined if the node does not manage a model server. */
   modelServer: () => ProcessState | undefined;
 }
 
-/** Share of the queue limit from which on the queue is degraded. */
+/** Fraction of the queue limit at which the queue is reported as degraded. */
 const queueWarning = 0.9;
 
-/** The node serves as long as any model server of the cluster does: its own may be down. */
+/** The node can serve while any model server in the cluster is up, even if its own is down. */
 export function checkInference({ nodeId, fleet, scheduler, queueLimit }: HealthParts): HealthCheck[] {
   const backends = fleet.list();
   const healthy = backends.filter((backend) => backend.healthy && backend.breaker === "closed");
@@ -56,7 +56,7 @@ function checkQueue(queued: number, limit: number): HealthCheck {
   return { name: "inference_queue", status: "degraded", reason, details };
 }
 
-/** What is going on on this node. */
+/** Reports this node's current inference activity. */
 export function describeInference({ fleet, scheduler, figures, modelServer }: HealthParts): Record<string, unknown> {
   const { requestsPerSecond, tokensPerSecond } = figures();
   const server = modelServer();

@@ -1,4 +1,4 @@
-/** The `inference` workload of system ollamamax: requests for models, served wherever one is best placed. */
+/** The `inference` workload of system ollamamax, which routes each model request to the best backend. */
 import { p2pRuns, parseSize } from "@quorumkit/schema";
 import { localBackend } from "@quorumkit/schema/internal/workloads.ts";
 import type { FastifyInstance } from "fastify";

@@ -8,7 +8,7 @@ const request: FinishedRequest = {
   ...{ firstTokenMilliseconds: 100, inputTokens: 7, outputTokens: 11, overheadMilliseconds: 0.2 },
 };
 
-test("counts and times a request; the names of OpenTelemetry are there on request, without a prefix", async () => {
+test("counts and times a request, and exports unprefixed OpenTelemetry metrics if enabled", async () => {
   const metrics = new Metrics("ollama_");
   let genAi = false;
   const requests = new InferenceMetrics(metrics, () => genAi);

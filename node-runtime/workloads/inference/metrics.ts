@@ -1,4 +1,4 @@
-/** The metrics of the workload: backends, models on them, copies, and requests. */
+/** Metrics of the inference workload: backends, their models, model copies and requests. */
 import { genAiMetrics, inferenceMetrics } from "@quorumkit/schema";
 import type {
   CounterOf,
@@ -14,7 +14,7 @@ import type { Backend } from "./types.ts";
 
 const breakerValues = { closed: 0, "half-open": 0.5, open: 1 } as const;
 
-/** Registers the gauges. @returns what counts loads of models */
+/** Registers the gauges. @returns a function that counts model loads */
 export function registerFleetMetrics(
   metrics: Metrics,
   fleet: Pick<LiveFleet, "list" | "served">,
@@ -56,7 +56,7 @@ export function registerFleetMetrics(
   };
 }
 
-/** For the model server that the node runs. @returns what counts a restart */
+/** Registers the metrics of the managed model server. @returns a function that counts a restart */
 export function registerServerMetrics(metrics: Metrics): () => void {
   const restarts = metrics.counter(inferenceMetrics.modelServerRestarts);
   restarts.inc(0);
@@ -65,7 +65,7 @@ export function registerServerMetrics(metrics: Metrics): () => void {
   };
 }
 
-/** How a copy comes: from another node, or from its registry. */
+/** A copy is transferred from another node (`blocks`) or from its registry (`pull`). */
 type Way = "blocks" | "pull";
 
 export interface CopyMetrics {
@@ -73,7 +73,7 @@ export interface CopyMetrics {
   received: (bytes: number) => void;
 }
 
-/** @param wanted backends that should have each model, asked at each scrape */
+/** @param wanted desired number of copies of each model; called on every scrape */
 export function registerCopyMetrics(metrics: Metrics, wanted: () => ReadonlyMap<string, number>): CopyMetrics {
   const transfers = metrics.counter(inferenceMetrics.transfers);
   const bytes = metrics.counter(inferenceMetrics.transferBytes);
@@ -81,7 +81,7 @@ export function registerCopyMetrics(metrics: Metrics, wanted: () => ReadonlyMap<
     gauge.reset();
     for (const [model, count] of wanted()) gauge.set({ model }, count);
   });
-  // Series that exist from the start let a rate see their first growth.
+  // Initialize the series to 0 so that rate() sees the first increase.
   for (const way of ["blocks", "pull"]) {
     for (const outcome of ["done", "failed"]) transfers.inc({ way, outcome }, 0);
   }
@@ -96,10 +96,8 @@ export function registerCopyMetrics(metrics: Metrics, wanted: () => ReadonlyMap<
   };
 }
 
-/** What a request asks a model for. */
 export type Operation = "generate" | "chat" | "embed";
 
-/** Why a request wasn't taken. */
 export type RefusalReason =
   | "queue-full"
   | "queue-timeout"
@@ -112,21 +110,21 @@ export type RefusalReason =
 
 export type RetryReason = "unreachable" | "error-answer" | "busy";
 
-/** A request that is over; times in milliseconds. */
+/** A finished request. Times are in milliseconds. */
 export interface FinishedRequest {
   operation: Operation;
-  /** Name of a model that the cluster has, else `(unknown)`. */
+  /** The model name if the cluster has the model, otherwise `(unknown)`. */
   model: string;
-  /** Status of the answer; 499 where the client left before it. */
+  /** HTTP status; 499 if the client disconnected before the response. */
   code: number;
-  /** Node of the backend that answered; empty where none did. */
+  /** Node of the backend that responded; empty if no backend did. */
   node: string;
   milliseconds: number;
-  /** Null where nothing was answered. */
+  /** Null if there was no response. */
   firstTokenMilliseconds: number | null;
   inputTokens: number;
   outputTokens: number;
-  /** What the gateway itself added before the request went out, without the queue; null where none went out. */
+  /** Latency that the gateway added before sending the request, excluding queue time; null if it was never sent. */
   overheadMilliseconds: number | null;
 }
 
@@ -152,7 +150,7 @@ const genAiOperations: Readonly<Record<Operation, string>> = {
   embed: "embeddings",
 };
 
-/** Counts and times the requests that this node took for models. */
+/** Counts and times the inference requests that this node received. */
 export class InferenceMetrics {
   readonly #metrics: Metrics;
   readonly #requests: CounterOf<LabelOf<typeof inferenceMetrics.requests>>;
@@ -174,7 +172,7 @@ export class InferenceMetrics {
   readonly #genAiOn: () => boolean;
   #makeGenAi: ((operation: Operation, model: string) => GenAiSeries) | undefined;
 
-  /** @param genAi whether the metrics of OpenTelemetry's names are given too; may differ at the next call */
+  /** @param genAi whether to also export the metrics under OpenTelemetry's names; may change between calls */
   constructor(metrics: Metrics, genAi: () => boolean) {
     this.#metrics = metrics;
     this.#genAiOn = genAi;
@@ -190,20 +188,20 @@ export class InferenceMetrics {
     this.#hedges = metrics.counter(inferenceMetrics.hedges);
     this.#cut = metrics.counter(inferenceMetrics.cutStreams);
     if (genAi()) this.#makeGenAi = genAiMaker(metrics);
-    // Series that exist from the start let a rate see their first growth.
+    // Initialize the series to 0 so that rate() sees the first increase.
     const reasons = ["queue-full", "queue-timeout", "no-backend", "unknown-model", "quota", "not-allowed", "too-large"];
     for (const reason of [...reasons, "invalid"]) this.#refused.inc({ reason }, 0);
     for (const reason of ["unreachable", "error-answer", "busy"]) this.#retries.inc({ reason }, 0);
     for (const won of ["first", "second"]) this.#hedges.inc({ won }, 0);
   }
 
-  /** Told of every request that is over. @returns what ends it */
+  /** Subscribes to finished requests. @returns an unsubscribe function */
   onFinished(listener: (request: FinishedRequest) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Told of every answer that was broken off. @returns what ends it */
+  /** Subscribes to interrupted responses. @returns an unsubscribe function */
   onCut(listener: () => void): () => void {
     this.#cutListeners.add(listener);
     return () => this.#cutListeners.delete(listener);
@@ -283,14 +281,14 @@ export class InferenceMetrics {
   }
 }
 
-/** Time for each token after the first; null where there were none, or the answer came as a whole. */
+/** Returns the time per token after the first; null if there were none or the response was not streamed. */
 function tokenSecondsOf({ milliseconds, firstTokenMilliseconds, outputTokens }: FinishedRequest): number | null {
   if (firstTokenMilliseconds === null || outputTokens < 2) return null;
   const rest = milliseconds - firstTokenMilliseconds;
   return rest <= 0 ? null : rest / 1000 / (outputTokens - 1);
 }
 
-/** They are registered when they are first asked for, since hardly anybody does. */
+/** These metrics are rarely enabled, so they are registered on first use. */
 function genAiMaker(metrics: Metrics): (operation: Operation, model: string) => GenAiSeries {
   const usage = metrics.histogram(genAiMetrics.tokenUsage);
   const duration = metrics.histogram(genAiMetrics.requestDuration);

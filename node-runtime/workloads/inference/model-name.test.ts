@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseModelName, registryOf, withTag } from "./model-name.ts";
 
-describe("names of models", () => {
-  it("get the tag, and lose what is meant anyway", () => {
+describe("model names", () => {
+  it("get the default tag, and lose the default registry and namespace", () => {
     for (const [given, wanted] of [
       ["llama3", "llama3:latest"],
       ["llama3.2:1b", "llama3.2:1b"],
@@ -19,7 +19,7 @@ describe("names of models", () => {
     }
   });
 
-  it("say which registry they come from", () => {
+  it("identify their registry", () => {
     assert.equal(registryOf("llama3"), "registry.ollama.ai");
     assert.equal(registryOf("owner/llama3"), "registry.ollama.ai");
     assert.equal(registryOf("HF.co/owner/model:Q4"), "hf.co");
@@ -27,7 +27,7 @@ describe("names of models", () => {
     assert.equal(registryOf("file:///etc/passwd"), undefined);
   });
 
-  it("are refused where Ollama refuses them", () => {
+  it("are rejected if Ollama would reject them", () => {
     for (const bad of ["", ":", "a:", "a b", "-a", "a//b", "a/b.c/d", "../x", "h/n/m:t/u", "m".repeat(81), "a@b"]) {
       assert.equal(parseModelName(bad), undefined, bad);
     }

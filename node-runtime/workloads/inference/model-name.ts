@@ -1,10 +1,10 @@
-/** Names of models by Ollama's rules (its types/model/name.go): `[host/][namespace/]model[:tag]`. */
+/** Model names according to Ollama's rules (types/model/name.go): `[host/][namespace/]model[:tag]`. */
 
 const defaultRegistry = "registry.ollama.ai";
 const defaultNamespace = "library";
 const defaultTag = "latest";
 
-/** A name in its parts, with those that were left out. */
+/** A parsed name, with defaults for omitted parts. */
 interface ModelName {
   host: string;
   namespace: string;
@@ -16,7 +16,7 @@ const hostPattern = /^[A-Za-z0-9_][A-Za-z0-9_.:-]{0,349}$/;
 const namespacePattern = /^[A-Za-z0-9_][A-Za-z0-9_-]{0,79}$/;
 const partPattern = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,79}$/;
 
-/** Reads a name; undefined for one that Ollama would refuse. A scheme before the host (`https://`) is left out. */
+/** Parses a name, ignoring a scheme (`https://`) before the host. Returns undefined if Ollama would reject it. */
 export function parseModelName(text: string): ModelName | undefined {
   const slash = text.lastIndexOf("/");
   const colon = text.lastIndexOf(":");
@@ -31,8 +31,8 @@ export function parseModelName(text: string): ModelName | undefined {
 }
 
 /**
- * The name as Ollama lists it: with its tag, without the registry and the namespace that are meant where none is said.
- * `llama3` is `llama3:latest`. What isn't a name stays as it is, with a tag.
+ * Returns the name as Ollama lists it: with a tag, and without the default registry and namespace. `llama3` becomes
+ * `llama3:latest`. An invalid name only gets a tag.
  */
 export function withTag(name: string): string {
   const slash = name.lastIndexOf("/");
@@ -44,17 +44,17 @@ export function withTag(name: string): string {
   return namespace.toLowerCase() === defaultNamespace ? `${model}:${tag}` : `${namespace}/${model}:${tag}`;
 }
 
-/** What all spellings of one model have in common: Ollama doesn't mind the case. Whatever compares names goes by it. */
+/** Returns the canonical form of a name, which all comparisons must use. Ollama ignores case. */
 export function modelKey(name: string): string {
   return withTag(name).toLowerCase();
 }
 
-/** The registry that a pull of the name asks, in small letters; undefined for what isn't a name. */
+/** Returns the lowercase registry host of a name, or undefined if the name is invalid. */
 export function registryOf(name: string): string | undefined {
   return parseModelName(name)?.host.toLowerCase();
 }
 
-/** What comes after the last slash, and what before it: undefined where there is none. */
+/** Splits at the last slash. The front is undefined if there is no slash. */
 function cutLast(text: string): [front: string | undefined, last: string] {
   const slash = text.lastIndexOf("/");
   return slash === -1 ? [undefined, text] : [text.slice(0, slash), text.slice(slash + 1)];

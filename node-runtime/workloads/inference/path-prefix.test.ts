@@ -1,4 +1,4 @@
-/** A whole node whose backends are behind a reverse proxy, each under a path prefix. */
+/** Tests a full node whose backends are behind a reverse proxy, each under a path prefix. */
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { createServer } from "node:http";

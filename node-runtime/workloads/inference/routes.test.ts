@@ -35,7 +35,7 @@ async function makeApp(test: TestContext) {
   return { get, post, scheduler, fleet, standIn, store };
 }
 
-/** The body, which must be just what the OpenAPI document says. */
+/** Returns the body, which must match the OpenAPI schema exactly. */
 function bodyOf<Schema extends z.ZodType>(
   answer: { body: string; statusCode: number },
   schema: Schema,
@@ -47,7 +47,7 @@ function bodyOf<Schema extends z.ZodType>(
   return read;
 }
 
-describe("the routes of the workload", () => {
+describe("the inference routes", () => {
   it("list model servers and models", async (test) => {
     const { get, standIn } = await makeApp(test);
     const { backends } = bodyOf(await get("/backends"), backendsAnswer);
@@ -74,7 +74,7 @@ describe("the routes of the workload", () => {
     ]);
   });
 
-  it("explain what would be decided, and what was", async (test) => {
+  it("explain hypothetical and past decisions", async (test) => {
     const { get, scheduler } = await makeApp(test);
     const dry = bodyOf(await get("/explain?model=llama3&priority=high"), explainAnswer);
     assert.ok("decision" in dry);
@@ -98,7 +98,7 @@ describe("the routes of the workload", () => {
     );
   });
 
-  it("refuse questions that make no sense", async (test) => {
+  it("reject invalid queries", async (test) => {
     const { get } = await makeApp(test);
     for (const [query, message] of [
       ["?model=a&request=b", /can't be given together with model/],
@@ -111,7 +111,7 @@ describe("the routes of the workload", () => {
     }
   });
 
-  it("drain a model server and take it back", async (test) => {
+  it("drain and undrain a model server", async (test) => {
     const { get, post, scheduler } = await makeApp(test);
     const drained = await post("/backends/node-1/local/drain");
     assert.deepEqual(drained.json(), { id: "node-1/local", draining: true });
@@ -124,14 +124,14 @@ describe("the routes of the workload", () => {
     assert.match(unknown.body, /did you mean node-1\/local\?/);
   });
 
-  it("say with 503 where a drain can't be written down", async (test) => {
+  it("return 503 if a drain cannot be stored", async (test) => {
     const { post, store, fleet } = await makeApp(test);
     test.mock.method(store, "txn", () => Promise.reject(new StoreUnavailableError("no quorum", "not-applied")));
     assert.equal((await post("/backends/node-1/local/drain")).statusCode, 503);
     assert.equal(fleet.list()[0]?.draining, false);
   });
 
-  it("give this node's figures", async (test) => {
+  it("return this node's stats", async (test) => {
     const { get, scheduler } = await makeApp(test);
     await scheduler.place(request());
     const stats = bodyOf(await get("/stats"), statsAnswer);

@@ -1,6 +1,6 @@
 /**
- * Operations of the workload under /api/v1/inference: model servers, models, why a request went where it went. Long, since
- * each route has its answer's form and its contents here.
+ * Routes under /api/v1/inference: model servers, models and scheduling decisions. Each route has its response schema and its
+ * handler in this file.
  */
 import { nearest } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
@@ -128,12 +128,11 @@ const base = "/api/v1/inference";
 const latestDecisions = 100;
 const tags = ["inference"];
 
-/** What the routes answer from. */
 interface InferenceRouteParts {
   fleet: Pick<LiveFleet, "list" | "find" | "models" | "holders" | "served" | "drain" | "drained">;
   scheduler: Pick<StoppableScheduler, "explain" | "decisions" | "queued" | "recentRetries">;
   figures: Pick<Figures, "read">;
-  /** Copies of a model that there should be. */
+  /** Returns the desired number of copies of a model. */
   wantedCopies: (model: string) => number;
 }
 
@@ -220,7 +219,7 @@ function drainRoutes(parent: FastifyInstance, fleet: InferenceRouteParts["fleet"
       },
       async ({ params: { node, name } }, reply) => {
         const id = `${node}/${name}`;
-        // One that is drained may have left the list since.
+        // A drained backend may have left the list since.
         const known = fleet.find(id) !== undefined || (!draining && fleet.drained(id));
         if (!known) throw unknownBackend(id, fleet);
         await fleet.drain(id, draining);
@@ -275,7 +274,7 @@ function trialReason({ hangs, failing }: LiveBackend, mayUse: MayUse): string | 
   return names.length === 0 ? null : `it keeps failing to run ${names.join("; ")}`;
 }
 
-/** @param holders those that have the model, at least one */
+/** @param holders the backends that have the model; at least one */
 function modelBody(
   { name, digest, sizeBytes, details }: ModelCopy,
   holders: readonly LiveBackend[],

@@ -9,7 +9,7 @@ function urlOf(api: Record<string, unknown>, node: Record<string, unknown> = {})
   return nodeUrlOf(read.value);
 }
 
-test("the URL of a node's API is the one that others use", () => {
+test("a node's API URL is the address that other nodes use", () => {
   const tls = { enabled: true, cert_file: "/c", key_file: "/k" };
   assert.equal(urlOf({ host: "127.0.0.1", port: 8081 }), "http://127.0.0.1:8081");
   assert.equal(urlOf({ host: "::1", port: 8081 }), "http://[::1]:8081");

@@ -1,23 +1,23 @@
-/** The workload's options in the units that it works with: spans in milliseconds, sizes in bytes. */
+/** The workload's options in runtime units: durations in milliseconds, sizes in bytes. */
 import { type NodeConfig, parseDuration, parseSize, tlsPortOf } from "@quorumkit/schema";
 import { localBackend, modelsVolume, volumePath } from "@quorumkit/schema/internal/workloads.ts";
 import { urlOf } from "../../etcd/plan.ts";
 import { modelKey } from "./model-name.ts";
 
-/** A model server of this node, as the config has it. */
+/** A model server in this node's config. */
 export interface BackendSettings {
   readonly name: string;
   readonly url: string;
   readonly weight: number;
   readonly maxConcurrent: number;
-  /** Where this node sees its models, those of the server that it runs itself included; null where it doesn't. */
+  /** Local path of its models, also for the managed server; null if the node has no access to them. */
   readonly modelsDirectory: string | null;
 }
 
 export type SchedulingPolicy = NodeConfig["inference"]["scheduling"];
 
 export interface BreakerSettings {
-  /** False: nothing is kept away; fault_tolerance.enabled and fault_tolerance.circuit_breaker_enabled. */
+  /** True if both fault_tolerance.enabled and fault_tolerance.circuit_breaker_enabled are set. */
   readonly enabled: boolean;
   readonly failures: number;
   readonly openFor: number;
@@ -26,14 +26,14 @@ export interface BreakerSettings {
 }
 
 interface RetrySettings {
-  /** Attempts after the first one; 0 where fault tolerance is off. */
+  /** Attempts after the first one; 0 if fault tolerance is disabled. */
   readonly attempts: number;
   readonly budgetRatio: number;
-  /** Retries a second. */
+  /** Retries per second. */
   readonly budgetMinimum: number;
 }
 
-/** Options of `inference`, and of `fault_tolerance` as far as the workload follows them. */
+/** The `inference` options, and the `fault_tolerance` options that the workload uses. */
 export interface InferenceSettings {
   readonly backends: readonly BackendSettings[];
   readonly scheduling: SchedulingPolicy;
@@ -42,7 +42,7 @@ export interface InferenceSettings {
   readonly requestTimeout: number;
   readonly firstTokenTimeout: number;
   readonly keepAlive: number;
-  /** By their `modelKey`. */
+  /** Normalized with `modelKey`. */
   readonly preload: readonly string[];
   readonly queue: { readonly maxLength: number; readonly timeout: number };
   readonly retries: RetrySettings;
@@ -55,12 +55,12 @@ export interface InferenceSettings {
     readonly maxOutputTokens: number | null;
   };
   readonly pulls: { readonly enabled: boolean; readonly registries: readonly string[]; readonly insecure: boolean };
-  /** In small letters. */
+  /** Lowercase. */
   readonly allowedOrigins: readonly string[];
   readonly genAiMetrics: boolean;
   readonly healthCheckInterval: number;
   readonly redundancy: {
-    /** Copies of a model that are wanted; 1 where redundancy is off. */
+    /** Desired number of copies of each model; 1 if redundancy is disabled. */
     readonly factor: number;
     readonly maxFactor: number;
     readonly updateInterval: number;
@@ -124,7 +124,7 @@ export function inferenceSettings({
   };
 }
 
-/** The API of this node as others reach it, `http://host:port`. */
+/** Returns the advertised URL of this node's API, `http://host:port`. */
 export function nodeUrlOf({ node, api }: NodeConfig): string {
   const securePort = api.plainHttp === "serve" ? undefined : tlsPortOf(api);
   return urlOf(securePort === undefined ? "http" : "https", node.address ?? api.host, securePort ?? api.port);

@@ -1,4 +1,4 @@
-/** What clients of a whole node receive if their requests outlast api.drain_timeout. */
+/** Tests what clients of a full node receive if their requests outlast api.drain_timeout. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startTestNode } from "../../node/testing/in-process-node.ts";

@@ -1,28 +1,28 @@
-/** What the parts of the workload say to each other. A model server is called a backend. */
+/** Types shared within the inference workload. A model server is called a backend. */
 
 /** `<node id>/<name>` of a backend. */
 export type BackendId = string;
 
-/** A model that a backend has. */
+/** A copy of a model on a backend. */
 export interface ModelCopy {
-  /** With its tag: `llama3.2:latest`. */
+  /** Includes the tag: `llama3.2:latest`. */
   name: string;
   /** SHA-256 of its manifest, 64 hex digits. */
   digest: string;
   sizeBytes: number;
-  /** As Ollama says it (RFC 3339). */
+  /** As reported by Ollama (RFC 3339). */
   modifiedAt: string;
-  /** As Ollama says it: format, family, parameter_size, quantization_level. */
+  /** As reported by Ollama: format, family, parameter_size, quantization_level. */
   details: Readonly<Record<string, unknown>>;
-  /** Null while it isn't in memory. */
+  /** Null if the model is not in memory. */
   loaded: { sizeVramBytes: number; sizeBytes: number; expiresAt: string } | null;
 }
 
-/** A model as Ollama runs it: with other load options it is loaded anew. */
+/** A model with its load options. Ollama reloads a model if the load options change. */
 export interface Runner {
   /** Its `modelKey`. */
   readonly model: string;
-  /** Such as `num_ctx=8192`; empty for the model's own. */
+  /** For example `num_ctx=8192`; empty for the model's defaults. */
   readonly loadOptions: string;
 }
 
@@ -31,75 +31,74 @@ export interface AnnouncedBackend {
   id: BackendId;
   nodeId: string;
   name: string;
-  /** Where its node reaches it. */
+  /** The URL that its own node uses. */
   url: string;
-  /** `direct`: every node calls `url` itself. `node`: it listens on a loopback address, so its node passes requests on. */
+  /** `direct`: every node calls `url`. `node`: the backend listens on loopback, so its node forwards requests. */
   via: "direct" | "node";
-  /** The API of its node, `http://host:port`. */
+  /** API URL of its node, `http://host:port`. */
   nodeUrl: string;
   weight: number;
   maxConcurrent: number;
-  /** Version of Ollama; null until it has answered. */
+  /** Ollama version; null until the first response. */
   version: string | null;
   healthy: boolean;
-  /** Why it isn't, in one sentence; null while it is. */
+  /** Why it is unhealthy, in one sentence; null if it is healthy. */
   reason: string | null;
   models: readonly ModelCopy[];
-  /** Whether copies of its models can be given to other nodes as blocks. */
+  /** Whether other nodes can fetch its models as p2p blocks. */
   offersBlocks: boolean;
-  /** What its node can tell from requests: whether it loads a model, and the load options of those in memory by digest. */
+  /** Inferred from requests by its node: whether a model is loading, and the load options of loaded models by digest. */
   runners?: { loading: boolean; loadOptions: Readonly<Record<string, string>> };
 }
 
-/** A backend as this node sees it now: announced, and what this node has learnt by calling it. */
+/** This node's view of a backend: its announcement, plus what this node has observed in requests. */
 export interface Backend extends AnnouncedBackend {
-  /** Whether it is one of this node's own. */
+  /** Whether it belongs to this node. */
   local: boolean;
-  /** Somebody drains it: it gets no further requests. */
+  /** A draining backend gets no new requests. */
   draining: boolean;
-  /** Requests of this node that it works on. */
+  /** In-flight requests from this node. */
   inFlight: number;
-  /** Requests of all nodes that it works on, as its node said last; at least `inFlight`. */
+  /** In-flight requests from all nodes, as last reported by its node; at least `inFlight`. */
   load: number;
-  /** Time to the first token, exponentially weighted, in milliseconds; null before the first answer. */
+  /** Exponentially weighted time to first token, in milliseconds; null before the first response. */
   latencyMilliseconds: number | null;
   breaker: "closed" | "open" | "half-open";
-  /** Share of its weight that it gets after coming back: 0 to 1. */
+  /** Slow-start factor for its weight after a recovery, from 0 to 1. */
   warmth: number;
 }
 
-/** Requests wait in this order. */
+/** Queued requests are served in this order. */
 export type Priority = "high" | "normal" | "low";
 
-/** What is asked of the scheduler. */
 export interface PlacementRequest extends Runner {
-  /** Of the HTTP request; the decision is found again by it. */
+  /** ID of the HTTP request, used to look up the decision. */
   requestId: string;
   priority: Priority;
-  /** Digest of how the conversation begins; undefined where there is no conversation. */
+  /** Digest of the start of the conversation; undefined if there is no conversation. */
   prefix: string | undefined;
-  /** Whether no answer is better than one of another build, as with embeddings. */
+  /** Whether to fail rather than use a different build of the model, as embeddings require. */
   oneBuild: boolean;
-  /** Backends that have failed this request already. */
+  /** Backends that have already failed this request. */
   exclude: ReadonlySet<BackendId>;
-  /** Milliseconds that it has waited in vain before: a backend that was taken turned out to be busy. 0 at first. */
+  /** Milliseconds already spent waiting because a chosen backend was busy. Initially 0. */
   waited: number;
-  /** Aborts when the client has gone; read only where the request has to wait. */
+  /** Aborts when the client disconnects. Read only if the request is queued. */
   signal: AbortSignal;
 }
 
-/** Why a backend was or wasn't taken. */
+/** Explains why a backend was or was not chosen. */
 export interface Candidate {
   backend: BackendId;
-  /** Higher is better; null where it was out of the question. */
+  /** Higher is better; null if the backend was excluded. */
   score: number | null;
-  /** Parts of the score, by name; empty where there is none. */
+  /** Score components by name; empty if there is no score. */
   parts: Readonly<Record<string, number>>;
-  /** Why it was out of the question, in a few words; null where it wasn't. */
+  /** Short reason for the exclusion; null if the backend was not excluded. */
   excluded: string | null;
 }
 
-/** A decision of the scheduler, to be explained. */
+/** A scheduling decision, as returned by `explain`. */
 export interface Decision {
   requestId: string;
   /** Milliseconds since the epoch. */
@@ -112,69 +111,69 @@ export interface Decision {
   candidates: readonly Candidate[];
 }
 
-/** Which decisions are asked for; what is left out narrows nothing. */
+/** Omitted fields match every decision. */
 export interface WantedDecisions {
   requestId?: string | undefined;
   mayUse?: (model: string) => boolean;
   limit?: number;
 }
 
-/** How a request on a backend ended, as far as it says something about the backend. */
+/** The outcome of a request, as it reflects on the backend. */
 export type Outcome =
   | { kind: "answered"; firstTokenMilliseconds: number | null }
-  /** There was no connection, or no answer in time. */
+  /** The connection failed, or the response timed out. */
   | { kind: "unreachable" }
-  /** The connection ended after the request was sent. */
+  /** The connection closed after the request was sent. */
   | { kind: "dropped" }
-  /** It said that the model can't be run. */
+  /** The backend reported that it cannot run the model. */
   | { kind: "model-failed" }
-  /** It answered with an error that may as well be the request's. */
+  /** The backend returned an error that the request may have caused. */
   | { kind: "doubtful" }
-  /** It said that its own queue is full. */
+  /** The backend reported that its own queue is full. */
   | { kind: "overloaded" }
-  /** Its node says that it has as much as it can do. */
+  /** The backend's node reported that it is at capacity. */
   | { kind: "busy" }
-  /** The client went away, or the request itself was wrong: says nothing about the backend. */
+  /** The client disconnected or the request was invalid. Does not count for or against the backend. */
   | { kind: "neutral" };
 
-/** A place on a backend. It has to be given back exactly once. */
+/** A slot on a backend. It must be released exactly once. */
 export interface Placement {
   backend: Backend;
   queueMilliseconds: number;
-  /** Told of each part of a good answer. */
+  /** Called for each chunk of a successful response. */
   heard: () => void;
   release: (outcome: Outcome) => void;
 }
 
-/** Finds a place for a request, at once or after it has waited. */
+/** Assigns a request to a backend, immediately or after queueing it. */
 export interface Scheduler {
   /**
-   * @throws UnknownModelError, NoBackendError, QueueFullError, QueueTimeoutError (scheduling/errors.ts); what `signal`
-   * aborts with
+   * @throws UnknownModelError, NoBackendError, QueueFullError, QueueTimeoutError (scheduling/errors.ts), or the abort reason
+   * of `signal`
    */
   place(request: PlacementRequest): Promise<Placement>;
-  /** Whether the retry budget allows one more; counts it if so. */
+  /** Takes one retry from the retry budget. Returns false if the budget is exhausted. */
   mayRetry(): boolean;
-  /** What would be decided now; nothing is counted. */
+  /** Returns the decision that the scheduler would take now, without side effects. */
   explain(request: Pick<PlacementRequest, "model" | "prefix" | "priority">): Decision;
-  /** The latest decisions, newest first. */
+  /** Returns the latest decisions, newest first. */
   decisions(wanted?: WantedDecisions): readonly Decision[];
   readonly queued: number;
 }
 
 /** All backends of the cluster. */
 export interface Fleet {
-  /** By id, sorted. */
+  /** Sorted by ID. */
   list(): readonly Backend[];
   find(id: BackendId): Backend | undefined;
-  /** Names of models, with their tags, sorted. */
+  /** Returns the tagged model names, sorted. */
   models(): readonly string[];
-  /** Those that have a model, whatever their state. */
+  /** Returns the backends that have a model, regardless of their state. */
   holders(model: string): readonly Backend[];
-  /** A copy of the build that is served; undefined where nobody has the model. */
+  /** Returns a copy of the served build; undefined if no backend has the model. */
   served(model: string): ModelCopy | undefined;
-  /** Asks a backend of this node at once, as after a pull; announces what changed. */
+  /** Polls a local backend now, for example after a pull, and announces any changes. */
   refresh(name: string): Promise<void>;
-  /** Told after every change of anything above. @returns what ends it */
+  /** Subscribes to changes of any of the above. @returns an unsubscribe function */
   onChange(listener: () => void): () => void;
 }

@@ -1,4 +1,4 @@
-/** Whole answers of backends, for what the gateway itself reads or puts together from several. */
+/** Backend calls with buffered responses, which the gateway reads or combines itself. */
 import { ask, AskError, type WholeAnswer } from "../proxy/attempt.ts";
 import { type BackendRequest, question } from "../proxy/backend-client.ts";
 import type { Backend, BackendId } from "../types.ts";
@@ -6,7 +6,7 @@ import type { ApiParts } from "./index.ts";
 
 export type AskingParts = Pick<ApiParts, "client" | "fleet" | "log">;
 
-/** @returns undefined where the backend gave no answer, or a 5xx; the log has why */
+/** @returns undefined if the backend did not respond or returned a 5xx; the cause is logged */
 export async function answerOf(
   { client, log }: AskingParts,
   backend: Backend,
@@ -26,7 +26,7 @@ export async function answerOf(
   return undefined;
 }
 
-/** Makes a change on all of them, each by way of its node, which then knows of it at once. */
+/** Applies a change to each backend through its node, so that the node sees the change immediately. */
 export function changeAll(
   parts: AskingParts,
   backends: readonly Backend[],
@@ -41,7 +41,7 @@ export function changeAll(
   );
 }
 
-/** @returns undefined where the backend didn't say */
+/** @returns undefined if the backend gave no usable response */
 export async function hasBlob(
   parts: AskingParts,
   backend: Backend,

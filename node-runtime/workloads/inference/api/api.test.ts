@@ -1,4 +1,4 @@
-/** Both APIs from a client's side, over the same gateway and stand-ins. */
+/** Tests both APIs as a client, with the same gateway and stub backends. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -25,7 +25,7 @@ async function openAiError(answer: { text: string }): Promise<Record<string, unk
   return error;
 }
 
-test("what is wrong with a request is said with its place, in the shape of the API", async (t) => {
+test("reports what is wrong with a request and where, in the API's error format", async (t) => {
   const server = await startStandIn(t, lines(done));
   const config = { inference: { limits: { max_body: "4Ki", max_prompt: "1Ki", max_output_tokens: 100 } } };
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
@@ -67,7 +67,7 @@ test("what is wrong with a request is said with its place, in the shape of the A
   assert.match(await gateway.metrics.text(), /inference_refused_total{reason="unknown-model"} 3/);
 });
 
-test("no place: queue full, waited too long, nobody there; with Retry-After", async (t) => {
+test("sends Retry-After if the queue is full, the wait times out or no backend is available", async (t) => {
   const gateway = await startGateway(t, { backends: [backend({ url: "http://127.0.0.1:1" })] });
   const cases: [Error, number, string | null][] = [
     [new QueueFullError(256, 3), 503, "3"],
@@ -90,7 +90,7 @@ test("no place: queue full, waited too long, nobody there; with Retry-After", as
   assert.match(errorIn(answer), /the model server node-1\/local can't be reached/);
 });
 
-test("refusals of the entrance have the shape of the API too", async (t) => {
+test("errors from the request hooks use the API's format too", async (t) => {
   const config = {
     security: {
       auth: { enabled: true },
@@ -119,7 +119,7 @@ test("refusals of the entrance have the shape of the API too", async (t) => {
   await openAiError(nowhere);
 });
 
-test("lists are of the whole cluster: one entry for each model, its newest copy", async (t) => {
+test("lists cover the entire cluster, with the newest copy of each model", async (t) => {
   const old = copyOf("tiny:latest", { digest: "0".repeat(64), modifiedAt: "2025-01-01T00:00:00Z" });
   const loaded = { sizeVramBytes: 5, sizeBytes: 6, expiresAt: "2026-03-01T12:00:00Z" };
   const longer = { ...loaded, expiresAt: "2026-03-01T13:00:00Z" };
@@ -164,7 +164,7 @@ test("lists are of the whole cluster: one entry for each model, its newest copy"
   assert.deepEqual([version.status, version.headers.get("retry-after")], [503, "5"]);
 });
 
-test("show, copy and delete ask the holders; pull streams its progress and looks again before it ends", async (t) => {
+test("show, copy and delete go to the holders; pull streams progress and refreshes the backend before it ends", async (t) => {
   const first = await startStandIn(t, json({ modelfile: "FROM x" }));
   const second = await startStandIn(t, json({ modelfile: "FROM x" }));
   const backends = [backend({ url: first.url }), backend({ url: second.url, name: "b", load: 3 })];
@@ -213,7 +213,7 @@ test("show, copy and delete ask the holders; pull streams its progress and looks
   assert.doesNotMatch(broken.text, /secret/);
 });
 
-test("models come only from registries of the config", async (t) => {
+test("pulls models only from configured registries", async (t) => {
   const server = await startStandIn(t, lines({ status: "success" }));
   const config = { inference: { pulls: { registries: ["registry.ollama.ai", "hf.co"] } } };
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
@@ -264,7 +264,7 @@ test("models come only from registries of the config", async (t) => {
   assert.equal((await post(closed, "/api/pull", { model: "tiny" })).status, 403);
 });
 
-test("blobs are streamed to the same backend as the model that is made of them", async (t) => {
+test("streams blobs to the backend on which the model is created", async (t) => {
   const server = await startStandIn(t, (seen, response) =>
     response.writeHead(seen.method === "HEAD" ? 404 : 201).end(),
   );
@@ -277,7 +277,7 @@ test("blobs are streamed to the same backend as the model that is made of them",
   assert.equal((await post(gateway, "/api/blobs/sha256:..", "x")).status, 400);
 });
 
-test("the config's keep_alive is written into no request: the last one named holds for everybody", async (t) => {
+test("does not add the configured keep_alive to requests, because the last value sent applies to all clients", async (t) => {
   const server = await startStandIn(t, lines(done));
   const config = { inference: { keep_alive: "1h" } };
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
@@ -289,7 +289,7 @@ test("the config's keep_alive is written into no request: the last one named hol
   );
 });
 
-test("a page of another site can't have models changed or asked, in the words of the API", async (t) => {
+test("rejects cross-site model changes and inference, in the API's error format", async (t) => {
   const server = await startStandIn(t, lines(done));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const headers = { origin: "https://elsewhere.example", "content-type": "text/plain" };
@@ -300,7 +300,7 @@ test("a page of another site can't have models changed or asked, in the words of
   assert.equal(server.seen.length, 0);
 });
 
-test("a model is made where its parts are: uploads may have come through another node, a source may be elsewhere", async (t) => {
+test("creates a model on the backend that has its blobs or its source model", async (t) => {
   const digest = `sha256:${"1".repeat(64)}`;
   const answering =
     (hasBlob: boolean): Answering =>
@@ -324,7 +324,7 @@ test("a model is made where its parts are: uploads may have come through another
   assert.ok(await created({ from: "nobody-has-it" }), "any one pulls it");
 });
 
-test("a page of an allowed site gets its preflight, and can read answers and refusals", async (t) => {
+test("an allowed origin passes the preflight and can read responses and errors", async (t) => {
   const server = await startStandIn(t, lines(done));
   const origin = "https://chat.example";
   const key = "admin-token-2b8d5fe0c1a74396";
@@ -358,7 +358,7 @@ test("a page of an allowed site gets its preflight, and can read answers and ref
   assert.equal(server.seen[0]?.headers.origin, undefined);
 });
 
-test("a request to unload a model goes to every backend that has it in memory", async (t) => {
+test("sends an unload request to every backend that has the model loaded", async (t) => {
   const answer = { model: "tiny", done: true, done_reason: "unload" };
   const server = await startStandIn(t, json(answer));
   const models = [copyOf(tiny, { loaded: { sizeBytes: 1, sizeVramBytes: 1, expiresAt: "" } })];

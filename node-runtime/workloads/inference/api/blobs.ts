@@ -1,4 +1,4 @@
-/** Uploads of files that new models are made of: streamed to a backend as they come. */
+/** Blob uploads for new models, streamed to a backend as they arrive. */
 import { Transform, type Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
@@ -16,7 +16,7 @@ import { inferenceProblem } from "../problems.ts";
 
 const path = "/api/blobs/:digest";
 
-/** Adds the routes to a scope of their own: bodies stay streams there. */
+/** Adds the routes. They need their own scope, because their bodies remain streams. */
 export function blobRoutes(app: FastifyInstance, parts: ApiParts): void {
   takeStreams(app);
   app.head(
@@ -26,7 +26,7 @@ export function blobRoutes(app: FastifyInstance, parts: ApiParts): void {
   );
   app.post(
     path,
-    // The limit of other bodies doesn't hold; storage.max_size does.
+    // The normal body limit does not apply; storage.max_size does.
     {
       ...routeOptions(ollamaStyle, "cluster:models", { summary: "Upload a blob", untimed: true }),
       bodyLimit: Number.MAX_SAFE_INTEGER,
@@ -65,7 +65,7 @@ async function post(parts: ApiParts, request: FastifyRequest, reply: FastifyRepl
   );
   if (Number(request.headers["content-length"] ?? 0) > most) throw tooLarge;
   allowSlowBody(request.raw);
-  // Ollama answers for one that it has without reading it, and ends the connection: that would look like a failure.
+  // For an existing blob, Ollama responds without reading the body and closes the connection, which looks like a failure.
   if (await isThere(parts, backend, request)) {
     void reply.code(200).send();
     return;
@@ -107,7 +107,7 @@ function limitedTo(most: number, payload: Readable, onTooLarge: () => void): Rea
       done(new Error("the blob is too large"));
     },
   });
-  // It may end before anybody reads it; whoever does is told as well.
+  // The stream may fail before it has a reader. A reader still receives the error.
   limited.on("error", () => undefined);
   payload.once("error", (error) => limited.destroy(error));
   payload.once("close", () => {

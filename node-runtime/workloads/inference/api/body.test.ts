@@ -4,7 +4,7 @@ import { type IncomingMessage, request as requestHttp } from "node:http";
 import { test } from "node:test";
 import { backend, errorIn, json, post, startGateway, startStandIn } from "../testing/gateway.ts";
 
-test("a body in many parts is one body; one that says to be too large isn't waited for", async (t) => {
+test("joins a chunked body, and rejects an oversized Content-Length without waiting for the body", async (t) => {
   const server = await startStandIn(t, json({ done: true }));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const parts = ['{"model":"tiny",', '"prompt":"h', 'é"}'];
@@ -26,7 +26,7 @@ test("a body in many parts is one body; one that says to be too large isn't wait
   large.destroy();
 });
 
-test("deep-payload: a request for a model goes on as it came, or is refused for its depth", async (t) => {
+test("deep-payload: forwards an inference request unchanged, or rejects it if it is nested too deeply", async (t) => {
   const server = await startStandIn(t, json({ done: true }));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const odd = '{"model":"tiny", "context":[{"toString":1}], "options":{"seed":9007199254740993,"__proto__":1e400}}';

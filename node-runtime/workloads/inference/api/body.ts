@@ -1,4 +1,4 @@
-/** Takes the bodies of requests as bytes, which go to the backend unchanged, and reads them once. */
+/** Receives request bodies as bytes, which go to the backend unchanged, and parses them once. */
 import type { IncomingMessage } from "node:http";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { describeJsonFault } from "@quorumkit/schema";
@@ -9,10 +9,10 @@ import { ApiProblem } from "../../../http/problem.ts";
 import type { Watch, Watched } from "../proxy/watch.ts";
 import { skim } from "./skim.ts";
 
-/** A body that is there. */
+/** A fully received body. */
 export class ReceivedBody {
   readonly bytes: Buffer;
-  /** By `performance.now()`. */
+  /** From `performance.now()`. */
   readonly receivedAt = performance.now();
 
   constructor(bytes: Buffer) {
@@ -20,13 +20,12 @@ export class ReceivedBody {
   }
 }
 
-/** What a JSON body holds. */
+/** The top-level fields of a JSON body. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Takes every body as bytes, whatever content type it says: Ollama doesn't look at it either, and curl sends JSON as a form.
- * @param limit bytes; may differ at the next request
- * @param watch ends those that arrive too slowly, since api.request_timeout doesn't hold for routes of models
+ * Reads every body as bytes and ignores the content type, as Ollama does: curl labels JSON as a form. @param limit in bytes;
+ * may change between requests @param watch times out slow bodies, because api.request_timeout does not apply to model routes
  */
 export function takeBytes(app: FastifyInstance, limit: () => number, watch: Watch): void {
   app.removeAllContentTypeParsers();
@@ -71,7 +70,7 @@ export function takeBytes(app: FastifyInstance, limit: () => number, watch: Watc
   });
 }
 
-/** Leaves every body unread, whatever content type it says: the command `ollama` calls its blobs JSON. */
+/** Leaves every body unread and ignores the content type: the `ollama` CLI labels its blobs as JSON. */
 export function takeStreams(app: FastifyInstance): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser("*", (_request: FastifyRequest, payload: IncomingMessage, done) => {
@@ -83,9 +82,8 @@ const noBytes = Buffer.alloc(0);
 const smallBytes = 256 * 1024;
 
 /**
- * Copies a part behind the others as it comes: putting 20 MB together at their end would hold up every other request.
- * Room that isn't written to takes no memory.
- * @param most bytes that the body can come to
+ * Appends each chunk as it arrives, because concatenating 20 MB at the end would block all other requests. Unwritten buffer
+ * space uses no memory. @param most maximum size of the body
  */
 function append(room: Buffer, used: number, part: Buffer, most: number): Buffer {
   const needed = used + part.length;
@@ -96,7 +94,6 @@ function append(room: Buffer, used: number, part: Buffer, most: number): Buffer 
   return target;
 }
 
-/** How long a body may take to arrive. */
 const arrivalMilliseconds = 120_000;
 
 const tooSlow = new ApiProblem("request-timeout", `the body did not arrive within ${arrivalMilliseconds / 1_000} s`, {
@@ -107,12 +104,12 @@ function tooLarge(limit: number): ApiProblem {
   return new ApiProblem(
     "body-too-large",
     `the body is larger than the ${limit} bytes that inference.limits.max_body allows`,
-    // What is left of the body isn't read.
+    // The rest of the body is not read.
     { headers: { connection: "close" } },
   );
 }
 
-/** The fields of a JSON body; large pictures are empty in them. @throws ApiProblem saying where it stops to be JSON */
+/** Parses a JSON body. Large images are replaced by empty strings. @throws ApiProblem with the position of the syntax error */
 export function readFields(body: unknown): { received: ReceivedBody; fields: Fields } {
   if (!(body instanceof ReceivedBody) || body.bytes.length === 0) {
     throw new ApiProblem("invalid-request", "missing request body");
@@ -128,13 +125,13 @@ export function readFields(body: unknown): { received: ReceivedBody; fields: Fie
     throw new ApiProblem("invalid-request", `the body must be a JSON object, not ${kindOf(value)}`);
   }
   checkDepth(depth);
-  // Ollama merges the two, and keeps the first where the second is null: it would read what was never looked at here.
+  // Ollama merges duplicates and keeps the first if the second is null, so it could use a value that was never validated.
   if (members !== Object.keys(value).length)
     throw new ApiProblem("invalid-request", "the body has one of its fields twice");
   return { received: body, fields: value as Fields };
 }
 
-/** The JSON type of a value, with its article. */
+/** Returns the JSON type of a value, with its article. */
 export function kindOf(value: unknown): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return "an array";

@@ -112,7 +112,7 @@ test("the official openai client works unchanged", async (t) => {
   }, /the model server broke off its answer; ask again/);
 });
 
-test("the openai client takes no stream without [DONE] for whole, and doesn't repeat what failed twice", async (t) => {
+test("the openai client does not accept a stream without [DONE], and does not retry a request that failed twice", async (t) => {
   const server = await startStandIn(t, (_request, response) =>
     response.end(`data: ${JSON.stringify(chunk("Hel"))}\n\n`),
   );

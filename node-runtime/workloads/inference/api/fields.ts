@@ -1,9 +1,9 @@
-/** The fields of requests and their types, as Ollama 0.9.6 has them (api/types.go, openai/openai.go). Others pass unseen. */
+/** Request fields and their types in Ollama 0.9.6 (api/types.go, openai/openai.go). Other fields are not validated. */
 import { isMap } from "@quorumkit/schema";
 import { ApiProblem } from "../../../http/problem.ts";
 import { kindOf, type Fields } from "./body.ts";
 
-/** Names what a field may be. `null` stands for a field that isn't there. */
+/** The allowed type of a field. `null` counts as an absent field. */
 type Kind =
   | "string"
   | "boolean"
@@ -63,12 +63,12 @@ const ollamaMessage: FieldTable = {
 };
 const openAiMessage: FieldTable = { role: "string", content: "string or array", tool_calls: "array" };
 
-/** A change of one of these makes Ollama load the model anew (server/sched.go). */
+/** Ollama reloads the model if one of these changes (server/sched.go). */
 const loadOptions: FieldTable = {
   ...{ num_ctx: "number", num_batch: "number", num_gpu: "number", main_gpu: "number" },
   ...{ use_mmap: "boolean", num_thread: "number" },
 };
-/** For a wrong one Ollama says 500, as if it had failed. */
+/** Ollama returns 500 for an invalid option, which looks like a server failure. */
 const options: FieldTable = {
   ...loadOptions,
   ...{ num_keep: "number", seed: "number", num_predict: "number", top_k: "number", top_p: "number", min_p: "number" },
@@ -76,7 +76,7 @@ const options: FieldTable = {
   ...{ presence_penalty: "number", frequency_penalty: "number", stop: "strings" },
 };
 
-/** The load options of a request whose fields were checked, as one text: equal for equal ones. */
+/** Returns the load options of a validated request as a canonical string. */
 export function loadOptionsOf({ options: given }: Fields): string {
   if (!isMap(given)) return "";
   return Object.keys(loadOptions)
@@ -177,7 +177,7 @@ export const fieldTables = {
   delete: { model: "string", name: "string" },
 } as const satisfies Record<string, FieldTable>;
 
-/** @throws ApiProblem naming the first field that is wrong */
+/** @throws ApiProblem naming the first invalid field */
 export function checkFields(fields: Fields, table: FieldTable, path = ""): void {
   for (const name in fields) {
     const kind = Object.hasOwn(table, name) ? table[name] : undefined;
@@ -202,13 +202,13 @@ function checkMessages(messages: readonly unknown[], name: string, table: FieldT
   }
 }
 
-/** Go takes `MODEL` for `model`: then the backend would read another model than was looked at here. */
+/** Go accepts `MODEL` for `model`, so the backend could use a different model than the one validated here. */
 function requireSpelling(name: string, table: FieldTable, path: string): void {
   const folded = name.toUpperCase().toLowerCase();
   if (folded !== name && Object.hasOwn(table, folded)) throw invalid(`${path}${name}`, `must be written ${folded}`);
 }
 
-/** A 400 for a field. */
+/** Creates a 400 error for a field. */
 export function invalid(field: string, message: string): ApiProblem {
   return new ApiProblem("invalid-request", `body ${field}: ${message}`, { members: { field } });
 }

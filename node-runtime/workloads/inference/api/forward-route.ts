@@ -1,4 +1,4 @@
-/** The owner's side: requests that other nodes send by way of this one to its model servers. */
+/** Receives the requests that other nodes forward to this node's model servers. */
 import { Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
@@ -18,7 +18,7 @@ import { ReceivedBody, takeBytes, takeStreams } from "./body.ts";
 import type { ApiParts } from "./index.ts";
 import { inferenceProblem } from "../problems.ts";
 
-/** What other nodes may ask of a model server: whether a model works on it, and whether it changes models. */
+/** The paths that other nodes may call. `works`: the request runs a model. `changes`: it modifies models. */
 const forwarded: Readonly<Record<string, { method: BackendRequest["method"]; works?: true; changes?: true }>> = {
   "/api/generate": { method: "POST", works: true },
   "/api/chat": { method: "POST", works: true },
@@ -39,7 +39,7 @@ const blobPath = /^\/api\/blobs\/sha256[:-][0-9a-f]{64}$/;
 
 const config = { bare: true, access: "admin", peers: true, untimed: true, waits: true, audited: false } as const;
 
-/** Adds the route in a scope of its own: its answers are problem documents, and its bodies bytes. */
+/** Adds the route. It needs its own scope, because its errors are problem documents and its bodies are bytes. */
 export function forwardRoute(app: FastifyInstance, parts: ApiParts): void {
   takeBytes(app, () => parts.settings().limits.maxBodyBytes, parts.relay.watch);
   app.route({
@@ -54,7 +54,7 @@ export function forwardRoute(app: FastifyInstance, parts: ApiParts): void {
   });
 }
 
-/** Adds the route for blobs in a scope of its own: they go on as they come. */
+/** Adds the blob route. It needs its own scope, because blobs are streamed through. */
 export function uploadRoute(app: FastifyInstance, parts: ApiParts): void {
   takeStreams(app);
   const options = { schema: { hide: true }, config: { ...config, unsignedBody: true } };
@@ -79,7 +79,7 @@ function forward(parts: ApiParts, request: FastifyRequest, reply: FastifyReply):
     throw new ApiProblem("not-found", `${parts.nodeId} has no model server ${name}`);
   }
   const { [forwardedModelHeader]: model, [forwardedOptionsHeader]: options = "" } = request.headers;
-  // On the paths of models, only a request to unload one is said to be for none.
+  // On inference paths, only an unload request has an empty model header.
   const unloads = known?.works === true && model === "";
   const works = known?.works === true && !unloads;
   const runner = { model: modelKey(String(model ?? "")), loadOptions: String(options) };
@@ -102,11 +102,11 @@ function forward(parts: ApiParts, request: FastifyRequest, reply: FastifyReply):
     onPart: place?.heard,
     onFailure: ({ cause, outcome }) => {
       parts.log.warn({ backend: backend.id, request: id, cause }, "a request to a model server failed");
-      // By the code the node that asked knows whether a model may have worked on it.
+      // The code indicates to the calling node whether a model may have run the request.
       const code = outcome.kind === "dropped" ? "backend-failed" : "backend-unreachable";
       reply.send(inferenceProblem(code, `the model server ${backend.id} gave no answer`));
     },
-    // The node that asked writes what its client is told.
+    // The calling node writes the error for its client.
     onCut: (raw) => raw.destroy(),
     onOver: (outcome) => place?.leave(outcome),
   });

@@ -6,13 +6,13 @@ const joinToken = "the-join-token-of-this-test-0123456789";
 const chat = { model: "tiny", messages: [{ role: "user", content: "hi" }] };
 const done = { model: "tiny", message: { role: "assistant", content: "hi" }, done: true };
 
-/** The gateway of node-2, whose only backend is on a loopback address of node-1. */
+/** Starts the gateway of node-2, whose only backend listens on a loopback address of node-1. */
 async function gatewayTo(t: Parameters<typeof startGateway>[0], owner: Gateway): Promise<Gateway> {
   const far = backend({ url: "http://127.0.0.1:1", via: "node", nodeUrl: owner.url, local: false });
   return startGateway(t, { nodeId: "node-2", joinToken, backends: [far] });
 }
 
-test("a backend of another node is reached through its node, bytes and all", async (t) => {
+test("forwards a request to another node's backend through that node, byte for byte", async (t) => {
   const server = await startStandIn(t, lines(done, done));
   const owner = await startGateway(t, { joinToken, backends: [backend({ url: server.url })] });
   const gateway = await gatewayTo(t, owner);
@@ -32,7 +32,7 @@ test("a backend of another node is reached through its node, bytes and all", asy
   assert.ok(!owner.records.some(({ audit }) => audit === true), "not written down one by one");
 });
 
-test("the owner says when it is full, when its backend is gone and when it failed; nothing of that reaches the client", async (t) => {
+test("the owning node reports a full, unreachable or failed backend, and no details reach the client", async (t) => {
   const server = await startStandIn(t, json({ error: "secret" }, 500));
   const owner = await startGateway(t, { joinToken, places: 0, backends: [backend({ url: server.url })] });
   const gateway = await gatewayTo(t, owner);
@@ -57,7 +57,7 @@ test("the owner says when it is full, when its backend is gone and when it faile
   );
 });
 
-test("a stream that breaks off behind the owner ends with the error record; a client that leaves ends the work", async (t) => {
+test("an interrupted forwarded stream ends with an error record, and a client disconnect cancels the work", async (t) => {
   const server = await startStandIn(t, (_request, response) => {
     response.writeHead(200, { "content-type": "application/x-ndjson" });
     response.write(`${JSON.stringify(done)}\n`, () => response.destroy());
@@ -78,7 +78,7 @@ test("a stream that breaks off behind the owner ends with the error record; a cl
   await server.seen.at(-1)?.left;
 });
 
-test("only nodes of the cluster get in, and only to what is a model server's", async (t) => {
+test("admits only cluster nodes, and only to model server paths", async (t) => {
   const server = await startStandIn(t, lines(done));
   const config = { security: { admin_token: "the-admin-token-of-this-test" } };
   const owner = await startGateway(t, { joinToken, config, backends: [backend({ url: server.url })] });
@@ -94,7 +94,7 @@ test("only nodes of the cluster get in, and only to what is a model server's", a
   assert.equal(server.seen.length, 1);
 });
 
-test("changes of models on other nodes go through them, so that they look again", async (t) => {
+test("model changes on other nodes go through those nodes, so that they refresh their backends", async (t) => {
   const server = await startStandIn(t, lines({ status: "success" }));
   const owner = await startGateway(t, { joinToken, backends: [backend({ url: server.url })] });
   const far = backend({ url: server.url, via: "direct", nodeUrl: owner.url, local: false });
@@ -106,7 +106,7 @@ test("changes of models on other nodes go through them, so that they look again"
   assert.deepEqual(owner.left, [], "requests for models go straight to it");
 });
 
-test("a blob goes through the owner as a stream, beyond the limit of bodies; nothing else goes that way", async (t) => {
+test("streams only blobs through the owning node, without the body limit", async (t) => {
   const server = await startStandIn(t, (seen, response) =>
     response.writeHead(seen.method === "HEAD" ? 404 : 201).end(),
   );
@@ -118,7 +118,7 @@ test("a blob goes through the owner as a stream, beyond the limit of bodies; not
   assert.equal((await post(owner, "/api/v1/inference/backends/local/upload/api/pull", { model: "tiny" })).status, 404);
 });
 
-test("a large picture arrives as it was sent, and is no text", async (t) => {
+test("forwards a large image unchanged and does not count it as text", async (t) => {
   const server = await startStandIn(t, (_seen, response) => response.end("data: [DONE]\n\n"));
   const gateway = await gatewayTo(t, await startGateway(t, { joinToken, backends: [backend({ url: server.url })] }));
   const content = [{ type: "image_url", image_url: { url: `data:image/png;base64,${"QUJ".repeat(1_000_000)}` } }];

@@ -1,4 +1,4 @@
-/** The APIs that clients of models know, Ollama's and OpenAI's, and the way in for other nodes. */
+/** The Ollama and OpenAI APIs for clients, and the forwarding routes for other nodes. */
 import type { FastifyInstance } from "fastify";
 import type { Logger } from "pino";
 import type { Quotas } from "../../../http/access/quotas.ts";
@@ -12,7 +12,6 @@ import type { BackendId, Fleet, Scheduler } from "../types.ts";
 import { forwardRoute, uploadRoute } from "./forward-route.ts";
 import { ollamaRoutes, openAiRoutes } from "./routes.ts";
 
-/** What the founder of the workload gives. */
 export interface InferenceApiParts {
   nodeId: string;
   scheduler: Scheduler;
@@ -24,24 +23,22 @@ export interface InferenceApiParts {
   log: Logger;
   /** Milliseconds since the epoch. */
   now: () => number;
-  /** Bytes that an uploaded blob may have: storage.max_size. */
+  /** Size limit for an uploaded blob: storage.max_size. */
   largestBlobBytes: () => number;
-  /** A place on one of this node's own backends; undefined where it is full, or there is none of that name. */
+  /** Acquires a slot on a local backend. Returns undefined if the backend is full or unknown. */
   enter: LiveFleet["enter"];
-  /** Told how many requests a backend works on, as its node said with an answer. */
+  /** Called with a backend's in-flight request count, which its node reports with each response. */
   onLoad: (backend: BackendId, load: number) => void;
-  /** Before a model is deleted, so that no copy of it comes back. @throws the store's errors */
+  /** Called before a model is deleted, so that no copy of it returns. @throws store errors */
   forget: (model: string) => Promise<void>;
-  /** After a model was pulled, created or copied under this name. @throws the store's errors */
+  /** Called after a model was pulled, created or copied under this name. @throws store errors */
   remember: (model: string) => Promise<void>;
 }
 
-/** What the routes work with. */
 export interface ApiParts extends InferenceApiParts {
   relay: RelayParts;
 }
 
-/** Adds the routes. */
 export function registerInferenceApi(app: FastifyInstance, given: InferenceApiParts): void {
   const { client, fleet, settings, scheduler, metrics, quotas, log, onLoad } = given;
   const watch = new Watch();

@@ -1,4 +1,4 @@
-/** Ollama's operations on models themselves. Further copies are made by the workload on its own. */
+/** Ollama's model management operations. The workload replicates models to other backends automatically. */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { parseJson } from "../../../common/calls.ts";
 import { ApiProblem } from "../../../http/problem.ts";
@@ -26,7 +26,6 @@ import { passChange, remember } from "./pass-change.ts";
 import { unknownModel } from "./route-options.ts";
 import { inferenceProblem } from "../problems.ts";
 
-/** What is passed on. */
 interface Change {
   fields: Fields;
   model: string;
@@ -40,7 +39,7 @@ export class ModelChanges {
     this.#parts = parts;
   }
 
-  /** Onto one backend; progress is streamed. */
+  /** Pulls onto one backend and streams the progress. */
   pull(request: FastifyRequest, reply: FastifyReply): void {
     const { pulls } = this.#parts.settings();
     const change = this.#read(request, "/api/pull", fieldTables.pull);
@@ -48,7 +47,7 @@ export class ModelChanges {
     this.#pass(change, backendForPull(this.#parts.fleet, change.model), request, reply, withTag(change.model));
   }
 
-  /** From any backend that has it. */
+  /** Pushes from any backend that has the model. */
   push(request: FastifyRequest, reply: FastifyReply): void {
     const { pulls } = this.#parts.settings();
     const change = this.#read(request, "/api/push", fieldTables.pull);
@@ -56,14 +55,14 @@ export class ModelChanges {
     this.#pass(change, this.#holder(change.model, request), request, reply);
   }
 
-  /** On a backend that has what it is made of. */
+  /** Creates the model on a backend that has its source model and blobs. */
   async create(request: FastifyRequest, reply: FastifyReply): Promise<void> {
     const { pulls } = this.#parts.settings();
     const change = this.#read(request, "/api/create", fieldTables.create);
     const { from, files, adapters } = change.fields;
     requireName("model", change.model);
     if (typeof from === "string" && from !== "") {
-      // What isn't there is pulled.
+      // Ollama pulls the source model if it is missing.
       requireRegistry("from", from, pulls);
       requireAllowed(withTag(from), mayUseOf(request.holderLimits));
     }
@@ -89,7 +88,7 @@ export class ModelChanges {
     throw noneAnswered(model);
   }
 
-  /** On every backend that has the source. */
+  /** Copies on every backend that has the source. */
   async copy(request: FastifyRequest): Promise<void> {
     requirePulls(this.#parts.settings().pulls);
     const { received, fields } = readFields(request.body);
@@ -104,7 +103,7 @@ export class ModelChanges {
     await remember(this.#parts, withTag(destination), request);
   }
 
-  /** From every backend that has it. */
+  /** Deletes from every backend that has the model. */
   delete(request: FastifyRequest): Promise<void> {
     const { model, outgoing } = this.#read(request, "/api/delete", fieldTables.delete, "DELETE");
     requireName("model", model);
@@ -145,7 +144,7 @@ export class ModelChanges {
       const detail = `it was not done on ${failed.join(", ")}; ask again when ${failed.length === 1 ? "it answers" : "they answer"}`;
       throw inferenceProblem("backend-failed", detail);
     }
-    // One that doesn't have it any more is as it should be; a refusal by all of them is about the request.
+    // A backend that no longer has the model is fine. If all backends reject the request, the request is at fault.
     const answers = outcomes.flatMap(({ answer }) => answer ?? []);
     const refusal = answers.find(({ status }) => status >= 400);
     if (refusal !== undefined && answers.every(({ status }) => status >= 400)) throw refusedBy(refusal);
@@ -178,7 +177,7 @@ function noneAnswered(model: string): ApiProblem {
   });
 }
 
-/** A 4xx of Ollama is about the request, so its text is for the client. */
+/** A 4xx from Ollama concerns the request, so its message is passed to the client. */
 function refusedBy({ status, body }: WholeAnswer): ApiProblem {
   const { error } = (parseJson(body.toString()) ?? {}) as { error?: unknown };
   const text = typeof error === "string" ? error : "the model server refused it";

@@ -9,7 +9,7 @@ const rest = [
   { role: "user", content: "And red?" },
 ];
 
-test("a conversation keeps its prefix as it goes on, and others have another", () => {
+test("a conversation keeps its prefix as it grows, and other conversations have different prefixes", () => {
   const begun = chatPrefix({ messages: [system, first] });
   assert.ok(begun !== undefined);
   assert.equal(chatPrefix({ messages: [system, first, ...rest] }), begun);
@@ -25,7 +25,7 @@ test("a conversation keeps its prefix as it goes on, and others have another", (
   assert.equal(seen.size, 10_000);
 });
 
-test("prompts share a prefix where they begin the same for long", () => {
+test("prompts with a long common start share a prefix", () => {
   const shared = "You are given a document. ".repeat(20);
   assert.equal(promptPrefix({ prompt: `${shared} one` }), promptPrefix({ prompt: `${shared} two` }));
   assert.equal(promptPrefix({ prompt: "short" }), undefined);

@@ -1,4 +1,4 @@
-/** Requests that a model works on: generate, chat, embeddings, of either API. */
+/** Inference requests of both APIs: generate, chat and embeddings. */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import {
   mayUseOf,
@@ -20,14 +20,14 @@ import { checkFields, type FieldTable, fieldTables, invalid, loadOptionsOf } fro
 import type { ApiParts } from "./index.ts";
 import { asksToUnload, loadedOn, unload } from "./unload.ts";
 
-// How a conversation begins: its further requests begin the same way.
+// A prefix identifies a conversation, because all of its requests start the same way.
 
-/** As much of a text as tells conversations apart. */
+/** Enough of a message to distinguish conversations. */
 const lookedAt = 1_024;
-/** A prompt that is shorter leaves nothing in a cache that would be worth going after. */
+/** A shorter prompt leaves too little in the cache to justify affinity. */
 const shortestPrompt = 256;
 
-/** Digest of the messages up to the first one of a user; undefined where there is none. */
+/** Returns a digest of the messages up to the first user message; undefined if there is none. */
 export function chatPrefix({ messages }: Fields): string | undefined {
   if (!Array.isArray(messages)) return undefined;
   let text = "";
@@ -40,19 +40,19 @@ export function chatPrefix({ messages }: Fields): string | undefined {
   return undefined;
 }
 
-/** Digest of how a prompt begins, with what comes before it; undefined for a short one. */
+/** Returns a digest of the system prompt, the context and the start of the prompt; undefined if they are short. */
 export function promptPrefix({ system, context, prompt }: Fields): string | undefined {
   const begin = Array.isArray(context) ? JSON.stringify(context.slice(0, shortestPrompt)) : "";
   const text = `${typeof system === "string" ? system.slice(0, lookedAt) : ""}\0${begin}\0`;
   const written = typeof prompt === "string" ? prompt : "";
   if (text.length + written.length < shortestPrompt) return undefined;
-  // The end of a prompt differs from question to question; what they share stands first.
+  // Related prompts share their start and differ at the end.
   return digest(text + written.slice(0, shortestPrompt));
 }
 
 /**
- * 64 bits that tell conversations apart (FNV-1a over two halves). Nothing but the choice of a backend hangs on it, so it
- * needs no cryptography, which would cost a tenth of what a request costs in all.
+ * A 64-bit hash (FNV-1a in two halves). It only affects the choice of backend, so it need not be cryptographic. A
+ * cryptographic hash would add a tenth to the cost of a request.
  */
 function digest(text: string): string {
   let low = 0x811c9dc5;
@@ -65,14 +65,13 @@ function digest(text: string): string {
   return (low >>> 0).toString(36) + (high >>> 0).toString(36);
 }
 
-/** A route of a model. */
 interface ModelRoute {
   style: ApiStyle;
   path: string;
   operation: Operation;
   summary: string;
   table: FieldTable;
-  /** Whether it streams where the request doesn't say; undefined where it never does. */
+  /** Default for `stream`; undefined if the route never streams. */
   streams: boolean | undefined;
   prefix: ((fields: Fields) => string | undefined) | undefined;
 }
@@ -111,7 +110,7 @@ export const openAiModelRoutes: readonly ModelRoute[] = [
   },
 ];
 
-/** The handler of a route. It makes no promise: the answer is written when the backend gives it. */
+/** Returns the route handler. The handler returns no promise: the response is written as the backend sends it. */
 export function modelHandler(parts: ApiParts, route: ModelRoute) {
   return (request: FastifyRequest, reply: FastifyReply): void => {
     const asked = readRequest(parts, route, request);
@@ -144,7 +143,7 @@ export function modelHandler(parts: ApiParts, route: ModelRoute) {
   };
 }
 
-/** @throws ApiProblem for what is wrong with the request, or with its key for it */
+/** @throws ApiProblem if the request is invalid or its key does not permit it */
 function readRequest(parts: ApiParts, route: ModelRoute, request: FastifyRequest): ModelRequest {
   const settings = parts.settings();
   const { received, fields } = readFields(request.body);
@@ -187,11 +186,11 @@ function readRequest(parts: ApiParts, route: ModelRoute, request: FastifyRequest
   };
 }
 
-/** The name in `model`, as the client wrote it. @throws ApiProblem where there is none */
+/** Returns the model name as the client wrote it. @throws ApiProblem if it is missing */
 export function requireModel(fields: Fields, field = "model"): string {
   const name = fields[field];
   if (typeof name !== "string" || name === "") throw invalid(field, `${field} is required`);
-  // Other characters can't be in a name, and some of them count as the same as letters of one.
+  // Other characters are invalid in a name, and some of them compare equal to valid letters.
   if (!/^[\x21-\x7e]{1,512}$/.test(name)) {
     throw invalid(field, "must be the name of a model: up to 512 printable ASCII characters without spaces");
   }
@@ -208,10 +207,10 @@ function checkOutputTokens(fields: Fields, { limits }: InferenceSettings): void 
 }
 
 const usageOption = Buffer.from(',"stream_options":{"include_usage":true}}');
-/** A larger body isn't copied for it. */
+/** Larger bodies are sent in two parts rather than copied. */
 const copiedBytes = 256 * 1024;
 
-/** Streams of OpenAI's API have their numbers of tokens only where they are asked for. What stands last holds for Ollama. */
+/** OpenAI streams include token counts only on request. The option is appended because Ollama uses the last value. */
 function withUsage(bytes: Buffer): Buffer | Buffer[] {
   const parts = [bytes.subarray(0, bytes.lastIndexOf("}")), usageOption];
   return bytes.length > copiedBytes ? parts : Buffer.concat(parts);

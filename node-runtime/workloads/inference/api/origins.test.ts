@@ -6,7 +6,7 @@ const ask = (origin: string | undefined, holder: string | null = null) => {
   requireOrigin({ headers: { host: "models.example.com", ...(origin === undefined ? {} : { origin }) }, holder }, []);
 };
 
-test("programs, pages of this gateway and of this machine may ask, and whoever shows a credential", () => {
+test("allows desktop apps, same-origin and localhost pages, and authenticated requests", () => {
   const own = ["https://models.example.com", "http://localhost:3000", "http://127.0.0.1:5173", "http://[::1]:80"];
   for (const origin of [undefined, ...own, "app://obsidian.md", "tauri://localhost", "file://"]) {
     assert.doesNotThrow(() => {
@@ -18,7 +18,7 @@ test("programs, pages of this gateway and of this machine may ask, and whoever s
   });
 });
 
-test("pages of other sites are refused, whatever their origin looks like", () => {
+test("rejects pages of other sites, including lookalike origins", () => {
   for (const origin of [
     "https://elsewhere.example",
     "null",

@@ -1,9 +1,9 @@
-/** Pages in browsers: Ollama refuses those of other sites by their origin, and so does the gateway, which never passes it on. */
+/** Ollama rejects cross-site browser requests by their origin. The gateway never forwards that header, so it does the same. */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { isLoopbackHost } from "../../../common/networks.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 
-/** Origins of programs rather than sites, which Ollama takes by default (envconfig/config.go, AllowedOrigins). */
+/** Origins of desktop apps, which Ollama allows by default (envconfig/config.go, AllowedOrigins). */
 const programs = /^(?:app|file|tauri|vscode-webview|vscode-file):\/\//;
 
 const exposed = "retry-after, x-should-retry, x-request-id, x-quorumkit-backend, x-quorumkit-node, server-timing";
@@ -15,9 +15,8 @@ function isAllowed(origin: string, host: string | undefined, allowed: readonly s
 }
 
 /**
- * A browser sends simple requests before it asks whether it may. Whoever showed a credential has said who it is; a page
- * can't make somebody's browser do that.
- * @throws ApiProblem forbidden
+ * Rejects other origins, because browsers send simple requests without a preflight. Authenticated requests are exempt: a
+ * page cannot make a visitor's browser send a credential. @throws ApiProblem forbidden
  */
 export function requireOrigin(
   { headers: { origin, host }, holder }: Pick<FastifyRequest, "headers" | "holder">,
@@ -28,7 +27,7 @@ export function requireOrigin(
   throw new ApiProblem("forbidden", detail);
 }
 
-/** Lets an allowed page read the answer. On the raw one, since answers of models are written past fastify. */
+/** Lets an allowed page read the response. Uses the raw response, because inference responses bypass fastify. */
 export function shareAnswer(
   { headers: { origin, host } }: FastifyRequest,
   { raw }: FastifyReply,
@@ -40,7 +39,7 @@ export function shareAnswer(
   raw.setHeader("vary", "origin");
 }
 
-/** For a page that {@link requireOrigin} let in. Any header may be sent: none of them goes further. */
+/** Responds to a preflight that passed {@link requireOrigin}. Any header is allowed, because none is forwarded. */
 export function answerPreflight({ headers }: FastifyRequest, reply: FastifyReply, methods: string): FastifyReply {
   return reply
     .code(204)

@@ -1,4 +1,4 @@
-/** Streams the answer of a backend that changes its models; it ends when this node knows of the change. */
+/** Streams a backend's response to a model change. The response ends once this node has seen the change. */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { answerHeaders } from "../proxy/answer.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
@@ -13,16 +13,16 @@ interface PassedChange {
   outgoing: BackendRequest;
   request: FastifyRequest;
   reply: FastifyReply;
-  /** The model that is there afterwards, with its tag. */
+  /** Tagged name of the resulting model. */
   made?: string | undefined;
 }
 
-/** How long an answer waits for another node to announce what it made; without a quorum it can't. */
+/** How long to wait for another node to announce the new model. Without a quorum it cannot. */
 const announcementMilliseconds = 2_000;
 
 export function passChange(parts: ApiParts, { backend, outgoing, request, reply, made }: PassedChange): void {
   const { client, fleet, log } = parts;
-  // Else it is a blob, which changes no model and is answered without a word.
+  // Otherwise it is a blob upload, which changes no model and has an empty response.
   const hasProgress = Buffer.isBuffer(outgoing.body);
   const passage = new Passage({
     ...{ client, backend, reply, passErrors: false, throughNode: hasProgress },
@@ -51,7 +51,7 @@ function cutAfter(tail: string, message: string): string {
   return (tail === "" || tail.endsWith("\n") ? "" : "\n") + ollamaStyle.cutRecord(message);
 }
 
-/** After a model was made. It is there in any case; whether further copies come back at once hangs on this. */
+/** Clears the tombstone of a new model. The model exists even if this fails; only its replication is affected. */
 export async function remember(parts: ApiParts, model: string, request: FastifyRequest): Promise<void> {
   try {
     await parts.remember(model);
@@ -61,7 +61,7 @@ export async function remember(parts: ApiParts, model: string, request: FastifyR
   await untilListed(parts.fleet, model);
 }
 
-/** `ollama run` asks for a model right after it has pulled it. */
+/** `ollama run` requests a model immediately after pulling it. */
 async function untilListed(fleet: Fleet, model: string): Promise<void> {
   if (fleet.holders(model).length > 0) return;
   const { promise, resolve } = Promise.withResolvers<undefined>();

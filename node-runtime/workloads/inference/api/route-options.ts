@@ -1,4 +1,4 @@
-/** What the routes of the two APIs have in common. */
+/** Options and error handling shared by the routes of both APIs. */
 import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from "fastify";
 import { toProblem } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
@@ -14,7 +14,7 @@ import { inferenceProblem } from "../problems.ts";
 
 type ModelPermission = "data:inference" | "data:read" | "cluster:models";
 
-/** @param untimed whether the answer takes as long as a model or a registry does */
+/** @param untimed whether the response may take as long as a model or a registry needs */
 export function routeOptions(
   { name }: ApiStyle,
   permission: ModelPermission,
@@ -46,7 +46,7 @@ const reasons: Readonly<Partial<Record<string, RefusalReason>>> = {
   "invalid-request": "invalid",
 };
 
-/** Refuses pages of other sites, and answers every refusal of a scope, those of the entrance too, in the shape of its API. */
+/** Rejects cross-site requests, and writes all errors of a scope in its API's format, including those of the request hooks. */
 export function answerInStyle(app: FastifyInstance, style: ApiStyle, { metrics, settings }: ApiParts): void {
   app.addHook("onRequest", (request, reply, done) => {
     const { allowedOrigins } = settings();
@@ -75,7 +75,7 @@ function sendError(problem: ApiProblem, style: ApiStyle, request: FastifyRequest
 
 const allMethods = ["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] as const satisfies HTTPMethods[];
 
-/** Answers the other methods of a path, which would else get a problem document, and the preflights of browsers. */
+/** Handles browser preflights and a path's unsupported methods, which would otherwise get a problem document. */
 export function otherMethods(app: FastifyInstance, path: string, taken: readonly string[]): void {
   app.route({
     method: allMethods.filter((method) => !taken.includes(method)),
@@ -92,9 +92,9 @@ export function otherMethods(app: FastifyInstance, path: string, taken: readonly
   });
 }
 
-// What a client is told when there is no place for its request.
+// Client errors for requests that cannot be scheduled.
 
-/** Which model was asked for, and which ones whoever asks may know of. */
+/** The requested model, and a filter for the models that the client may see. */
 interface AskedModel {
   model: string;
   mayUse: (model: string) => boolean;
@@ -102,7 +102,7 @@ interface AskedModel {
 
 const backendsShown = 5;
 
-/** The problem for what the scheduler threw; anything else stays what it is. */
+/** Converts a scheduler error to an ApiProblem. Returns other errors unchanged. */
 export function placementProblem(error: unknown, asked: AskedModel, fleet: Pick<Fleet, "models" | "holders">): unknown {
   if (error instanceof UnknownModelError) return unknownModel(asked, fleet);
   if (error instanceof NoBackendError) {
@@ -115,7 +115,7 @@ export function placementProblem(error: unknown, asked: AskedModel, fleet: Pick<
   return error;
 }
 
-/** A 404 that names the models with the nearest names, and where they live. */
+/** Creates a 404 that lists the most similar model names and their backends. */
 export function unknownModel({ model, mayUse }: AskedModel, fleet: Pick<Fleet, "models" | "holders">): ApiProblem {
   const known = fleet.models().filter(mayUse);
   const allowed = { models: () => known, holders: (name: string) => fleet.holders(name) };

@@ -1,4 +1,4 @@
-/** Ollama's API, as its version 0.9.6 has it (server/routes.go), and the part of OpenAI's that Ollama has, under `/v1`. */
+/** The API of Ollama 0.9.6 (server/routes.go), and under `/v1` the subset of OpenAI's API that Ollama supports. */
 import type { FastifyInstance } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { sendJson } from "../../../http/send-json.ts";
@@ -15,11 +15,11 @@ import { modelHandler, ollamaModelRoutes, openAiModelRoutes } from "./model-requ
 import { answerInStyle, otherMethods, routeOptions, unknownModel } from "./route-options.ts";
 import { inferenceProblem } from "../problems.ts";
 
-// Models of the whole cluster, in the shapes of the two APIs.
+// Model lists cover the entire cluster, in the formats of both APIs.
 
 type Catalog = Pick<Fleet, "models" | "served">;
 
-/** One entry for each model: the build that is served. Latest change first, as Ollama sorts. */
+/** Lists the served build of each model, most recently modified first, as Ollama does. */
 function listTags(fleet: Catalog, mayUse: MayUse): Record<string, unknown>[] {
   return visibleModels(fleet, mayUse)
     .sort(
@@ -35,7 +35,7 @@ function listTags(fleet: Catalog, mayUse: MayUse): Record<string, unknown>[] {
     }));
 }
 
-/** One entry for each model that is loaded anywhere: the one that stays loaded longest. */
+/** Lists each model that is loaded on any backend, using the copy that expires last. */
 function listLoaded(fleet: Pick<Fleet, "list">, mayUse: MayUse): Record<string, unknown>[] {
   const entries = new Map<string, { copy: ModelCopy; loaded: NonNullable<ModelCopy["loaded"]> }>();
   for (const copy of fleet.list().flatMap(({ models }) => models)) {
@@ -59,7 +59,7 @@ function listLoaded(fleet: Pick<Fleet, "list">, mayUse: MayUse): Record<string, 
     }));
 }
 
-/** OpenAI's entry for each model, as Ollama makes it. */
+/** Lists the models in OpenAI's format, as Ollama does. */
 function listOpenAi(fleet: Catalog, mayUse: MayUse): Record<string, unknown>[] {
   return listTags(fleet, mayUse).map(({ name, modified_at: modifiedAt }) => ({
     id: name,
@@ -69,18 +69,18 @@ function listOpenAi(fleet: Catalog, mayUse: MayUse): Record<string, unknown>[] {
   }));
 }
 
-/** The lowest version of Ollama that a healthy backend has: what clients may count on everywhere; undefined where none is. */
+/** Returns the lowest Ollama version among healthy backends, which clients can rely on; undefined if none is healthy. */
 function lowestVersion(fleet: Pick<Fleet, "list">): string | undefined {
   const versions = fleet.list().flatMap(({ healthy, version }) => (healthy && version !== null ? [version] : []));
   return versions.sort((left, right) => left.localeCompare(right, "en", { numeric: true }))[0];
 }
 
-/** `library` for models of Ollama itself, else their namespace. */
+/** Returns the namespace, which is `library` for Ollama's own models. */
 function ownerOf(name: string): string {
   return name.split("/").at(-2) ?? "library";
 }
 
-/** A fastify plug-in. */
+/** Returns a fastify plugin. */
 export function ollamaRoutes(parts: ApiParts) {
   return async (app: FastifyInstance): Promise<void> => {
     answerInStyle(app, ollamaStyle, parts);
@@ -191,7 +191,7 @@ function changeRoutes(app: FastifyInstance, parts: ApiParts): void {
 
 const base = "/v1";
 
-/** Adds the routes; paths below `/v1` that aren't there are refused in the shape of this API too. */
+/** Adds the routes. Unknown paths under `/v1` also get an error in OpenAI's format. */
 export async function openAiRoutes(parent: FastifyInstance, parts: ApiParts): Promise<void> {
   await parent.register(
     (app, _options, done) => {
@@ -220,7 +220,7 @@ export async function openAiRoutes(parent: FastifyInstance, parts: ApiParts): Pr
         (request, reply) =>
           sendJson(reply, { object: "list", data: listOpenAi(parts.fleet, mayUseOf(request.holderLimits)) }),
       );
-      // Names of models have slashes in them.
+      // Model names can contain slashes.
       app.get(
         "/models/*",
         routeOptions(openAiStyle, "data:read", { summary: "Describe a model" }),

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { skim } from "./skim.ts";
 
-test("counts the members of the outermost object, whatever stands in strings and further in", () => {
+test("counts top-level members, ignoring string contents and nested values", () => {
   const tricky = fc.string({ unit: fc.constantFrom('"', "\\", ":", "{", "}", "é") });
   fc.assert(
     fc.property(fc.array(fc.tuple(tricky, fc.oneof(tricky, fc.jsonValue()))), (members) => {
@@ -16,7 +16,7 @@ test("counts the members of the outermost object, whatever stands in strings and
   );
 });
 
-test("leaves large pictures out, and no text", () => {
+test("removes large images but no text", () => {
   const long = 'a"\\'.repeat(30_000);
   const body = (picture: string) => ({
     messages: [{ images: [picture, "small", picture], content: long }, { image_url: { url: picture } }, { url: long }],

@@ -1,28 +1,28 @@
-/** One pass over the bytes of a JSON body, from quote to quote, for what `JSON.parse` can't tell or would take long for. */
+/** Scans a JSON body in one pass, skipping strings, for facts that `JSON.parse` cannot provide or would be slow for. */
 
 export interface Skimmed {
-  /** Of the outermost object, those that stand twice included. */
+  /** Number of top-level members, including duplicates. */
   members: number;
-  /** Levels of lists and objects. */
+  /** Maximum nesting depth of arrays and objects. */
   depth: number;
-  /** The body with its pictures left empty: parsing 20 MB would hold up every other request. */
+  /** The body with its images emptied, because parsing 20 MB would block all other requests. */
   light: Buffer;
 }
 
 const [quote, backslash, colon] = [0x22, 0x5c, 0x3a];
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
-/** Shorter ones aren't worth it. */
+/** Smaller images are not worth removing. */
 const pictureBytes = 64 * 1024;
 const pictureKeys: ReadonlySet<string> = new Set(["images", "image_url"]);
 
-/** What isn't JSON is for the parser to find. */
+/** Does not validate the syntax; the parser does. */
 export function skim(bytes: Buffer): Skimmed {
   const kept: Buffer[] = [];
   let keptUntil = 0;
   let members = 0;
   let level = 0;
   let depth = 0;
-  // The latest string, and the latest one that a colon followed, without their quotes.
+  // Bounds of the last string and of the last key, without their quotes.
   let [start, end, keyStart, keyEnd] = [0, 0, 0, 0];
   for (let at = 0; at < bytes.length; at += 1) {
     const byte = bytes[at];

@@ -1,4 +1,4 @@
-/** Which backends a change of models, or a question about one, goes to. */
+/** Chooses the backends for model changes and model queries. */
 import type { FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { copiesByModel, newestOf } from "../fleet/catalog.ts";
@@ -14,9 +14,8 @@ import { inferenceProblem } from "../problems.ts";
 const retryAfter = { "retry-after": "5" };
 
 /**
- * The same one on every node, since Ollama joins the pulls of one model: one with an older build of it, else one that has
- * it, else any.
- * @throws ApiProblem where none is healthy
+ * Every node picks the same backend, because Ollama merges concurrent pulls of a model. Prefers a backend with an older
+ * build, then any holder, then any backend. @throws ApiProblem if no backend is healthy
  */
 export function backendForPull(fleet: Pick<Fleet, "list">, model: string): Backend {
   const usable = usableBackends(fleet, modelKey(model));
@@ -28,14 +27,14 @@ export function backendForPull(fleet: Pick<Fleet, "list">, model: string): Backe
 }
 
 /**
- * The same one on every node: a load balancer spreads the uploads of a model and its making over all of them.
- * @throws ApiProblem where none is healthy
+ * Every node picks the same backend, because a load balancer spreads a model's uploads and its create request over all
+ * nodes. @throws ApiProblem if no backend is healthy
  */
 export function backendForUpload(fleet: Pick<Fleet, "list">): Backend {
   return requireOne(usableBackends(fleet)[0]);
 }
 
-/** Those that have a model: healthy ones first, then those with the build that is served, then this node's own. */
+/** Returns the backends that have a model: healthy ones first, then those with the served build, then local ones. */
 export function holdersOf(fleet: Pick<Fleet, "holders" | "served">, model: string): Backend[] {
   const build = fleet.served(model)?.digest;
   const serves = ({ models }: Backend): number =>
@@ -50,7 +49,7 @@ export function holdersOf(fleet: Pick<Fleet, "holders" | "served">, model: strin
     );
 }
 
-/** Those that changes can go to, in an order that follows from the subject and that all nodes agree on. */
+/** Returns the backends that can accept changes, in an order that depends on `subject` and is the same on all nodes. */
 function usableBackends(fleet: Pick<Fleet, "list">, subject = ""): Backend[] {
   const placeOf = (backend: Backend): number => rendezvous(hashOf(subject), serverHash(backend));
   return fleet
@@ -64,12 +63,11 @@ function requireOne(backend: Backend | undefined): Backend {
   throw inferenceProblem("no-backend", "no model server can be used now; try again", { headers: retryAfter });
 }
 
-// On which backend a model is made: one that has what it is made of, wherever its parts were uploaded.
+// A model is created on a backend that has its source model and blobs, wherever they were uploaded.
 
 /**
- * Uploads may have come through another node than the request that uses them. Where no backend has all parts, the one for
- * uploads says what is missing.
- * @throws ApiProblem where none is healthy
+ * The blobs may have been uploaded through another node. If no backend has all of them, the upload backend is chosen and
+ * reports what is missing. @throws ApiProblem if no backend is healthy
  */
 export async function backendForCreate(
   parts: AskingParts,
@@ -82,7 +80,7 @@ export async function backendForCreate(
   const digests = [files, adapters].flatMap((part) => Object.values((part ?? {}) as Readonly<Record<string, string>>));
   const holders = source === undefined ? [] : holdersOf(fleet, source);
   const usable = usableBackends(fleet);
-  // Of a model that nobody has, the first one pulls it.
+  // If no backend has the source model, the first one pulls it.
   const candidates = holders.length === 0 ? usable : holders.filter((backend) => usable.includes(backend));
   if (digests.length === 0) return candidates[0] ?? byDefault;
   for (const backend of candidates) {
@@ -92,27 +90,27 @@ export async function backendForCreate(
   return byDefault;
 }
 
-// Where models may come from and go to: names must not make a model server call whatever host a client likes.
+// Restricts registries, so that a client cannot use a model name to make a model server call an arbitrary host.
 
 type Pulls = InferenceSettings["pulls"];
 
-/** Letters, digits and what Ollama's names are put together with: no scheme, no user, no escape. */
+/** Only letters, digits and Ollama's separators: no scheme, user info or escapes. */
 const plainName = /^[A-Za-z0-9_.:/-]{1,255}$/;
 
-/** @throws ApiProblem forbidden where clients may not change models at all */
+/** @throws ApiProblem forbidden if clients may not change models */
 export function requirePulls({ enabled }: Pulls): void {
   if (enabled) return;
   throw new ApiProblem("forbidden", "models can't be changed through this gateway: inference.pulls.enabled is off");
 }
 
-/** A name that stays on the model server: nothing is fetched for it. @throws ApiProblem for what is no name */
+/** Validates a name that is only used on the model server and never fetched. @throws ApiProblem if it is invalid */
 export function requireName(field: string, name: string): void {
   if (!plainName.test(name) || name.includes("//") || parseModelName(name) === undefined) {
     throw invalid(field, `'${name.slice(0, 300)}' is not a name of a model, such as llama3.2:1b`);
   }
 }
 
-/** @throws ApiProblem registry-not-allowed for a name whose registry isn't one of the config's, or is hidden in a URL */
+/** @throws ApiProblem registry-not-allowed if the name's registry is not in the config, or is hidden in a URL */
 export function requireRegistry(field: string, name: string, { registries }: Pulls): void {
   const host = plainName.test(name) && !name.includes("//") ? parseModelName(name)?.host.toLowerCase() : undefined;
   if (host !== undefined && registries.some((registry) => registry.toLowerCase() === host)) return;
@@ -125,7 +123,7 @@ export function requireRegistry(field: string, name: string, { registries }: Pul
   );
 }
 
-/** @throws ApiProblem where the certificate of a registry shall not be checked, or another host shall do the work */
+/** @throws ApiProblem if the request skips the registry's certificate check, or delegates to a remote host */
 export function requireHarmless(fields: Fields, { insecure }: Pulls): void {
   if (fields["insecure"] === true && !insecure) {
     throw new ApiProblem("forbidden", "body insecure: inference.pulls.insecure is off", {
@@ -140,7 +138,7 @@ export function requireHarmless(fields: Fields, { insecure }: Pulls): void {
   }
 }
 
-/** Files of a new model are blobs that were uploaded before. @throws ApiProblem for anything else */
+/** Checks that the files of a new model refer to uploaded blobs. @throws ApiProblem otherwise */
 export function requireBlobs(field: string, files: unknown): void {
   if (files === undefined || files === null) return;
   for (const [name, digest] of Object.entries(files as Fields)) {

@@ -1,4 +1,4 @@
-/** `ollama stop`: a request without a prompt and with `keep_alive: 0` is for every backend that has the model in memory. */
+/** `ollama stop` sends `keep_alive: 0` without a prompt. Such a request goes to every backend that has the model loaded. */
 import { modelKey } from "../model-name.ts";
 import type { WholeAnswer } from "../proxy/attempt.ts";
 import type { ModelRequest } from "../proxy/request.ts";
@@ -18,14 +18,14 @@ export function loadedOn(fleet: Fleet, model: string): Backend[] {
     .filter(({ models }) => models.some(({ name, loaded }) => loaded !== null && modelKey(name) === model));
 }
 
-/** @returns what one of them answered @throws ApiProblem where any didn't do it */
+/** @returns the response of one of the backends @throws ApiProblem if any backend failed to unload the model */
 export async function unload(
   parts: AskingParts,
   backends: readonly Backend[],
   { path, body }: ModelRequest,
   requestId: string,
 ): Promise<WholeAnswer> {
-  // No model works on it, so it is for none: a backend that is full takes it too.
+  // The model is left empty because nothing is run, so even a full backend accepts the request.
   const outgoing = { path, contentType: "application/json", accept: undefined, body, requestId, model: "" };
   const outcomes = await changeAll(parts, backends, { method: "POST", ...outgoing });
   const failed = outcomes.filter(({ answer }) => answer?.status !== 200).map(({ id }) => id);

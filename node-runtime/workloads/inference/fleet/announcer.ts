@@ -1,4 +1,4 @@
-/** Announces this node's backends in the store while the node is up, under a lease, which ends by itself when the node does. */
+/** Announces this node's backends in the store, under a lease that expires when the node goes down. */
 import type { Logger } from "pino";
 import { z } from "zod";
 import { KeptLease } from "../../../cluster/kept-lease.ts";
@@ -7,7 +7,7 @@ import { Loop } from "../../../common/loop.ts";
 import type { LeaseId, Operation, Store } from "../../../store/store.ts";
 import type { AnnouncedBackend } from "../types.ts";
 
-// `inference/backends/<node id>/<name>`: a backend as its node announces it, as JSON.
+// `inference/backends/<node id>/<name>` holds a backend's announcement as JSON.
 
 export const backendsPrefix = "inference/backends/";
 export const drainsPrefix = "inference/drains/";
@@ -35,13 +35,13 @@ const record = z.object({
   ),
   offers_blocks: z.boolean(),
   runners: z.object({ loading: z.boolean(), load_options: z.record(z.string(), z.string()) }).optional(),
-  /** Said last of all by a node that goes on purpose; one that fails can't. */
+  /** Set in the last write of a graceful shutdown. A crashed node cannot set it. */
   leaving: z.boolean().optional(),
 });
 
 type AnnouncementRecord = z.output<typeof record>;
 
-/** What is announced, and whether its node goes on purpose. */
+/** An announced backend, and whether its node is shutting down gracefully. */
 export interface Announcement {
   backend: AnnouncedBackend;
   leaving: boolean;
@@ -78,7 +78,7 @@ function writeAnnouncement(backend: AnnouncedBackend, leaving = false): string {
   return JSON.stringify(body);
 }
 
-/** Undefined for text that is none, which another release may have written. */
+/** Returns undefined for an invalid record, which another release may have written. */
 export function readAnnouncement(text: string): Announcement | undefined {
   const { data } = record.safeParse(parseJson(text));
   if (data === undefined) return undefined;
@@ -114,22 +114,21 @@ export function readAnnouncement(text: string): Announcement | undefined {
   };
 }
 
-/** Equal for announcements that differ in nothing but when loaded models will be unloaded: each request moves that. */
+/** Strips the expiry times of loaded models, which change with every request. */
 function substanceOf(text: string): string {
   return text.replace(/"expires_at":"[^"]*"/g, "");
 }
 
 const defaultTtlMilliseconds = 15_000;
-/** When loaded models will be unloaded changes with each request, and is written no more often than this. */
+/** Minimum interval between writes if only the expiry times of loaded models have changed. */
 const freshnessMilliseconds = 60_000;
 
 interface AnnouncerOptions {
   store: Pick<Store, "grantLease" | "keepAliveLease" | "revokeLease" | "txn">;
-  /** What there is to announce now. */
   backends: () => readonly AnnouncedBackend[];
   now: () => number;
   log: Pick<Logger, "warn" | "info">;
-  /** How long others take the node for up after it has gone silent. Default 15 s. */
+  /** How long other nodes consider this node up after its last renewal. Default 15 s. */
   ttlMilliseconds?: number;
 }
 
@@ -162,12 +161,12 @@ export class Announcer {
     });
   }
 
-  /** Says what has changed now, instead of at the next beat. */
+  /** Announces changes now rather than at the next renewal. */
   refresh(): void {
     this.#loop?.wake();
   }
 
-  /** Says that the node goes on purpose, and takes everything back. */
+  /** Marks the backends as leaving, then removes the announcements. */
   async withdraw(): Promise<void> {
     await this.#loop?.close();
     this.#loop = undefined;
@@ -207,7 +206,7 @@ export class Announcer {
     return now - written.at >= freshnessMilliseconds || substanceOf(text) !== substanceOf(written.text);
   }
 
-  /** One transaction each: together they may be larger than one may be. */
+  /** Uses one transaction per operation, because together they may exceed the size limit. */
   async #write(operations: readonly Operation[]): Promise<void> {
     for (const operation of operations) await this.#options.store.txn({ then: [operation] });
   }

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { Probes } from "./ask.ts";
 import type { LiveBackend } from "./live-backend.ts";
 
-test("a probe comes also where its timer is early and the clock catches up at once", (t) => {
+test("probes even if the timer fires early and the clock then catches up", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  // One look when the timer is set, and one when it has come too soon.
+  // One read when the timer is set, and one when it fires early.
   let looks = 0;
   const state = () => ((looks += 1) <= 2 ? "open" : "half-open");
   const backend = {

@@ -1,4 +1,4 @@
-/** The questions about its health and models that a model server is asked. */
+/** Queries a model server for its health and its models. */
 import { z } from "zod";
 import { connectionReason, readLimited } from "../../../common/calls.ts";
 import { modelKey, withTag } from "../model-name.ts";
@@ -6,20 +6,19 @@ import type { BackendClient } from "../proxy/backend-client.ts";
 import type { ModelCopy } from "../types.ts";
 import type { LiveBackend } from "./live-backend.ts";
 
-/** An answer is small; a larger one comes from something else. */
+/** Ollama's responses are small. A larger one comes from some other service. */
 const maximumAnswerBytes = 16 * 1024 * 1024;
 
-/** GET of a path of the backend at `url`. @throws where there is no answer with status 200 and JSON in it */
+/** Sends a GET to the backend at `url`. @throws unless the response has status 200 and a JSON body */
 export type FetchJson = (url: string, path: string, signal: AbortSignal) => Promise<unknown>;
 
-/** What a model server says of itself. */
 interface BackendAnswer {
   version: string;
-  /** By name. */
+  /** Sorted by name. */
   models: ModelCopy[];
 }
 
-/** It answered, and not as an Ollama does. */
+/** The server responded, but not like Ollama. */
 class WrongAnswerError extends Error {
   override readonly name = "WrongAnswerError";
 }
@@ -51,7 +50,7 @@ const processesAnswer = z.object({
     .nullable(),
 });
 
-/** Asks for version, models, and which of them are loaded. @throws WrongAnswerError; what `fetchJson` throws */
+/** Fetches the version, the models and which of them are loaded. @throws WrongAnswerError, or the error of `fetchJson` */
 export async function askBackend(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<BackendAnswer> {
   const ask = async <Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.output<Schema>> => {
     const answer = schema.safeParse(await fetchJson(url, path, signal));
@@ -82,7 +81,7 @@ export async function askBackend(fetchJson: FetchJson, url: string, signal: Abor
   return { version, models: models.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0)) };
 }
 
-/** Asks only whether it is there. @throws as {@link askBackend} */
+/** Checks only that the backend is up. @throws the same errors as {@link askBackend} */
 export async function askVersion(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<void> {
   const answer = versionAnswer.safeParse(await fetchJson(url, "/api/version", signal));
   if (!answer.success) throw new WrongAnswerError("/api/version is not answered as Ollama does");
@@ -106,17 +105,17 @@ export function jsonFetcher(client: BackendClient): FetchJson {
   };
 }
 
-/** Why a question wasn't answered, in one sentence. */
+/** Describes why a health check failed, in one sentence. */
 export function reasonOf(error: unknown, timedOut: boolean): string {
   if (timedOut) return "it did not answer in time";
   if (error instanceof WrongAnswerError) return error.message;
   return connectionReason(error) ?? "it can't be reached";
 }
 
-// Asks backends whose breakers are open whether they are back, as soon as the breakers let them.
+// Probes backends with an open circuit breaker as soon as the breaker allows it.
 
 interface ProbesOptions {
-  /** @returns whether it answered */
+  /** @returns whether the backend responded */
   ask: (backend: LiveBackend, signal: AbortSignal) => Promise<boolean>;
   now: () => number;
 }
@@ -130,7 +129,7 @@ export class Probes {
     this.#options = options;
   }
 
-  /** Follows the breaker of a backend: told after each change of it. */
+  /** Schedules the next probe of a backend. Called after each change of its breaker. */
   follow(backend: LiveBackend): void {
     clearTimeout(this.#timers.get(backend));
     this.#timers.delete(backend);
@@ -144,7 +143,7 @@ export class Probes {
     this.#timers.set(backend, timer);
   }
 
-  /** No longer follows any backend but these. */
+  /** Cancels the probes of all other backends. */
   retain(backends: ReadonlySet<LiveBackend>): void {
     for (const [backend, timer] of this.#timers) {
       if (backends.has(backend)) continue;
@@ -159,7 +158,7 @@ export class Probes {
   }
 
   async #probe(backend: LiveBackend): Promise<void> {
-    // The clock may be a little behind the timer. Asked first: between two looks it can catch up, and no probe would ever come.
+    // The clock may lag the timer slightly. Check this first: if the clock caught up between two reads, no probe would run.
     if (backend.breaker === "open") {
       this.follow(backend);
       return;

@@ -5,8 +5,8 @@ import { Breaker } from "./breaker.ts";
 
 const settings = { enabled: true, failures: 3, openFor: 1_000, slowStart: 0, silence: 30_000 };
 
-describe("a breaker", () => {
-  it("opens at once for what can't be reached, and lets one probe through after its time", () => {
+describe("a circuit breaker", () => {
+  it("opens immediately if the backend is unreachable, and allows one probe after the open period", () => {
     const breaker = new Breaker();
     assert.equal(breaker.trip(0, false, settings), true);
     assert.equal(breaker.state(999), "open");
@@ -19,7 +19,7 @@ describe("a breaker", () => {
     assert.equal(breaker.state(1_000), "closed");
   });
 
-  it("takes another probe where one said nothing, and an early one where it is told to", () => {
+  it("allows another probe after an inconclusive one, and an early probe on request", () => {
     const breaker = new Breaker();
     breaker.trip(0, false, settings);
     breaker.hurry(10);
@@ -28,14 +28,14 @@ describe("a breaker", () => {
     assert.equal(breaker.beginProbe(11), true);
   });
 
-  it("never opens where it is off", () => {
+  it("never opens if it is disabled", () => {
     const breaker = new Breaker();
     const off = { ...settings, enabled: false };
     breaker.trip(11, false, off);
     assert.equal(breaker.state(11), "closed");
   });
 
-  it("behaves as a plain model of it, whatever happens", () => {
+  it("matches a reference model for any sequence of events", () => {
     const event = fc.constantFrom("succeed", "trip", "probe", "probe-good", "probe-bad", "cancel", "wait");
     fc.assert(
       fc.property(fc.array(event, { maxLength: 60 }), (events) => {

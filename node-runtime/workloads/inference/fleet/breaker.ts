@@ -1,7 +1,7 @@
 /**
- * A circuit breaker as a state machine: closed, open for a while, then half-open, where one probe decides. Time is given
- * with each call. What a request tells counts only while the breaker is closed, or where that request was the probe:
- * answers to requests from before it opened don't close it.
+ * A circuit breaker: closed, open for a period, then half-open until one probe decides. The caller passes the time. A result
+ * counts only if the breaker is closed or the request was the probe, so responses to requests from before the breaker opened
+ * do not close it.
  */
 import type { BreakerSettings } from "../settings.ts";
 
@@ -12,74 +12,73 @@ export class Breaker {
   #openUntil = 0;
   #probing = false;
 
-  /** Half-open from the moment on at which the time is over. */
+  /** The state is half-open as soon as the open period has elapsed. */
   state(now: number): BreakerState {
     if (this.#state === "closed") return "closed";
     return now >= this.#openUntil ? "half-open" : "open";
   }
 
-  /** When the first probe may come; 0 while it is closed. */
+  /** Earliest time for a probe; 0 while closed. */
   get probeAt(): number {
     return this.#state === "closed" ? 0 : this.#openUntil;
   }
 
-  /** Whether a probe may begin now: half-open, and none is under way. */
+  /** Returns true if the breaker is half-open and no probe is running. */
   mayProbe(now: number): boolean {
     return this.state(now) === "half-open" && !this.#probing;
   }
 
-  /** Begins a probe. @returns whether it is one: false where {@link mayProbe} is */
+  /** Starts a probe. @returns false if {@link mayProbe} is false */
   beginProbe(now: number): boolean {
     if (!this.mayProbe(now)) return false;
     this.#probing = true;
     return true;
   }
 
-  /** A request or probe went well. @returns whether the breaker closed by it */
+  /** Records a successful request or probe. @returns whether this closed the breaker */
   succeed(probe: boolean): boolean {
     if (this.#state === "closed" || !probe) return false;
     this.close();
     return true;
   }
 
-  /** It can't be reached. @returns whether the breaker opened by it, also where it was half-open before */
+  /** Records that the backend is unreachable. @returns whether this opened the breaker, including from half-open */
   trip(now: number, probe: boolean, settings: BreakerSettings): boolean {
     if (probe) this.#probing = false;
     if (!settings.enabled || this.state(now) === "open") return false;
-    // Another probe is under way: it decides.
+    // Another probe is running, and its result decides.
     if (this.#state === "open" && this.#probing) return false;
     this.#state = "open";
     this.#openUntil = now + settings.openFor;
     return true;
   }
 
-  /** The probe said nothing: another one may come. */
+  /** Ends an inconclusive probe, so that another can start. */
   cancelProbe(): void {
     this.#probing = false;
   }
 
-  /** There is a reason to think that it is back: the first probe may come now. */
+  /** Ends the open period early because the backend is probably up again. */
   hurry(now: number): void {
     if (this.#state === "open") this.#openUntil = Math.min(this.#openUntil, now);
   }
 
-  /** Closes it, as when breakers are turned off. */
+  /** Closes the breaker, for example when breakers are disabled. */
   close(): void {
     this.#state = "closed";
     this.#probing = false;
   }
 }
 
-/** Observations that weigh less than this together say nothing any more. */
+/** Below this total weight, the observations are considered stale. */
 const forgottenWeight = 0.05;
 
-/** A mean in which an observation counts half as much after each half-life. */
+/** An average in which the weight of an observation halves with each half-life. */
 export class FadingAverage {
   #sum = 0;
   #weight = 0;
   #at = 0;
 
-  /** Adds an observation. */
   observe(value: number, now: number, halfLife: number): void {
     const kept = this.#kept(now, halfLife);
     this.#sum = this.#sum * kept + value;
@@ -92,7 +91,7 @@ export class FadingAverage {
     return this.#weight === 0 ? null : this.#sum / this.#weight;
   }
 
-  /** The mean while the observations still say something: null before the first one and once they have faded. */
+  /** Returns the mean, or null if there are no observations or they are stale. */
   current(now: number, halfLife: number): number | null {
     return this.#weight * this.#kept(now, halfLife) < forgottenWeight ? null : this.mean;
   }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { catalogOf } from "./catalog.ts";
 import { liveBackend, modelCopy } from "./testing/fixtures.ts";
 
-/** A word for each backend: its build, and what is wrong with it. */
+/** Each argument describes a backend: its build, and optionally its problem. */
 function served(...words: string[]): string | undefined {
   const backends = words.map((word, index) => {
     const [digest = "", state] = word.split(" ");
@@ -15,18 +15,18 @@ function served(...words: string[]): string | undefined {
   return catalogOf(backends).get("m:1")?.served.digest;
 }
 
-test("a new build is served once it has as many copies as the old one, or nobody answers with that", () => {
+test("serves a new build once it has as many copies as the old one, or no healthy backend has the old one", () => {
   assert.equal(served("new", "old", "old"), "old");
   assert.equal(served("old", "new"), "new");
   assert.equal(served("new", "old down", "old down"), "new");
 });
 
-test("a drain leads back to an old build, an outage doesn't", () => {
+test("returns to an old build after a drain, but not after an outage", () => {
   assert.equal(served("new down", "old"), "new");
   assert.equal(served("new drained", "old"), "old");
 });
 
-test("spellings of one name are one model; two names of one digest are two", () => {
+test("treats spellings of one name as one model, and two names with one digest as two", () => {
   const backends = ["Llama:1B", "llama:1b", "mine:1"].map((name, index) =>
     liveBackend(`node-${index}/local`, { differs: { models: [{ ...modelCopy(name), digest: "same" }] } }),
   );

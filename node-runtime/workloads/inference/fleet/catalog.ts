@@ -1,4 +1,4 @@
-/** The models of the cluster: who has each, and which build is served where one name has several. Pure. */
+/** The cluster's model catalog: which backends have each model, and which build is served if there are several. Pure. */
 import { modelKey } from "../model-name.ts";
 import type { Backend, ModelCopy } from "../types.ts";
 
@@ -9,11 +9,11 @@ export interface Held<Holder> {
 
 export interface CatalogEntry<Holder> {
   holders: readonly Holder[];
-  /** The newest copy of the build that is served. Its spelling is the model's. */
+  /** The newest copy of the served build. Its spelling is used as the model's name. */
   served: ModelCopy;
 }
 
-/** By {@link modelKey}. */
+/** Keyed by {@link modelKey}. */
 export function catalogOf<Holder extends Backend>(backends: readonly Holder[]): Map<string, CatalogEntry<Holder>> {
   return new Map(
     [...copiesByModel(backends)].map(([model, held]) => [
@@ -23,13 +23,13 @@ export function catalogOf<Holder extends Backend>(backends: readonly Holder[]): 
   );
 }
 
-/** By {@link modelKey}. */
+/** Keyed by {@link modelKey}. */
 export function copiesByModel<Holder extends Backend>(backends: readonly Holder[]): Map<string, Held<Holder>[]> {
   const all = backends.flatMap((backend) => backend.models.map((copy) => ({ backend, copy })));
   return Map.groupBy(all, ({ copy }) => modelKey(copy.name));
 }
 
-/** The copy that was made last, which the others should come to equal. @param held at least one */
+/** Returns the most recently modified copy, to which the others should converge. @param held at least one */
 export function newestOf(held: readonly Held<Backend>[]): ModelCopy {
   return held
     .map(({ copy }) => copy)
@@ -40,8 +40,9 @@ export function newestOf(held: readonly Held<Backend>[]): ModelCopy {
 }
 
 /**
- * Vectors of two builds must not meet in one index, so one is served: that with the most copies, and among equals the
- * newest. A new one takes over once it has spread, or when nobody answers with the old one; an outage never leads back.
+ * Only one build is served, because embeddings of two builds must not end up in one index. The build with the most copies
+ * wins, and the newest breaks ties. A new build is served once it has spread, or if no healthy backend has the old one. An
+ * outage never causes a return to an older build.
  */
 export function servedOf(held: readonly Held<Backend>[]): ModelCopy {
   const inService = held.filter(({ backend }) => !backend.draining);

@@ -1,22 +1,22 @@
-/** The backends of other nodes, as they announce them. Without a quorum what was known last stays. */
+/** The backends that other nodes announce. Without a quorum, the last known state is kept. */
 import { type MirrorChange, PrefixMirror } from "../../../cluster/prefix-mirror.ts";
 import type { Store } from "../../../store/store.ts";
 import type { AnnouncedBackend, BackendId } from "../types.ts";
 import { type Announcement, backendsPrefix, drainsPrefix, readAnnouncement } from "./announcer.ts";
 
-/** How long a backend is still listed whose node has gone without a word. */
+/** How long a backend stays listed after its node disappeared without a graceful shutdown. */
 const listedMilliseconds = 10 * 60_000;
 
 /** A backend that is or was announced. */
 interface KnownBackend {
   readonly backend: AnnouncedBackend;
-  /** Its node has gone. */
+  /** Its node has disappeared. */
   readonly gone: boolean;
 }
 
 interface DirectoryOptions {
   store: Pick<Store, "range" | "watch">;
-  /** Its announcements are left out: the node knows better. */
+  /** This node's announcements are ignored, because its local state is more current. */
   nodeId: string;
   now: () => number;
   onChange: () => void;
@@ -46,7 +46,7 @@ export class Directory {
     void this.#mirror.ready.then(onChange);
   }
 
-  /** Resolves when the first list is there; also when it is stopped. */
+  /** Resolves after the initial list has been read, or on stop. */
   get ready(): Promise<void> {
     return this.#mirror?.ready ?? Promise.resolve();
   }
@@ -63,7 +63,7 @@ export class Directory {
     for (const { backend } of this.#gone.values()) yield { backend, gone: true };
   }
 
-  /** Forgets those that have been gone for long. */
+  /** Removes lost backends whose retention has expired. */
   forget(): void {
     const now = this.#options.now();
     const late = [...this.#gone].filter(([, { until }]) => now >= until);
@@ -84,9 +84,9 @@ export class Directory {
   }
 }
 
-/** A model server, with all ids under which it is announced. */
+/** A model server, with all IDs under which it is announced. */
 interface MergedBackend {
-  /** Stays the same whichever node's word is taken. */
+  /** Stable regardless of which node's announcement is used. */
   key: string;
   announced: AnnouncedBackend;
   local: boolean;
@@ -95,9 +95,9 @@ interface MergedBackend {
 }
 
 /**
- * One entry for each model server, however many nodes announce it.
- * Servers that every node calls itself are the same where their URLs are. What this node announces counts first, then
- * the first healthy one by id, so that nodes without a word of their own agree.
+ * Returns one entry per model server, even if several nodes announce it. Directly reachable servers are identified by URL.
+ * This node's announcement takes precedence, then the first healthy one by ID, so that all nodes that do not announce the
+ * server agree.
  */
 export function mergeBackends(own: readonly AnnouncedBackend[], others: Iterable<KnownBackend>): MergedBackend[] {
   const groups = new Map<string, { backend: AnnouncedBackend; local: boolean; gone: boolean }[]>();
@@ -127,7 +127,7 @@ export function mergeBackends(own: readonly AnnouncedBackend[], others: Iterable
 
 function keyOf({ id, via, url }: AnnouncedBackend): string {
   if (via === "node") return id;
-  // Another release may announce what this one can't read.
+  // Another release may announce a URL that this one cannot parse.
   return `direct ${URL.canParse(url) ? new URL(url).href.replace(/\/+$/, "") : url}`;
 }
 
@@ -142,11 +142,11 @@ interface DrainsOptions {
   onError: (error: unknown) => void;
 }
 
-/** Which backends are drained: keys in the store, seen by every node. */
+/** Tracks drained backends as keys in the store, visible to every node. */
 export class Drains {
   readonly #options: DrainsOptions;
   #mirror: PrefixMirror<true> | undefined;
-  /** What this node has written and not read back yet. */
+  /** Writes of this node that the watch has not delivered yet. */
   readonly #written = new Map<BackendId, boolean>();
 
   constructor(options: DrainsOptions) {
@@ -177,7 +177,7 @@ export class Drains {
     return this.#written.get(id) ?? this.#mirror?.values.has(id) ?? false;
   }
 
-  /** Drains a backend, or stops draining it. @throws the store's errors; nothing has changed then, or it says so */
+  /** Drains or undrains a backend. @throws store errors; nothing has changed unless the error indicates otherwise */
   async set(id: BackendId, draining: boolean): Promise<void> {
     if (this.has(id) === draining) return;
     const { store, now, onChange } = this.#options;

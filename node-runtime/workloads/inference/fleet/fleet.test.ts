@@ -1,4 +1,4 @@
-/** All that the fleet promises, over one store and several nodes. */
+/** Tests the fleet with one store and several nodes. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { StoreUnavailableError } from "../../../store/errors.ts";
@@ -21,7 +21,7 @@ function settingsWith(url: string, more: Record<string, unknown> = {}) {
 const none = testSettings({ backends: [] });
 
 describe("fleets on one store", () => {
-  it("see each other's model servers, with what these have and have loaded", async (test) => {
+  it("see each other's model servers, with their available and loaded models", async (test) => {
     const store = await openTestStore(test);
     const [first, second] = [await startStandIn(test), await startStandIn(test, ["qwen:0.5b", "llama3:latest"])];
     second.processes = [{ name: "qwen:0.5b", size: 10, size_vram: 9, expires_at: "2026-01-01T00:00:00Z" }];
@@ -54,7 +54,7 @@ describe("fleets on one store", () => {
     assert.equal(one.find("node-2/local")?.local, false);
   });
 
-  it("tell what has changed after a refresh, and nothing while nothing changes", async (test) => {
+  it("report changes after a refresh, and nothing if nothing changed", async (test) => {
     const store = await openTestStore(test);
     const standIn = await startStandIn(test);
     const { fleet: one } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
@@ -73,7 +73,7 @@ describe("fleets on one store", () => {
     assert.equal((after?.version ?? 0) - (before?.version ?? 0), 1);
   });
 
-  it("withdraw what they announced when they stop", async (test) => {
+  it("withdraw their announcements when they stop", async (test) => {
     const store = await openTestStore(test);
     const standIn = await startStandIn(test);
     const { fleet: one, stop } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
@@ -85,7 +85,7 @@ describe("fleets on one store", () => {
     assert.equal(await store.get(`${backendsPrefix}node-1/local`), null);
   });
 
-  it("list those of a node that has gone as unhealthy for ten minutes, and take them back when it returns", async (test) => {
+  it("list a lost node's backends as unhealthy for ten minutes, and restore them when it returns", async (test) => {
     const store = await openTestStore(test);
     const standIn = await startStandIn(test);
     let time = 1_700_000_000_000;
@@ -95,7 +95,7 @@ describe("fleets on one store", () => {
     const { fleet: one } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url), now });
     await one.start();
     await until(two, () => two.find("node-1/local")?.healthy === true);
-    // As the end of a lease does it; the announcer isn't asked.
+    // Simulates lease expiry, bypassing the announcer.
     await store.txn({ then: [{ operation: "delete", key: `${backendsPrefix}node-1/local` }] });
     await until(two, () => two.find("node-1/local")?.gone === true);
     const gone = two.find("node-1/local");
@@ -111,7 +111,7 @@ describe("fleets on one store", () => {
     await until(two, () => two.list().length === 0);
   });
 
-  it("announce anew when the lease has been lost", async (test) => {
+  it("announce again after losing the lease", async (test) => {
     const store = await openTestStore(test);
     const standIn = await startStandIn(test);
     const leases: string[] = [];
@@ -137,7 +137,7 @@ describe("fleets on one store", () => {
     assert.equal(leases.length, 2);
   });
 
-  it("follow drains, whichever node orders them", async (test) => {
+  it("apply drains requested on any node", async (test) => {
     const store = await openTestStore(test);
     const standIn = await startStandIn(test);
     const { fleet: one } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
@@ -152,7 +152,7 @@ describe("fleets on one store", () => {
     await until(two, () => two.find("node-1/local")?.draining === false);
   });
 
-  it("take a server that several nodes announce for one", async (test) => {
+  it("merge a server that several nodes announce", async (test) => {
     const store = await openTestStore(test);
     const fetchJson = (_url: string, path: string) =>
       Promise.resolve(
@@ -183,7 +183,7 @@ describe("fleets on one store", () => {
 });
 
 describe("a fleet", () => {
-  it("goes on without the store", async (test) => {
+  it("keeps working without the store", async (test) => {
     const standIn = await startStandIn(test);
     const fail = () => Promise.reject(new StoreUnavailableError("no quorum", "not-applied"));
     const store = {
@@ -202,7 +202,7 @@ describe("a fleet", () => {
     assert.equal(fleet.list()[0]?.draining, false);
   });
 
-  it("asks at once after a failed request, and closes the breaker when its probe is answered", async (test) => {
+  it("polls immediately after a failed request, and closes the breaker when the probe succeeds", async (test) => {
     const store = await openTestStore(test);
     const standIn = await startStandIn(test);
     const { fleet, metrics } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
@@ -222,7 +222,7 @@ describe("a fleet", () => {
     assert.match(await metrics.text(), /ollama_inference_breaker_open\{backend="node-1\/local"\} 0\n/);
   });
 
-  it("counts loads that it sees, and shows what is loaded", async (test) => {
+  it("counts the model loads that it observes, and reports loaded models", async (test) => {
     const store = await openTestStore(test);
     const standIn = await startStandIn(test);
     const { fleet, metrics } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
@@ -238,7 +238,7 @@ describe("a fleet", () => {
     assert.match(text, /ollama_inference_model_copies\{model="llama3:latest"\} 1/);
   });
 
-  it("follows the config while it runs", async (test) => {
+  it("applies config changes at runtime", async (test) => {
     const store = await openTestStore(test);
     const [first, second] = [await startStandIn(test), await startStandIn(test, ["qwen:0.5b"])];
     let settings = testSettings({ backends: [{ name: "a", url: first.url }] });
@@ -253,7 +253,7 @@ describe("a fleet", () => {
     assert.deepEqual(fleet.models(), ["qwen:0.5b"]);
   });
 
-  it("passes on no more than its backend can take", async (test) => {
+  it("accepts no more forwarded requests than its backend can handle", async (test) => {
     const store = await openTestStore(test);
     const standIn = await startStandIn(test);
     const settings = testSettings({ backends: [{ name: "local", url: standIn.url, max_concurrent: 2 }] });
@@ -273,7 +273,7 @@ describe("a fleet", () => {
     assert.equal(fleet.find("node-1/local")?.load, 1);
   });
 
-  it("takes all that it reaches through a node for doubtful when the node can't be reached, until it answers", async (test) => {
+  it("suspects all backends behind an unreachable node until it responds again", async (test) => {
     const store = await openTestStore(test);
     const fetchJson = (_url: string, path: string) =>
       Promise.resolve(

@@ -1,4 +1,4 @@
-/** All backends of the cluster: this node's own, those that other nodes announce, and what this node learns by calling them. */
+/** All backends of the cluster: local ones, those that other nodes announce, and what this node observes by calling them. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import type { Metrics } from "../../../metrics/metrics.ts";
@@ -15,22 +15,21 @@ import { LiveBackend, type BackendEvents } from "./live-backend.ts";
 import { OwnBackends } from "./own-backends.ts";
 
 const probeMilliseconds = 5_000;
-/** How often it is looked whether the config has changed, and who has been gone for long. */
+/** Interval for checking the config for changes and pruning lost backends. */
 const tickMilliseconds = 1_000;
-/** How often a backend that loads a model is asked how far it is: a request without a stream tells only at its end. */
+/** Poll interval for a backend that is loading a model. A non-streaming request shows progress only when it ends. */
 const loadingMilliseconds = 2_000;
-/** How long what was learnt of a backend is kept after it has left the list. */
+/** How long a backend's observed state is kept after it has left the list. */
 const keptMilliseconds = 10 * 60_000;
-/** The start waits this long for the first answers; those that come later are taken as they come. */
+/** How long startup waits for the first health checks. Later results are applied as they arrive. */
 const startMilliseconds = 1_000;
-/** A stop waits this long to take its announcements back. */
+/** How long shutdown waits for the announcements to be withdrawn. */
 const withdrawMilliseconds = 1_500;
 
-/** How the fleet is made. */
 export interface FleetOptions {
   nodeId: string;
   settings: () => InferenceSettings;
-  /** The API of this node as others reach it, `http://host:port`. */
+  /** Advertised URL of this node's API, `http://host:port`. */
   nodeUrl: () => string;
   store: Pick<Store, "range" | "watch" | "txn" | "grantLease" | "keepAliveLease" | "revokeLease">;
   metrics: Metrics;
@@ -38,37 +37,37 @@ export interface FleetOptions {
   now: () => number;
   fetchJson: FetchJson;
   /**
-   * Asks a backend through its node; rejects where there is no answer. Without it the probe of a half-open breaker is a
-   * request of a client.
+   * Probes a backend through its node, and rejects if there is no response. If omitted, a client request serves as the probe
+   * of a half-open breaker.
    */
   probeThroughNode?: (backend: Backend, signal: AbortSignal) => Promise<void>;
   /** Default 15 s. */
   leaseMilliseconds?: number;
 }
 
-/** A request that another node passed on to a backend of this one. */
+/** A slot on a local backend for a request that another node forwarded. */
 interface PassedOn {
-  /** Requests that the backend works on, this one included. */
+  /** In-flight requests on the backend, including this one. */
   readonly load: number;
-  /** Told of each part of a good answer. */
+  /** Called for each chunk of a successful response. */
   readonly heard: () => void;
-  /** Ends it; has to be called exactly once. */
+  /** Must be called exactly once. */
   readonly leave: (outcome: Outcome) => void;
 }
 
 /** The fleet, as the scheduler and this node's routes use it. */
 export interface LiveFleet extends Fleet {
   list(): readonly LiveBackend[];
-  /** By any of its ids, where several nodes announce the same one. */
+  /** Accepts any of a backend's IDs if several nodes announce it. */
   find(id: BackendId): LiveBackend | undefined;
   holders(model: string): readonly LiveBackend[];
-  /** A place for a request that another node passes on; undefined where it has to wait, or the backend isn't this node's. */
+  /** Acquires a slot for a forwarded request. Returns undefined if the request must wait or the backend is not local. */
   enter(name: string, runner: Runner): PassedOn | undefined;
-  /** Drains a backend, or stops draining it, on all nodes and under all of its ids. @throws the store's errors */
+  /** Drains or undrains a backend on all nodes and under all of its IDs. @throws store errors */
   drain(id: BackendId, draining: boolean): Promise<void>;
-  /** Whether somebody drains what has this id, also where it isn't listed now. */
+  /** Returns whether this ID is drained, even if the backend is no longer listed. */
   drained(id: BackendId): boolean;
-  /** Told when a request on a backend has ended. @returns what ends it */
+  /** Subscribes to the end of requests on any backend. @returns an unsubscribe function */
   onRoom(listener: (backend: LiveBackend) => void): () => void;
   start(): Promise<void>;
   stop(): Promise<void>;
@@ -84,9 +83,9 @@ export class ClusterFleet implements LiveFleet {
   readonly #events: BackendEvents;
   readonly #changeListeners = new Set<() => void>();
   readonly #roomListeners = new Set<(backend: LiveBackend) => void>();
-  /** By key; also those that have left the list a while ago. */
+  /** By server key. Includes backends that recently left the list. */
   readonly #states = new Map<string, { backend: LiveBackend; seenAt: number }>();
-  /** Backends that were asked within this turn of `loadingMilliseconds`, and whether there was a further reason. */
+  /** Backends polled in the current `loadingMilliseconds` interval, and whether another poll is pending. */
   readonly #asked = new Map<LiveBackend, boolean>();
   #list: readonly LiveBackend[] = [];
   #byId = new Map<BackendId, LiveBackend>();
@@ -234,7 +233,7 @@ export class ClusterFleet implements LiveFleet {
   async stop(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer);
     this.#probes.stop();
-    // Without a quorum it can't be said; then the lease ends by itself.
+    // Without a quorum the withdrawal cannot be written, and the lease expires instead.
     await Promise.race([this.#announcer.withdraw(), delay(withdrawMilliseconds, undefined, { ref: false })]);
     await Promise.all([this.#own.stop(), this.#directory.stop(), this.#drains.stop()]);
   }
@@ -246,7 +245,7 @@ export class ClusterFleet implements LiveFleet {
     this.#own.reconcile();
   }
 
-  /** This node's backends, with what it can tell from their requests. */
+  /** Returns the local backends, with the state inferred from their requests. */
   #toAnnounce(): AnnouncedBackend[] {
     return this.#own.announced().map((announced) => {
       const memory = this.#byId.get(announced.id)?.memory;
@@ -261,19 +260,19 @@ export class ClusterFleet implements LiveFleet {
     for (const backend of due) this.#askSoon(backend);
   }
 
-  /** Asks what it has in memory, but never for each request: Ollama 0.9.6 reads that list without a lock. */
+  /** Polls the loaded models, but never once per request: Ollama 0.9.6 reads that list without a lock. */
   #askSoon(backend: LiveBackend): void {
     const asked = this.#asked.has(backend);
     this.#asked.set(backend, asked);
     if (asked) return;
     if (backend.local) void this.#own.ask(backend.name);
-    // Its own node doesn't see the requests of this one.
+    // The backend's own node does not see this node's requests.
     else if (backend.via === "direct") void this.#askDirectly(backend);
   }
 
   async #askDirectly(backend: LiveBackend): Promise<void> {
     const limit = AbortSignal.timeout(loadingMilliseconds);
-    // Whether it is well is for its node and its breaker to say.
+    // Errors are ignored: the backend's node and its breaker determine its health.
     const answer = await askBackend(this.#options.fetchJson, backend.url, limit).catch(() => undefined);
     if (answer === undefined) return;
     const loaded = new Map(answer.models.map((copy) => [copy.name, copy.loaded]));
@@ -302,7 +301,7 @@ export class ClusterFleet implements LiveFleet {
     this.#catalog = catalogOf(this.#list);
     this.#models = [...this.#catalog.values()].map(({ served }) => served.name).sort();
     this.#probes.retain(new Set(this.#list));
-    // One that had left the list with an open breaker needs its probe again.
+    // A backend that left the list with an open breaker needs a new probe.
     for (const backend of this.#list) this.#probes.follow(backend);
     for (const backend of cameBack) backend.hurryProbe();
     this.#tellChange();
@@ -323,7 +322,7 @@ export class ClusterFleet implements LiveFleet {
       return;
     }
     if (backend.via === "direct") return;
-    // It may be the node that has gone: what is reached through it has to show that it is there.
+    // The node itself may be down, so its other backends must pass a probe too.
     for (const other of this.#list) {
       const sibling = other !== backend && other.nodeId === backend.nodeId && other.via === "node";
       if (!sibling || other.breaker !== "closed") continue;

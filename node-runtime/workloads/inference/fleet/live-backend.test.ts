@@ -7,7 +7,7 @@ const answered = (firstTokenMilliseconds: number | null = null) =>
   ({ kind: "answered", firstTokenMilliseconds }) as const;
 
 describe("the latency of a backend", () => {
-  it("is a mean in which an observation counts half after each half-life", () => {
+  it("is an average in which an observation's weight halves with each half-life", () => {
     const average = new FadingAverage();
     assert.equal(average.mean, null);
     average.observe(100, 0, 1_000);
@@ -19,7 +19,7 @@ describe("the latency of a backend", () => {
     assert.equal(average.mean, 300);
   });
 
-  it("comes from answers alone", () => {
+  it("is measured only from successful responses", () => {
     const backend = liveBackend("node-1/local");
     backend.end(answered(80), backend.begin(runner("llama3:latest")));
     backend.end({ kind: "neutral" }, backend.begin(runner("llama3:latest")));
@@ -29,10 +29,10 @@ describe("the latency of a backend", () => {
   });
 });
 
-describe("a backend that comes back", () => {
+describe("a recovered backend", () => {
   const settings = testSettings({ breaker: { open_for: "1s", slow_start: "10s" } });
 
-  it("gets its share again over the time of the slow start", () => {
+  it("regains its full weight over the slow-start period", () => {
     const clock: TestClock = { time: 0 };
     const backend = liveBackend("node-1/local", { settings: () => settings, now: () => clock.time });
     assert.equal(backend.warmth, 1, "the first time it is warm");
@@ -56,7 +56,7 @@ describe("a backend that comes back", () => {
     }
   });
 
-  it("also after its node said that it was unhealthy", () => {
+  it("also starts slowly after its node reported it unhealthy", () => {
     const clock: TestClock = { time: 0 };
     const backend = liveBackend("node-1/local", { settings: () => settings, now: () => clock.time });
     backend.update(announcedBackend("node-1/local", { healthy: false, reason: "nothing listens there" }), false);
@@ -68,7 +68,7 @@ describe("a backend that comes back", () => {
 });
 
 describe("the breaker of a backend", () => {
-  it("takes a request for its probe only where no health question can be asked", () => {
+  it("uses a client request as the probe only if no health check is possible", () => {
     const settings = testSettings({ breaker: { open_for: "1s" } });
     const clock: TestClock = { time: 0 };
     const backend = liveBackend("node-1/local", { settings: () => settings, now: () => clock.time });
@@ -87,7 +87,7 @@ describe("the breaker of a backend", () => {
     assert.equal(backend.breaker, "closed");
   });
 
-  it("tells of trouble once, however many requests fail by it", () => {
+  it("reports an outage once, however many requests fail", () => {
     let troubles = 0;
     const backend = liveBackend("node-1/local", { events: { trouble: () => (troubles += 1) } });
     const probes = [backend.begin(runner("m")), backend.begin(runner("m")), backend.begin(runner("m"))];
@@ -97,7 +97,7 @@ describe("the breaker of a backend", () => {
 });
 
 describe("the load of a backend", () => {
-  it("is what this node sends there, what it passes on, and for a while what its node has said", () => {
+  it("is the sum of this node's requests, forwarded requests and, for a while, the load that its node reported", () => {
     const clock: TestClock = { time: 0 };
     const backend = liveBackend("node-1/local", { now: () => clock.time, differs: { maxConcurrent: 2 } });
     backend.begin(runner("m"));
@@ -115,7 +115,7 @@ describe("the load of a backend", () => {
     assert.ok(backend.enter(runner("m")));
   });
 
-  it("leaves one alone that is busy, and then goes there one by one until it takes a request", () => {
+  it("pauses a busy backend, then sends requests one at a time until one succeeds", () => {
     const clock: TestClock = { time: 0 };
     const backend = liveBackend("node-1/local", { now: () => clock.time });
     const first = backend.begin(runner("m"));
@@ -132,7 +132,7 @@ describe("the load of a backend", () => {
 });
 
 describe("a model", () => {
-  it("counts as loaded after an answer with it, until the next health question would have told", () => {
+  it("counts as loaded from a response until the next health check is due", () => {
     const clock: TestClock = { time: 0 };
     let told = 0;
     const differs = { models: [modelCopy("a:latest"), modelCopy("b:latest", true)] };

@@ -1,6 +1,6 @@
 /**
- * A backend as this node sees it. There is one object for each as long as it is known, and what depends on the time is
- * worked out when it is read: the scheduler reads it for each request, so nothing here makes a promise or a copy.
+ * This node's view of a backend. There is one object per backend for as long as it is known, and time-dependent values are
+ * computed on read. The scheduler reads it for every request, so nothing here creates a promise or a copy.
  */
 import { serverHash } from "../scheduling/score.ts";
 import type { InferenceSettings } from "../settings.ts";
@@ -10,38 +10,36 @@ import { ModelFailures } from "./model-failures.ts";
 import { type Load, ModelMemory } from "./model-memory.ts";
 import { Silence } from "./silence.ts";
 
-/** How long a backend that is busy is left alone. */
+/** How long a busy backend is skipped. */
 const busyPauseMilliseconds = 100;
-/** One whose own queue is full says so at once, and would so look best of all: its pause doubles from here. */
+/** A backend with a full queue rejects immediately and would otherwise rank best, so its pause grows exponentially. */
 const overloadPauseMilliseconds = { first: 500, most: 8_000 };
-/** How long it is believed what a node said of the load of its backend. */
+/** How long a load reported by the backend's node stays valid. */
 const loadMilliseconds = 5_000;
-/** A backend that comes back gets this share at least, so that it gets anything. */
+/** Minimum slow-start factor, so that a recovered backend gets some requests. */
 const coldest = 0.1;
 
-/** What a backend tells the fleet. */
+/** Events that a backend reports to the fleet. */
 export interface BackendEvents {
   /** Its breaker opened, closed, or can be probed. */
   breakerChanged: (backend: LiveBackend) => void;
-  /** A request on it failed. */
   trouble: (backend: LiveBackend, outcome: "unreachable" | "model-failed") => void;
-  /** A load has begun, or was given up. */
+  /** A model load has started or was abandoned. */
   loading: (backend: LiveBackend) => void;
-  /** It has just answered with a model that it wasn't known to have loaded. */
+  /** It responded with a model that was not known to be loaded. */
   loaded: (backend: LiveBackend) => void;
-  /** A place on it has become free. */
   room: (backend: LiveBackend) => void;
 }
 
-/** A request while it is on a backend. */
+/** A request in flight on a backend. */
 export interface Visit {
   readonly runner: Runner;
   readonly beganAt: number;
-  /** Whether it is another node's. */
+  /** Whether another node forwarded it. */
   readonly passedOn: boolean;
   /** Whether it is the probe of a half-open breaker. */
   readonly probe: boolean;
-  /** What it has to wait for. */
+  /** The model load that it waits for. */
   readonly load: Load | undefined;
   heard: boolean;
 }
@@ -70,16 +68,16 @@ export class LiveBackend implements Backend {
   offersBlocks!: boolean;
   local!: boolean;
   draining = false;
-  /** Its node has gone; it is only listed still. */
+  /** Its node has disappeared, but it is still listed. */
   gone = false;
   inFlight = 0;
-  /** Requests of other nodes that this node passes on to it; always 0 for backends of other nodes. */
+  /** In-flight requests that this node forwards for other nodes; always 0 for remote backends. */
   passedOn = 0;
-  /** Where round robin has got to with it. */
+  /** Its position in the weighted round robin. */
   turn = 0;
-  /** Of the server, the same on all nodes. */
+  /** Hash of the server, the same on all nodes. */
   hash = 0;
-  /** Whether probes are health questions; a request may be one where they aren't. */
+  /** Whether health checks serve as probes. Otherwise a client request does. */
   askedForProbes = true;
   readonly memory = new ModelMemory();
   readonly failures = new ModelFailures();
@@ -90,13 +88,13 @@ export class LiveBackend implements Backend {
   readonly #events: BackendEvents;
   readonly #breaker = new Breaker();
   readonly #latency = new FadingAverage();
-  /** Since when its node says that it loads a model. */
+  /** Since when its node has reported that a model is loading. */
   #toldLoadingAt: number | undefined;
   #wasHealthy = false;
   #cameBackAt = -Infinity;
   #othersLoad = 0;
   #othersUntil = 0;
-  /** Time between two requests while it has said that it is busy, and hasn't taken one since; else 0. */
+  /** Minimum time between requests from a busy response until the next success; otherwise 0. */
   #pause = 0;
   #busyUntil = 0;
 
@@ -107,7 +105,7 @@ export class LiveBackend implements Backend {
     this.update(announced, local);
   }
 
-  /** Takes over what its node announces. @returns whether its health has changed */
+  /** Applies its node's announcement. @returns whether its health changed */
   update(announced: AnnouncedBackend, local: boolean): boolean {
     const before = this.healthy;
     const { models, runners } = announced;
@@ -134,7 +132,7 @@ export class LiveBackend implements Backend {
     return this.#settings().breaker.enabled ? this.#breaker.state(this.#now()) : "closed";
   }
 
-  /** When the first probe may come; 0 while the breaker is closed. */
+  /** Earliest time for a probe; 0 while the breaker is closed. */
   get probeAt(): number {
     return this.#breaker.probeAt;
   }
@@ -143,7 +141,7 @@ export class LiveBackend implements Backend {
     return this.loadAt(this.#now());
   }
 
-  /** {@link load}, where the time is at hand. */
+  /** {@link load} for callers that already have the time. */
   loadAt(now: number): number {
     return this.inFlight + this.passedOn + (now < this.#othersUntil ? this.#othersLoad : 0);
   }
@@ -152,7 +150,7 @@ export class LiveBackend implements Backend {
     return this.#latency.mean;
   }
 
-  /** The latency while it says something about now; null before the first answer and long after the last one. */
+  /** Returns the latency; null before the first response and long after the last one. */
   recentLatency(now: number, halfLife: number): number | null {
     return this.#latency.current(now, halfLife);
   }
@@ -161,18 +159,18 @@ export class LiveBackend implements Backend {
     return this.warmthAt(this.#now(), this.#settings().breaker.slowStart);
   }
 
-  /** {@link warmth}, where time and settings are at hand. */
+  /** {@link warmth} for callers that already have the time and the settings. */
   warmthAt(now: number, slowStart: number): number {
     const since = now - this.#cameBackAt;
     return since >= slowStart ? 1 : Math.max(coldest, since / slowStart);
   }
 
-  /** Until when its node's word that it is busy keeps requests away. */
+  /** Until when it is skipped because it was reported busy. */
   get busyUntil(): number {
     return this.#busyUntil;
   }
 
-  /** Whether it works on as many requests as it can, as far as this node knows for sure. */
+  /** Whether it is at capacity, counting only requests that go through this node. */
   get full(): boolean {
     return this.inFlight + this.passedOn >= this.maxConcurrent;
   }
@@ -181,29 +179,32 @@ export class LiveBackend implements Backend {
     return this.memory.copyOf(model);
   }
 
-  /** Whether it loads a model. Its node's word counts only as long as a load may take: without a quorum it can't be taken back. */
+  /**
+   * Returns whether it is loading a model. Its node's report expires after the longest allowed load time, because the report
+   * cannot be withdrawn without a quorum.
+   */
   isLoading(now: number): boolean {
     const told = this.#toldLoadingAt;
     return this.memory.loading || (told !== undefined && now - told < this.#settings().firstTokenTimeout);
   }
 
-  /** Whether it answers health questions, and no requests. */
+  /** Whether it passes health checks but does not respond to requests. */
   get hangs(): boolean {
     return this.silence.hangs(this.#now(), this.#settings().breaker.silence);
   }
 
-  /** Models that keep failing there. */
+  /** Models that keep failing on this backend. */
   get failing(): Runner[] {
     return this.failures.list(this.#now());
   }
 
-  /** Until when a model that keeps failing there isn't asked. */
+  /** Returns until when a repeatedly failing model is blocked on this backend. */
   refusedUntil(runner: Runner): number {
     const until = this.failures.refusedUntil(runner);
     return until > 0 && this.#settings().breaker.enabled ? until : 0;
   }
 
-  /** Whether a health question is about to tell if it is there. */
+  /** Returns whether a health check is about to decide if the backend is up. */
   isProbed(now: number): boolean {
     return this.askedForProbes && this.#breaker.state(now) === "half-open" && this.#settings().breaker.enabled;
   }
@@ -215,7 +216,7 @@ export class LiveBackend implements Backend {
     return state === "half-open" && !this.askedForProbes && this.#breaker.mayProbe(now);
   }
 
-  /** A request of this node goes there. */
+  /** Starts tracking a request from this node. */
   begin(runner: Runner): Visit {
     const now = this.#now();
     this.inFlight += 1;
@@ -224,7 +225,7 @@ export class LiveBackend implements Backend {
     return this.#visit(runner, now, false);
   }
 
-  /** A request that another node passes on goes there. @returns undefined where it has to wait */
+  /** Starts tracking a request that another node forwarded. @returns undefined if the request must wait */
   enter(runner: Runner): Visit | undefined {
     const now = this.#now();
     if (this.full || this.memory.mustWait(runner, now)) return undefined;
@@ -239,7 +240,7 @@ export class LiveBackend implements Backend {
     return { runner, beganAt: now, passedOn, probe: !passedOn && this.#breaker.beginProbe(now), load, heard: false };
   }
 
-  /** A part of a good answer has come. */
+  /** Records a chunk of a successful response. */
   hear(visit: Visit): void {
     const now = this.#now();
     this.silence.heard(now, visit.heard || visit.load === undefined);
@@ -247,7 +248,7 @@ export class LiveBackend implements Backend {
     visit.heard = true;
     this.memory.answered(visit.runner, now, this.#believedLoaded);
     if (visit.load === undefined) return;
-    // Its node's word that the load is over comes later than the answer.
+    // The response arrives before its node announces that the load has finished.
     if (this.#toldLoadingAt !== undefined) this.#toldLoadingAt = -Infinity;
     this.#events.loaded(this);
     this.#events.room(this);
@@ -281,9 +282,9 @@ export class LiveBackend implements Backend {
       case "unreachable":
       case "dropped": {
         if (outcome.kind === "dropped") this.failures.fail(runner, beganAt, now, breaker);
-        // Those that were under way when it opened tell nothing new.
+        // Requests that were in flight when the breaker opened add no information.
         if (!this.#breaker.trip(now, probe, breaker) && breaker.enabled) return;
-        // One connection says little: a probe tells at once whether the server has gone with it.
+        // One dropped connection proves little, so probe immediately to see if the server is down.
         if (outcome.kind === "dropped" && this.askedForProbes) this.#breaker.hurry(now);
         this.#events.breakerChanged(this);
         this.#events.trouble(this, "unreachable");
@@ -314,27 +315,27 @@ export class LiveBackend implements Backend {
     this.#busyUntil = from + milliseconds;
   }
 
-  /** How long a model that has answered counts as loaded: until the next health question would have told. */
+  /** How long a model counts as loaded after a response: until the next health check would show its state. */
   get #believedLoaded(): number {
     const { keepAlive, healthCheckInterval } = this.#settings();
     return Math.min(keepAlive, healthCheckInterval);
   }
 
-  /** Its node said how many requests of all nodes it works on. */
+  /** Records the in-flight request count from all nodes, as reported by the backend's node. */
   reportLoad(total: number): void {
     const now = this.#now();
     this.#othersLoad = Math.max(0, total - this.inFlight);
     this.#othersUntil = now + loadMilliseconds;
-    // Others have filled it up: it would only say that it is busy.
+    // Other nodes have filled it up, so it would only respond that it is busy.
     if (this.#othersLoad > 0 && total >= this.maxConcurrent) this.#busyUntil = now + busyPauseMilliseconds;
   }
 
-  /** A health question begins as the probe of a half-open breaker. @returns whether there is one to be made */
+  /** Starts a health check as the probe of a half-open breaker. @returns whether a probe should be sent */
   beginProbe(): boolean {
     return this.#settings().breaker.enabled && this.#breaker.beginProbe(this.#now());
   }
 
-  /** The health question was answered or not. */
+  /** Records the result of the probe. */
   endProbe(answered: boolean): void {
     const now = this.#now();
     if (answered) {
@@ -344,12 +345,12 @@ export class LiveBackend implements Backend {
     }
   }
 
-  /** Something else on its way failed, such as its node: nothing goes there until a probe, which comes at once, has told. */
+  /** Blocks requests until an immediate probe succeeds, because something on its path failed, such as its node. */
   suspect(): void {
     if (this.#breaker.trip(this.#now(), false, this.#settings().breaker)) this.hurryProbe();
   }
 
-  /** It is said to be back: the breaker takes a probe now. */
+  /** Lets the breaker probe now, because the backend is probably up again. */
   hurryProbe(): void {
     const now = this.#now();
     if (this.#breaker.state(now) !== "open") return;

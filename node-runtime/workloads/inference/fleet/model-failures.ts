@@ -1,13 +1,13 @@
 /**
- * Models that fail on one backend, which is well otherwise. They are counted with their load options: a client who asks
- * for more context than fits takes the model from nobody else.
+ * Tracks models that fail on an otherwise healthy backend. Failures are counted per set of load options, so a client that
+ * requests more context than fits does not block the model for other clients.
  */
 import type { BreakerSettings } from "../settings.ts";
 import type { Runner } from "../types.ts";
 
-/** Clients choose the options, so their number needs a bound. */
+/** Clients choose the options, so the number of entries must be bounded. */
 const mostKept = 256;
-/** Only a client's request can be a trial, so the pause doubles with each one that fails, this often. */
+/** Only a client request can serve as a trial, so the pause doubles after each failed trial, up to this many times. */
 const mostDoublings = 4;
 const forgottenMilliseconds = 60_000;
 
@@ -21,35 +21,35 @@ interface Failures extends Runner {
 export class ModelFailures {
   readonly #failures = new Map<string, Failures>();
 
-  /** Whether other backends are asked first. */
+  /** Returns whether other backends are preferred. */
   isAvoided(runner: Runner, now: number): boolean {
     return (this.#find(runner)?.avoidedUntil ?? 0) > now;
   }
 
-  /** Until when it isn't asked at all; 0 where it never was refused. */
+  /** Returns until when the model is blocked; 0 if it never was. */
   refusedUntil(runner: Runner): number {
     return this.#find(runner)?.refusedUntil ?? 0;
   }
 
-  /** Those that are refused or wait for their trial, each with its load options. */
+  /** Lists the models that are blocked or awaiting a trial, with their load options. */
   list(now: number): Runner[] {
     return [...this.#failures.values()]
       .filter(({ refusedUntil }) => refusedUntil > 0 && now < refusedUntil + forgottenMilliseconds)
       .map(({ model, loadOptions }) => ({ model, loadOptions }));
   }
 
-  /** A request goes there: after a failure it is a trial, and one is enough. */
+  /** Records the start of a request. After a failure it serves as the trial, and one trial is enough. */
   begin(runner: Runner, now: number, { openFor }: BreakerSettings): void {
     const known = this.#find(runner);
     if (known !== undefined) known.avoidedUntil = now + openFor;
   }
 
-  /** An error that may as well be the request's: it never keeps anybody out. */
+  /** Records an error that the request may have caused. It never blocks the model. */
   doubt(runner: Runner, now: number, { openFor }: BreakerSettings): void {
     this.#keep(runner).avoidedUntil = now + openFor;
   }
 
-  /** @param beganAt of the request: those that fail together are one failure */
+  /** @param beganAt start time of the request; concurrent failures count as one */
   fail(runner: Runner, beganAt: number, now: number, { failures, openFor }: BreakerSettings): void {
     const known = this.#keep(runner);
     known.avoidedUntil = now + openFor;

@@ -1,28 +1,28 @@
 /**
- * What a backend has in memory, and what it is loading. Ollama lists the models; with which options it runs them, and that
- * a load is under way, can only be told from the requests that went there.
+ * Tracks which models a backend has loaded or is loading. Ollama lists the loaded models, but their load options and loads
+ * in progress can only be inferred from the requests.
  */
 import { modelKey } from "../model-name.ts";
 import type { ModelCopy, Runner } from "../types.ts";
 
-/** A model that answered within this time is somebody's. */
+/** A model that responded within this time counts as in use. */
 const inUseMilliseconds = 30_000;
 
 interface Use {
   loadOptions: string;
   at: number;
-  /** Until when it counts as loaded though it isn't listed so. */
+  /** Until when it counts as loaded although it is not listed as loaded. */
   until: number;
 }
 
-/** A load, for as long as requests wait for it: Ollama drops it when the last one leaves. */
+/** A model load. It lasts only while requests wait for it, because Ollama aborts it when the last one leaves. */
 export interface Load extends Runner {
   waiting: number;
 }
 
 export class ModelMemory {
   #copies: ReadonlyMap<string, ModelCopy> = new Map();
-  /** These three go by builds: names of one digest share a runner. */
+  /** These three are keyed by build, because names with the same digest share a runner. */
   #listed: ReadonlySet<string> = new Set();
   #told: Readonly<Record<string, string>> = {};
   readonly #uses = new Map<string, Use>();
@@ -32,7 +32,7 @@ export class ModelMemory {
     return this.#load !== undefined;
   }
 
-  /** The load options of builds, for other nodes. */
+  /** Load options by build, to announce to other nodes. */
   get loadOptions(): Record<string, string> {
     return Object.fromEntries([...this.#uses].map(([build, { loadOptions }]) => [build, loadOptions]));
   }
@@ -41,7 +41,7 @@ export class ModelMemory {
     return this.#copies.get(model) ?? this.#copies.get(modelKey(model));
   }
 
-  /** Takes over what the backend lists. A model that is newly listed has its room, so its load keeps nobody out any more. */
+  /** Applies the backend's model list. A newly listed model has its memory, so its load no longer blocks other requests. */
   list(models: readonly ModelCopy[], now: number): void {
     const before = this.#listed;
     this.#copies = new Map(models.map((copy) => [modelKey(copy.name), copy]));
@@ -55,7 +55,7 @@ export class ModelMemory {
     if (this.#listed.has(build) && !before.has(build)) this.answered(this.#load, now, 0);
   }
 
-  /** Takes over what is new among the {@link loadOptions} that the backend's own node knows. */
+  /** Applies changes in the {@link loadOptions} that the backend's own node announces. */
   tell(told: Readonly<Record<string, string>>, now: number, lasts: number): void {
     for (const [build, loadOptions] of Object.entries(told)) {
       if (this.#told[build] !== loadOptions) this.#use(build, loadOptions, now, lasts);
@@ -63,7 +63,7 @@ export class ModelMemory {
     this.#told = told;
   }
 
-  /** Whether it can answer without a load. */
+  /** Returns whether the backend can respond without loading the model. */
   holds({ model, loadOptions }: Runner, now: number): boolean {
     const build = this.#buildOf(model);
     const use = this.#uses.get(build);
@@ -74,23 +74,23 @@ export class ModelMemory {
     return this.#load?.model === model && this.#load.loadOptions === loadOptions;
   }
 
-  /** Whether it would be a second load at the same time. */
+  /** Returns whether the request would start a second concurrent load. */
   mustWait(runner: Runner, now: number): boolean {
     return this.loading && !this.isLoading(runner) && !this.holds(runner, now);
   }
 
-  /** Whether others use the model with other options, so that each would reload it for the other. */
+  /** Returns whether the model is in use with other load options, so that clients would force reloads on each other. */
   displaces({ model, loadOptions }: Runner, now: number): boolean {
     const use = this.#uses.get(this.#buildOf(model));
     return use !== undefined && use.loadOptions !== loadOptions && now - use.at < inUseMilliseconds;
   }
 
-  /** Whether a load may push something out. */
+  /** Whether a load might evict another model. */
   get occupied(): boolean {
     return this.#listed.size > 0 || this.#uses.size > 0;
   }
 
-  /** A request goes there. @returns the load that it waits for, to be given to {@link leave} */
+  /** Records the start of a request. @returns the load that it waits for, to pass to {@link leave} */
   enter(runner: Runner, now: number): Load | undefined {
     if (this.holds(runner, now)) return undefined;
     this.#load ??= { model: runner.model, loadOptions: runner.loadOptions, waiting: 0 };
@@ -103,7 +103,10 @@ export class ModelMemory {
     if (load.waiting === 0 && load === this.#load) this.#load = undefined;
   }
 
-  /** What has begun to answer is in memory. @param lasts how long that is believed while it isn't listed */
+  /**
+   * Records that a model has started to respond, so it is in memory. @param lasts how long to assume that while it is not
+   * listed
+   */
   answered(runner: Runner, now: number, lasts: number): void {
     this.#use(this.#buildOf(runner.model), runner.loadOptions, now, lasts);
     if (this.isLoading(runner)) this.#load = undefined;

@@ -1,14 +1,12 @@
-/** The backends of this node: those of the config, asked how they are, and as they are announced. */
+/** The backends in this node's config: polls them and builds their announcements. */
 import { isLoopback } from "@quorumkit/schema";
 import { Loop } from "../../../common/loop.ts";
 import type { BackendSettings, InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
 import { askBackend, type FetchJson, reasonOf } from "./ask.ts";
 
-/** An answer that takes longer isn't one. */
 const askMilliseconds = 5_000;
 
-/** What was learnt of it by asking. */
 interface OwnState {
   readonly version: string | null;
   readonly healthy: boolean;
@@ -19,15 +17,15 @@ interface OwnState {
 interface OwnBackendOptions {
   backend: BackendSettings;
   fetchJson: FetchJson;
-  /** Milliseconds until it is asked again, by whether it answers. */
+  /** Returns the milliseconds until the next poll. */
   interval: (healthy: boolean) => number;
-  /** Told after each question that changed what is known. */
+  /** Called after each poll that changed the state. */
   onChange: () => void;
-  /** Told of models that it has loaded since the question before. */
+  /** Called with the models that were loaded since the previous poll. */
   onLoads: (models: readonly string[]) => void;
 }
 
-/** A backend of this node: asked again and again how it is and what it has. */
+/** Polls a local backend for its health and its models. */
 class OwnBackend {
   settings: BackendSettings;
   state: OwnState = { version: null, healthy: false, reason: "it has not been asked yet", models: [] };
@@ -49,7 +47,7 @@ class OwnBackend {
         await this.ask();
         return this.#options.interval(this.state.healthy);
       },
-      // A question that fails is an answer too: nothing is thrown.
+      // A failed poll is a result too, so nothing is thrown.
       onError: () => undefined,
     });
   }
@@ -60,12 +58,12 @@ class OwnBackend {
     await this.#running;
   }
 
-  /** Asks with the next round, which begins now. */
+  /** Starts the next round now. */
   wake(): void {
     this.#loop?.wake();
   }
 
-  /** Asks now; where a question is under way, another one follows it. @returns whether it answered */
+  /** Polls now, or right after the poll in progress. @returns whether the backend responded */
   ask(): Promise<boolean> {
     if (this.#running === undefined) {
       this.#running = this.#askOnce().finally(() => {
@@ -94,7 +92,7 @@ class OwnBackend {
       return true;
     } catch (error) {
       if (this.#stopped()) return false;
-      // One answer that is late may be the fault of a busy machine; it isn't taken for dead before the second one.
+      // A busy host can cause one timeout, so the backend is marked unhealthy only after the second.
       if (timeout.aborted && before.healthy && this.#timeouts === 0) {
         this.#timeouts += 1;
         return false;
@@ -121,7 +119,7 @@ class OwnBackend {
   }
 }
 
-/** Its models as they are while it doesn't run. */
+/** Returns the models of a backend that is down, with none of them loaded. */
 function unloaded({ models }: OwnState): readonly ModelCopy[] {
   return models.some((copy) => copy.loaded !== null) ? models.map((copy) => ({ ...copy, loaded: null })) : models;
 }
@@ -129,7 +127,7 @@ function unloaded({ models }: OwnState): readonly ModelCopy[] {
 interface OwnBackendsOptions {
   nodeId: string;
   settings: () => InferenceSettings;
-  /** The API of this node as others reach it, `http://host:port`. */
+  /** Advertised URL of this node's API, `http://host:port`. */
   nodeUrl: () => string;
   fetchJson: FetchJson;
   onChange: () => void;
@@ -146,7 +144,7 @@ export class OwnBackends {
     this.#options = options;
   }
 
-  /** Follows the config of now: backends come, go and change. */
+  /** Adds, removes and updates backends to match the current config. */
   reconcile(): void {
     const wanted = new Map(this.#options.settings().backends.map((backend) => [backend.name, backend]));
     for (const [name, backend] of this.#backends) {
@@ -159,19 +157,19 @@ export class OwnBackends {
       if (known === undefined) this.#add(settings);
       else {
         known.settings = settings;
-        // The interval may be another one.
+        // The interval may have changed.
         known.wake();
       }
     }
     this.#changed();
   }
 
-  /** Asks one of them at once. @returns whether it answered; undefined where there is none of that name */
+  /** Polls one backend now. @returns whether it responded; undefined if the name is unknown */
   async ask(name: string): Promise<boolean | undefined> {
     return this.#backends.get(name)?.ask();
   }
 
-  /** Resolves when each of them has been asked. */
+  /** Resolves when every backend has been polled. */
   async askAll(): Promise<void> {
     await Promise.all([...this.#backends.values()].map((backend) => backend.ask()));
   }
@@ -180,7 +178,7 @@ export class OwnBackends {
     await Promise.all([...this.#backends.values()].map((backend) => backend.stop()));
   }
 
-  /** What there is to announce; the same array as long as nothing changes. */
+  /** Returns the announcements. The array is the same until something changes. */
   announced(): readonly AnnouncedBackend[] {
     const nodeUrl = this.#options.nodeUrl();
     if (this.#announced === undefined || nodeUrl !== this.#nodeUrl) {
@@ -212,7 +210,7 @@ export class OwnBackends {
         return healthy ? healthCheckInterval : Math.min(healthCheckInterval, breaker.openFor);
       },
       onChange: () => {
-        // A question may end after its backend has left the config.
+        // A poll may finish after its backend was removed from the config.
         if (this.#backends.get(settings.name) === backend) this.#changed();
       },
       onLoads,

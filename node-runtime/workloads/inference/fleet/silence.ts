@@ -1,18 +1,18 @@
 /**
- * Tells a backend that hangs by its traffic, since it goes on answering health questions: for how long it has had requests
- * without sending a byte. That adds up over clients who give up one after the other.
+ * Detects a hung backend from its traffic, because it still passes health checks. Measures how long the backend has had
+ * requests without sending a byte. The time accumulates across clients that give up one after another.
  */
 
-/** After so long without a request, or without another such silence, what was seen says nothing any more. */
+/** Observations are discarded after this long without a request, or without an equally long silence. */
 const forgottenMilliseconds = 10 * 60_000;
 
 export class Silence {
   #requests = 0;
-  /** When it began, moved on by the times in which nothing was asked. */
+  /** Start of the silence, shifted forward by idle periods. */
   #since = 0;
   #idleSince = -Infinity;
   #givenUp = false;
-  /** Answers without a stream are silent until they are whole: the longest silence that ended well, and when. */
+  /** The longest silence that ended with a response, and when. Non-streaming responses are silent until complete. */
   #longest = 0;
   #longestAt = -Infinity;
 
@@ -25,7 +25,7 @@ export class Silence {
     this.#requests += 1;
   }
 
-  /** @param usual false where a model had to be loaded first */
+  /** @param usual false if a model had to be loaded first */
   heard(now: number, usual: boolean): void {
     const length = now - this.#since;
     if (usual && !this.#givenUp && (length >= this.#longest || now - this.#longestAt > forgottenMilliseconds)) {
@@ -42,12 +42,12 @@ export class Silence {
     if (this.#requests === 0) this.#idleSince = now;
   }
 
-  /** Whether requests had better go elsewhere. Once it has had none for `limit`, one is let through as a trial. */
+  /** Returns whether requests should go elsewhere. After `limit` without requests, one is let through as a trial. */
   keepsAway(now: number, limit: number): boolean {
     return this.#isLong(now, limit) && (this.#requests > 0 || now - this.#idleSince < limit);
   }
 
-  /** Whether a request has ended in a silence that still lasts. */
+  /** Returns whether a request ended during a stall that is still ongoing. */
   hangs(now: number, limit: number): boolean {
     return this.#givenUp && this.#isLong(now, limit);
   }

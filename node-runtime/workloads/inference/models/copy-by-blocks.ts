@@ -1,4 +1,4 @@
-/** Copies a model from other nodes: the manifest, then its blobs as blocks, each checked against its digest. */
+/** Copies a model from other nodes: first the manifest, then its blobs as blocks, each verified against its digest. */
 import { lstat, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
@@ -9,24 +9,24 @@ import { hasBlob, type Layer, layersOf, placeBlob, placeManifest, removeLink } f
 import { askManifest, type FoundManifest } from "./offers.ts";
 import { freeBytes, reservedBytes } from "./room.ts";
 
-// Notes of copies that have begun: a file beside the blocks names those that belong to one model. What a failed transfer
-// left stays for the next attempt, and goes when nobody wants that model any more.
+// A marker file next to the blocks lists the blocks of a transfer in progress. Leftovers of a failed transfer are kept for
+// the next attempt, and removed once the model is no longer wanted.
 
 const suffix = ".incoming";
 const note = z.array(z.string().regex(/^[0-9a-f]{64}$/));
 
-/** @param digest of the manifest @param layers digests of the blocks */
+/** @param digest digest of the manifest @param layers digests of the blocks */
 export async function noteIncoming(blocksDirectory: string, digest: string, layers: readonly string[]): Promise<void> {
   await mkdir(blocksDirectory, { recursive: true, mode: 0o750 });
   await writeFile(join(blocksDirectory, `${digest}${suffix}`), JSON.stringify(layers), { mode: 0o640 });
 }
 
-/** The copy is whole, and its blocks are where they belong. */
+/** Called when the copy is complete and its blocks are in place. */
 async function forgetIncoming(blocksDirectory: string, digest: string): Promise<void> {
   await rm(join(blocksDirectory, `${digest}${suffix}`), { force: true });
 }
 
-/** Removes what is left of transfers of models that are not wanted any more. @returns how many there were */
+/** Removes the leftovers of transfers whose models are no longer wanted. @returns the number of such transfers */
 export async function clearIncoming(blocksDirectory: string, isWanted: (digest: string) => boolean): Promise<number> {
   const names = await readdir(blocksDirectory).catch(() => []);
   const given = names
@@ -37,7 +37,7 @@ export async function clearIncoming(blocksDirectory: string, isWanted: (digest: 
     const text = await readFile(join(blocksDirectory, `${digest}${suffix}`), "utf8");
     for (const layer of readNote(text)) {
       await rm(join(blocksDirectory, `${layer}.partial`), { force: true });
-      // A link leads to a model that this node has.
+      // A symlink points to a model that this node has.
       if ((await lstat(join(blocksDirectory, layer)).catch(() => undefined))?.isFile() === true) {
         await rm(join(blocksDirectory, layer), { force: true });
       }
@@ -54,37 +54,33 @@ function readNote(text: string): readonly string[] {
 /** A node that has the model. */
 export interface CopySource {
   nodeId: string;
-  /** Of its API. */
   nodeUrl: string;
 }
 
 interface CopyRequest {
-  /** With its tag. */
+  /** Includes the tag. */
   model: string;
-  /** Of its manifest. */
+  /** Digest of the manifest. */
   digest: string;
   sources: readonly CopySource[];
-  /** Of the backend that gets it. */
+  /** Models directory of the destination backend. */
   modelsDirectory: string;
 }
 
 interface CopyDeps {
   client: BackendClient;
   p2p: () => Pick<P2pView, "fetchBlock">;
-  /** Where peer-to-peer puts blocks: `<data_dir>/blocks`. */
+  /** Where p2p stores blocks: `<data_dir>/blocks`. */
   blocksDirectory: string;
-  /** Whether the model is still wanted; asked before it is made visible. */
+  /** Returns whether the model is still wanted. Checked before the model becomes visible. */
   isWanted: () => boolean;
-  /** Told how many bytes came. */
+  /** Called with the number of bytes received. */
   onBytes: (bytes: number) => void;
   /** Replaced in tests. */
   measure?: (directory: string) => Promise<number>;
 }
 
-/**
- * Blobs that are there aren't fetched again, and what a failed attempt left is gone on with.
- * @throws Error naming what is wrong; the model is there whole, or not at all
- */
+/** Skips existing blobs and resumes failed attempts. The model appears atomically. @throws Error that describes the problem */
 export async function copyByBlocks(request: CopyRequest, deps: CopyDeps, signal: AbortSignal): Promise<void> {
   const { model, digest, modelsDirectory } = request;
   const { p2p, blocksDirectory } = deps;
@@ -106,13 +102,13 @@ export async function copyByBlocks(request: CopyRequest, deps: CopyDeps, signal:
     fetched.push({ digest: block, path: answer.path });
   }
   if (!deps.isWanted()) throw new Error("it was deleted meanwhile");
-  // All at once at the end: an Ollama that starts removes blobs that no manifest names yet.
+  // Install all blobs at the end, because Ollama removes unreferenced blobs when it starts.
   for (const block of fetched) await placeBlob(modelsDirectory, block.digest, block.path);
   await placeManifest(modelsDirectory, { model, bytes, modifiedAt, layers });
   await forgetIncoming(blocksDirectory, digest);
 }
 
-/** From the first source that has it. The blocks may come from any of those that were asked, this one first. */
+/** Returns the first source's manifest that can be fetched. Every source that responded can provide blocks, that one first. */
 async function manifestFrom(
   { model, digest, sources }: CopyRequest,
   { client }: CopyDeps,
@@ -123,7 +119,7 @@ async function manifestFrom(
   const providers: string[] = [];
   for (const { nodeId, nodeUrl } of sources) {
     try {
-      // Whoever is asked has its blobs as blocks from then on.
+      // Requesting the manifest causes a node to offer the model's blobs as blocks.
       const manifest = await askManifest(client, { nodeUrl, model, digest }, signal);
       found ??= manifest;
       providers.push(nodeId);

@@ -1,4 +1,4 @@
-/** The keeping of copies, with Ollamas that only answer what they are asked for. Blocks are tested with real ones. */
+/** Tests replication against Ollama stubs. Block transfers are tested with real Ollama servers. */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { once } from "node:events";
@@ -20,7 +20,7 @@ interface Asked {
   body: unknown;
 }
 
-/** A keeper of node-2/local, which is an HTTP server; node-1/local has `tiny:latest`. */
+/** Creates a replicator for node-2/local, which is an HTTP stub. node-1/local has `tiny:latest`. */
 async function prepare(t: TestContext, answer: (asked: Asked) => { status?: number; lines: unknown[] }) {
   const directory = await temporaryDirectory(t);
   const store = await openTestStore(t);
@@ -58,7 +58,7 @@ async function prepare(t: TestContext, answer: (asked: Asked) => { status?: numb
     },
   });
   const known = Promise.withResolvers<undefined>();
-  /** The model is deleted, and this node knows it. */
+  /** Deletes the model and waits until this node has seen the tombstone. */
   const forgotten = async (): Promise<void> => {
     await tombstones.forget("tiny");
     await known.promise;
@@ -100,7 +100,7 @@ async function prepare(t: TestContext, answer: (asked: Asked) => { status?: numb
   const pass = (milliseconds: number): void => {
     now += milliseconds;
   };
-  /** Resolves at the end of the round that is under way, or of the next one. */
+  /** Resolves at the end of the current round, or of the next one. */
   const round = (): Promise<void> =>
     new Promise((resolve) => {
       rounds.push(resolve);
@@ -108,7 +108,7 @@ async function prepare(t: TestContext, answer: (asked: Asked) => { status?: numb
   return { keeper, fleet, become, asked, records, nextOutcome, round, forgotten, pass };
 }
 
-test("a copy is pulled where no blocks can come, and tried again when that fails", async (t) => {
+test("pulls a copy if no blocks are available, and retries on failure", async (t) => {
   let failures = 1;
   const parts = await prepare(t, () =>
     failures-- > 0 ? { lines: [{ status: "pulling" }, { error: "no such host" }] } : { lines: [{ status: "success" }] },
@@ -126,7 +126,7 @@ test("a copy is pulled where no blocks can come, and tried again when that fails
   assert.equal(parts.keeper.wanted.get("tiny:latest"), 2);
 });
 
-test("a pull that brought another version is undone, and not tried again", async (t) => {
+test("undoes a pull that returned a different version, and does not retry it", async (t) => {
   const parts = await prepare(t, () => ({ lines: [{ status: "success" }] }));
   parts.fleet.onRefresh = () => {
     const deleted = parts.asked.some(({ path }) => path === "/api/delete");
@@ -148,7 +148,7 @@ test("a pull that brought another version is undone, and not tried again", async
   );
 });
 
-test("copies of a deleted model are removed", async (t) => {
+test("removes the copies of a deleted model", async (t) => {
   const parts = await prepare(t, () => ({ status: 404, lines: [{ error: "model 'tiny' not found" }] }));
   const removed = Promise.withResolvers<undefined>();
   parts.fleet.onRefresh = () => {
@@ -163,7 +163,7 @@ test("copies of a deleted model are removed", async (t) => {
   assert.deepEqual(parts.asked, [{ path: "/api/delete", body: { model: "tiny:latest" } }]);
 });
 
-test("a model that was deleted while it was pulled is not kept", async (t) => {
+test("discards a model that was deleted during the pull", async (t) => {
   const parts = await prepare(t, ({ path }) => ({ lines: path === "/api/pull" ? [{ status: "success" }] : [] }));
   parts.fleet.onRefresh = async () => {
     const deleted = parts.asked.some(({ path }) => path === "/api/delete");

@@ -1,6 +1,6 @@
 /**
- * Keeps as many copies of each model as are wanted: at start, when the fleet changes, and at each
- * `fault_tolerance.redundancy.update_interval`. Each node cares for its own backends, one transfer at a time.
+ * Maintains the desired number of copies of each model. Runs at startup, on fleet changes and every
+ * `fault_tolerance.redundancy.update_interval`. Each node handles its own backends, one transfer at a time.
  */
 import type { Logger } from "pino";
 import type { P2pView } from "../../../p2p/view.ts";
@@ -22,7 +22,7 @@ export interface CopyKeeperOptions {
   fleet: Fleet;
   client: BackendClient;
   p2p: () => Pick<P2pView, "fetchBlock">;
-  /** Whether models can be copied by blocks: `p2p.enabled` is set, and the node has a join token. */
+  /** Whether models can be copied as blocks: `p2p.enabled` is set and the node has a join token. */
   p2pEnabled: () => boolean;
   blocksDirectory: string;
   tombstones: Tombstones;
@@ -32,11 +32,11 @@ export interface CopyKeeperOptions {
   log: Logger;
   /** Milliseconds since the epoch. */
   now: () => number;
-  /** How long copies of a backend that doesn't answer count, in milliseconds; default 60,000: it may only be restarted. */
+  /** How long the copies on an unhealthy backend still count, because it may only be restarting. Default 60,000 ms. */
   awaitMilliseconds?: number;
-  /** Waits after a failed transfer, in milliseconds; by default 5 s, growing to the update interval. */
+  /** Initial backoff after a failed transfer; it grows up to the update interval. Default 5 s. */
   retryMilliseconds?: number;
-  /** Changes of the fleet within this time are looked at together. */
+  /** Debounce interval for fleet changes. */
   pauseMilliseconds?: number;
 }
 
@@ -44,7 +44,7 @@ const defaultAwaitMilliseconds = 60_000;
 const defaultRetryMilliseconds = 5_000;
 const deleteMilliseconds = 30_000;
 
-/** A registry has something else under the name than the cluster. */
+/** The registry has a different version of the model than the cluster. */
 class OtherVersionError extends Error {}
 
 export class CopyKeeper {
@@ -52,7 +52,6 @@ export class CopyKeeper {
   readonly #log: Logger;
   readonly #operations: ModelOperations;
   readonly #retries: RetryTable;
-  /** Since when backends don't answer. */
   readonly #silentSince = new Map<BackendId, number>();
   readonly #told = new Set<string>();
   readonly #loop: FleetLoop;
@@ -70,7 +69,7 @@ export class CopyKeeper {
     this.#loop = new FleetLoop(options.fleet, { round, onError }, options.pauseMilliseconds);
   }
 
-  /** Backends that should have each model, as seen last. */
+  /** Desired number of copies of each model, from the last plan. */
   get wanted(): ReadonlyMap<string, number> {
     return this.#wanted;
   }
@@ -79,7 +78,7 @@ export class CopyKeeper {
     this.#loop.start();
   }
 
-  /** Looks again at once, or after the transfer that is under way. */
+  /** Reconciles now, or after the transfer in progress. */
   wake(): void {
     this.#loop.wake();
   }
@@ -88,10 +87,10 @@ export class CopyKeeper {
     return this.#loop.stop();
   }
 
-  /** @returns milliseconds until the next look */
+  /** @returns milliseconds until the next round */
   async #round(signal: AbortSignal): Promise<number> {
     const { tombstones, room, offers, settings, blocksDirectory, own, fleet } = this.#options;
-    // Without them a deleted model could come back.
+    // Without the tombstones, a deleted model could return.
     await Promise.all([tombstones.ready, room.ready]);
     const isStopped = (): boolean => signal.aborted;
     if (isStopped()) return Infinity;
@@ -106,7 +105,7 @@ export class CopyKeeper {
     }
     const after = this.#plan();
     const needed = new Set(after.needs.map(({ digest }) => digest));
-    // A backend that is only restarted goes on with what came before.
+    // Keep partial transfers while a backend is down, so that it can resume them after a restart.
     const allThere = own().every(({ id }) => fleet.find(id)?.healthy === true);
     await clearIncoming(blocksDirectory, (digest) => !allThere || needed.has(digest));
     await offers.prune();
@@ -127,7 +126,7 @@ export class CopyKeeper {
     this.#noteSilent(backends);
     const plan = planCopies({
       backends,
-      // Without a join token no other node can be asked for blocks.
+      // Without a join token, this node cannot request blocks from other nodes.
       own: byBlocks ? own() : own().map((backend) => ({ ...backend, modelsDirectory: null })),
       factor: redundancy.factor,
       fits: ({ id }, bytes) => room.fits(id, bytes),
@@ -183,7 +182,7 @@ export class CopyKeeper {
     );
   }
 
-  /** What the registry has now may be another version: then the others stay as they are, and this copy goes. */
+  /** Pulls a copy. If the registry now has a different version, the new copy is deleted and the others are kept. */
   async #pull({ backend, model, digest }: CopyNeed, signal: AbortSignal): Promise<void> {
     const { fleet, tombstones, now } = this.#options;
     const begin = now();
@@ -222,7 +221,7 @@ export class CopyKeeper {
   }
 
   #waits(error: unknown): { first: number; most: number } {
-    // It would be pulled whole, and in vain, each time.
+    // Every retry would pull the entire model in vain.
     if (error instanceof OtherVersionError) return { first: Infinity, most: Infinity };
     const { settings, retryMilliseconds = defaultRetryMilliseconds } = this.#options;
     return { first: retryMilliseconds, most: settings().redundancy.updateInterval };
@@ -240,7 +239,7 @@ export class CopyKeeper {
     return since !== undefined && this.#options.now() - since < this.#awaitMilliseconds;
   }
 
-  /** Until the first of those that are awaited isn't any more. */
+  /** Returns the time until the next grace period ends. */
   #silenceEndsIn(): number {
     const now = this.#options.now();
     const ends = [...this.#silentSince.values()].map((since) => since + this.#awaitMilliseconds - now);
@@ -251,7 +250,7 @@ export class CopyKeeper {
     return this.#options.awaitMilliseconds ?? defaultAwaitMilliseconds;
   }
 
-  /** Says once of each copy that can't be made why. */
+  /** Logs once why each stuck copy cannot be created. */
   #tellStuck({ stuck }: CopyPlan): void {
     const now = new Set(stuck.map(({ backend, model, reason }) => `${backend.id}\0${model}\0${reason}`));
     for (const text of this.#told) if (!now.has(text)) this.#told.delete(text);

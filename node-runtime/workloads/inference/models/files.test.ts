@@ -1,4 +1,4 @@
-/** Files of models on their way, on a real disk. */
+/** Tests model files during transfers, on a real disk. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { mkdir, readdir, readFile, readlink, rm, stat, symlink, writeFile } from "node:fs/promises";
@@ -11,7 +11,7 @@ import { BlockOffers } from "./offers.ts";
 
 const digestOf = (text: string): string => createHash("sha256").update(text).digest("hex");
 
-/** A manifest over two blobs, and the blobs as blocks. */
+/** Creates a manifest with two blobs, and the blobs as blocks. */
 async function prepare(t: TestContext) {
   const directory = await temporaryDirectory(t);
   const blocksDirectory = join(directory, "blocks");
@@ -25,7 +25,7 @@ async function prepare(t: TestContext) {
   return { blocksDirectory, modelsDirectory, file };
 }
 
-test("a model is placed with the time at which it was made", async (t) => {
+test("installs a model with its original modification time", async (t) => {
   const { blocksDirectory, modelsDirectory, file } = await prepare(t);
   for (const { digest } of file.layers) await placeBlob(modelsDirectory, digest, join(blocksDirectory, digest));
   await placeManifest(modelsDirectory, file);
@@ -36,14 +36,14 @@ test("a model is placed with the time at which it was made", async (t) => {
   assert.deepEqual((await readdir(modelsDirectory)).sort(), ["blobs", "manifests"]);
 });
 
-test("without all blobs there is no manifest", async (t) => {
+test("writes no manifest if a blob is missing", async (t) => {
   const { blocksDirectory, modelsDirectory, file } = await prepare(t);
   await placeBlob(modelsDirectory, digestOf("config"), join(blocksDirectory, digestOf("config")));
   await assert.rejects(placeManifest(modelsDirectory, file), new RegExp(digestOf("weights")));
   await assert.rejects(stat(manifestFile(modelsDirectory, "tiny:latest")), { code: "ENOENT" });
 });
 
-test("what is offered are links to the blobs, which go with them", async (t) => {
+test("offers blobs as symlinks, which are pruned when the blobs are removed", async (t) => {
   const { blocksDirectory, modelsDirectory, file } = await prepare(t);
   for (const { digest } of file.layers) await placeBlob(modelsDirectory, digest, join(blocksDirectory, digest));
   await placeManifest(modelsDirectory, file);
@@ -65,7 +65,7 @@ test("what is offered are links to the blobs, which go with them", async (t) => 
   assert.deepEqual(await readdir(blocksDirectory), [digestOf("config")]);
 });
 
-test("what is left of a transfer goes when nobody wants the model any more", async (t) => {
+test("removes the leftovers of a transfer once the model is no longer wanted", async (t) => {
   const { blocksDirectory } = await prepare(t);
   const [config, weights, linked] = [digestOf("config"), digestOf("weights"), "f".repeat(64)];
   await writeFile(join(blocksDirectory, `${linked}.partial`), "half");
@@ -79,7 +79,7 @@ test("what is left of a transfer goes when nobody wants the model any more", asy
 
 const [config, weights] = ["c".repeat(64), "d".repeat(64)];
 
-test("the file of a manifest follows from the name of the model", () => {
+test("derives the manifest path from the model name", () => {
   const paths = {
     tiny: "/m/manifests/registry.ollama.ai/library/tiny/latest",
     "owner/model:1b": "/m/manifests/registry.ollama.ai/owner/model/1b",
@@ -88,13 +88,13 @@ test("the file of a manifest follows from the name of the model", () => {
   for (const [name, path] of Object.entries(paths)) assert.equal(manifestFile("/m", name), path);
 });
 
-test("no name leads out of the directory", () => {
+test("rejects names that would escape the directory", () => {
   for (const name of ["../../etc/passwd", "..", "a/../b", "_../a/b", "a..b/../c", "/etc/passwd", "a:..", ""]) {
     assert.throws(() => manifestFile("/m", name), { name: "ManifestError" }, name);
   }
 });
 
-test("the blobs of a manifest, each once", () => {
+test("lists each blob of a manifest once", () => {
   const text = (digest: string, size: number) => ({ digest: `sha256:${digest}`, size, mediaType: "x" });
   const manifest = { config: text(config, 1), layers: [text(weights, 2), text(weights, 2)] };
   assert.deepEqual(layersOf(Buffer.from(JSON.stringify(manifest))), [
@@ -103,7 +103,7 @@ test("the blobs of a manifest, each once", () => {
   ]);
 });
 
-test("what is no manifest says what is wrong with it", () => {
+test("reports what is wrong with an invalid manifest", () => {
   assert.throws(() => layersOf(Buffer.from("no")), /not JSON/);
   const wrong = { config: { digest: "sha256:../../x", size: 1 }, layers: [] };
   assert.throws(() => layersOf(Buffer.from(JSON.stringify(wrong))), /config\.digest/);

@@ -1,6 +1,6 @@
 /**
- * How Ollama keeps models on disk: a manifest for each name, which names blobs by their digest. They are put there so that
- * it never sees half of a model.
+ * Ollama's on-disk layout: one manifest per name, which references blobs by digest. Files are installed so that Ollama never
+ * sees a partial model.
  */
 import { createHash } from "node:crypto";
 import { constants } from "node:fs";
@@ -24,17 +24,17 @@ const layer = z.looseObject({
 });
 const manifest = z.looseObject({ config: layer, layers: z.array(layer).max(1_000) });
 
-/** A manifest that isn't one, or a name that Ollama would refuse. */
+/** An invalid manifest, or a name that Ollama would reject. */
 export class ManifestError extends Error {
   override readonly name = "ManifestError";
 }
 
-/** SHA-256 of a manifest's bytes: what Ollama calls the digest of the model. */
+/** Returns the SHA-256 of a manifest's bytes, which Ollama calls the model's digest. */
 export function manifestDigest(bytes: Uint8Array): string {
   return createHash("sha256").update(bytes).digest("hex");
 }
 
-/** The blobs that a manifest names, each once. @throws ManifestError */
+/** Returns the distinct blobs that a manifest references. @throws ManifestError */
 export function layersOf(bytes: Uint8Array): Layer[] {
   const value = parseJson(Buffer.from(bytes).toString("utf8"));
   if (value === undefined) throw new ManifestError("the manifest is not JSON");
@@ -48,10 +48,10 @@ export function layersOf(bytes: Uint8Array): Layer[] {
   return [...sizes].map(([digest, sizeBytes]) => ({ digest, sizeBytes }));
 }
 
-/** Where the manifest of a model lies. @throws ManifestError for what is no name of a model */
+/** Returns the path of a model's manifest. @throws ManifestError if the name is invalid */
 export function manifestFile(modelsDirectory: string, model: string): string {
   const parts = parseModelName(model);
-  // A host may be made of dots; the other parts of a path have to begin with a letter, a digit or an underscore.
+  // Only the host needs the dot check. The other path segments must start with a letter, digit or underscore.
   if (parts === undefined || parts.host.includes("..")) {
     throw new ManifestError(`${JSON.stringify(model.slice(0, 300))} is no name of a model`);
   }
@@ -59,21 +59,21 @@ export function manifestFile(modelsDirectory: string, model: string): string {
   return join(modelsDirectory, "manifests", host, namespace, name, tag);
 }
 
-/** Where a blob lies. @param digest 64 lower-case hex digits */
+/** Returns the path of a blob. @param digest 64 lower-case hex digits */
 export function blobFile(modelsDirectory: string, digest: string): string {
   return join(modelsDirectory, "blobs", `sha256-${digest}`);
 }
 
-/** Whether a blob is there. Its digest was checked when it came: by this node, or by Ollama. */
+/** Returns whether a blob exists. This node or Ollama verified its digest on arrival. */
 export async function hasBlob(modelsDirectory: string, { digest, sizeBytes }: Layer): Promise<boolean> {
   return (await stat(blobFile(modelsDirectory, digest)).catch(() => undefined))?.size === sizeBytes;
 }
 
-/** Moves a block, which is durable already, among the blobs; copies it where they lie on another file system. */
+/** Moves an already durable block into the blob directory, or copies it if that is on another file system. */
 export async function placeBlob(modelsDirectory: string, digest: string, from: string): Promise<void> {
   const to = blobFile(modelsDirectory, digest);
   await mkdir(dirname(to), { recursive: true, mode: 0o755 });
-  // As Ollama itself has them: it may run as another user.
+  // The mode that Ollama uses. Ollama may run as a different user.
   await chmod(from, 0o644);
   try {
     await rename(from, to);
@@ -89,16 +89,16 @@ export async function placeBlob(modelsDirectory: string, digest: string, from: s
 }
 
 /**
- * Writes the manifest last of all: with it the model is there.
- * @param modifiedAt when the model was made; the copy is not younger, so that the newest of several stays the newest
- * @throws Error where a blob is missing, as when the model was deleted meanwhile; there is no manifest then
+ * Writes the manifest, which must come last because it publishes the model. @param modifiedAt the source's modification
+ * time, so that copying does not change which build is newest @throws Error if a blob is missing, for example after a
+ * concurrent delete; no manifest is left then
  */
 export async function placeManifest(
   modelsDirectory: string,
   { model, bytes, modifiedAt, layers }: { model: string; bytes: Buffer; modifiedAt: Date; layers: readonly Layer[] },
 ): Promise<void> {
   const to = manifestFile(modelsDirectory, model);
-  // Beside the manifests it would be taken for one.
+  // In the manifests directory, Ollama would mistake the temporary file for a manifest.
   const made = join(modelsDirectory, ".incoming-manifest");
   await requireBlobs(modelsDirectory, layers);
   await writeFile(made, bytes, { mode: 0o644 });
@@ -108,7 +108,7 @@ export async function placeManifest(
   await rename(made, to);
   await syncDirectories([dirname(to)]);
   try {
-    // An Ollama that started just now removes blobs that no manifest names.
+    // If Ollama has just started, it may have removed the blobs as unreferenced.
     await requireBlobs(modelsDirectory, layers);
   } catch (error) {
     await rm(to, { force: true });
@@ -122,7 +122,7 @@ async function requireBlobs(modelsDirectory: string, layers: readonly Layer[]): 
   }
 }
 
-/** Removes a link to a blob: a block is to lie there. */
+/** Removes a symlink to a blob, so that a block can be stored at its path. */
 export async function removeLink(path: string): Promise<void> {
   if ((await lstat(path).catch(() => undefined))?.isSymbolicLink() === true) await rm(path, { force: true });
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RetryTable } from "./fleet-watch.ts";
 
-test("waits double up to the limit, and end with success", () => {
+test("the backoff doubles up to the limit, and resets on success", () => {
   let now = 1_000;
   const table = new RetryTable(() => now);
   const limits = { first: 100, most: 300 };

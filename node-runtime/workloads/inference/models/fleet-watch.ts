@@ -1,11 +1,11 @@
-/** Tells when something has changed in the fleet that matters to copies of models; requests come and go all the time. */
+/** Reports the fleet changes that matter for model replication, and ignores those caused by normal request traffic. */
 import { Loop, type LoopOptions } from "../../../common/loop.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Backend, BackendId, Fleet } from "../types.ts";
 
 const fleetPauseMilliseconds = 500;
 
-/** @param tell at most once in a pause, and only where it matters @returns what ends it */
+/** @param tell called at most once per pause, and only for relevant changes @returns an unsubscribe function */
 function watchFleet(
   fleet: Pick<Fleet, "list" | "onChange">,
   tell: () => void,
@@ -37,7 +37,7 @@ function fingerprint(backends: readonly Backend[]): string {
   );
 }
 
-/** Work that is done again and again, and at once when the fleet has changed in a way that matters. */
+/** A periodic loop that also runs after every relevant fleet change. */
 export class FleetLoop {
   readonly #fleet: Pick<Fleet, "list" | "onChange">;
   readonly #options: LoopOptions;
@@ -59,24 +59,24 @@ export class FleetLoop {
     this.#unwatch = watchFleet(this.#fleet, tell, this.#pauseMilliseconds);
   }
 
-  /** The next round comes at once, or after the one that is under way. */
+  /** Starts the next round now, or after the current one. */
   wake(): void {
     this.#loop?.wake();
   }
 
-  /** Resolves when no round is under way any more. */
+  /** Resolves when no round is running. */
   async stop(): Promise<void> {
     this.#unwatch?.();
     await this.#loop?.close();
   }
 }
 
-/** A backend of this node, as copies of models need to know it. */
+/** The properties of a local backend that replication needs. */
 export interface OwnBackend {
   id: BackendId;
   name: string;
   url: string;
-  /** Null where the node doesn't see its models: they are pulled, and nobody gets blocks of them. */
+  /** Null if the node has no access to its models. They are then pulled, and not offered as blocks. */
   modelsDirectory: string | null;
 }
 
@@ -84,7 +84,7 @@ export function ownBackends(nodeId: string, { backends }: Pick<InferenceSettings
   return backends.map(({ name, url, modelsDirectory }) => ({ id: `${nodeId}/${name}`, name, url, modelsDirectory }));
 }
 
-/** When things that failed are tried again: each wait is twice the one before. */
+/** Tracks exponential backoff per key: each wait is twice the previous one. */
 export class RetryTable {
   readonly #now: () => number;
   readonly #entries = new Map<string, { failures: number; dueAt: number }>();
@@ -110,13 +110,13 @@ export class RetryTable {
     this.#entries.delete(key);
   }
 
-  /** Forgets all others. */
+  /** Removes all other keys. */
   retain(keys: readonly string[]): void {
     const kept = new Set(keys);
     for (const key of this.#entries.keys()) if (!kept.has(key)) this.#entries.delete(key);
   }
 
-  /** Milliseconds until the next one is due; Infinity where none waits. */
+  /** Returns the milliseconds until the next retry is due; Infinity if there is none. */
   nextIn(): number {
     return Math.min(...[...this.#entries.values()].map(({ dueAt }) => Math.max(0, dueAt - this.#now())));
   }

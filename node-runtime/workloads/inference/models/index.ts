@@ -1,4 +1,4 @@
-/** Copies of models: where they should be, how they get there, that deleted ones stay deleted, and what is kept loaded. */
+/** Model management: placement and replication of copies, tombstones for deleted models, and preloading. */
 import type { FastifyInstance } from "fastify";
 import type { Logger } from "pino";
 import type { Metrics } from "../../../metrics/metrics.ts";
@@ -39,17 +39,17 @@ export interface ModelKeepingOptions extends Pick<
 
 export interface ModelKeeping {
   start: () => void;
-  /** Resolves when nothing of it runs any more. */
+  /** Resolves when all background work has stopped. */
   stop: () => Promise<void>;
-  /** The route that other nodes ask for a manifest. */
+  /** Adds the route from which other nodes fetch manifests. */
   routes: (app: FastifyInstance) => void;
-  /** Looks at once, as after a change of the config. */
+  /** Reconciles now, for example after a config change. */
   wake: () => void;
-  /** Before a model is deleted: every copy that is there now goes, also of nodes that are down. @throws the store's errors */
+  /** Called before a model is deleted. All existing copies will be removed, even on nodes that are down. @throws store errors */
   forget: (model: string) => Promise<void>;
-  /** After a model was pulled, created or copied under this name. @throws the store's errors */
+  /** Called after a model was pulled, created or copied under this name. @throws store errors */
   remember: (model: string) => Promise<void>;
-  /** Backends that should have each model. */
+  /** Returns the desired number of copies of each model. */
   wanted: () => ReadonlyMap<string, number>;
 }
 
@@ -90,7 +90,7 @@ export function createModelKeeping(options: ModelKeepingOptions): ModelKeeping {
       preloader.start();
     },
     stop: async () => {
-      // The first lets go of a keeper that waits for it.
+      // Stopping the tombstones unblocks a replicator that is waiting for them.
       await Promise.all([tombstones.stop(), room.stop(), keeper.stop(), preloader.stop()]);
     },
     routes: (app) => {

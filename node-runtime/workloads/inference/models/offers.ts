@@ -1,7 +1,4 @@
-/**
- * Gives copies of this node's models to other nodes, and asks for theirs: manifests by a route, blobs as blocks of
- * peer-to-peer.
- */
+/** Exchanges models with other nodes: manifests over an HTTP route, and blobs as p2p blocks. */
 import { lstat, mkdir, readdir, readFile, rename, rm, stat, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import type { FastifyInstance } from "fastify";
@@ -26,7 +23,6 @@ const query = z.strictObject({
     .describe("Digest that the model has to have; without it any."),
 });
 
-/** A manifest on its way to another node. */
 const manifestAnswer = z.object({
   model: z.string().describe("Name of the model, with its tag."),
   digest: z.string().describe("SHA-256 of the manifest."),
@@ -38,13 +34,13 @@ export class BlockOffers {
   readonly #own: () => readonly OwnBackend[];
   readonly #blocksDirectory: string;
 
-  /** @param options.blocksDirectory where peer-to-peer looks for blocks: `<data_dir>/blocks` */
+  /** @param options.blocksDirectory where p2p stores blocks: `<data_dir>/blocks` */
   constructor(options: { own: () => readonly OwnBackend[]; blocksDirectory: string }) {
     this.#own = options.own;
     this.#blocksDirectory = options.blocksDirectory;
   }
 
-  /** The manifest of a model that a backend of this node has; from now on its blobs are there as blocks. */
+  /** Returns the manifest of a model on a local backend, and exposes its blobs as blocks from then on. */
   async offer(model: string, digest?: string): Promise<z.output<typeof manifestAnswer> | undefined> {
     for (const { modelsDirectory } of this.#own()) {
       if (modelsDirectory === null) continue;
@@ -54,7 +50,7 @@ export class BlockOffers {
       const found = manifestDigest(bytes);
       if (digest !== undefined && found !== digest) continue;
       const { mtimeMs } = await stat(file);
-      // Rounded down: the copy is not to be younger than what it is a copy of.
+      // Round down, so that the copy is never newer than its source.
       const modifiedAt = new Date(Math.floor(mtimeMs)).toISOString();
       await mkdir(this.#blocksDirectory, { recursive: true, mode: 0o750 });
       for (const layer of layersOf(bytes)) await this.#link(layer.digest, blobFile(modelsDirectory, layer.digest));
@@ -64,7 +60,7 @@ export class BlockOffers {
     return undefined;
   }
 
-  /** Removes links to blobs that are gone. */
+  /** Removes symlinks to blobs that no longer exist. */
   async prune(): Promise<void> {
     for (const name of await readdir(this.#blocksDirectory).catch(() => [])) {
       const path = join(this.#blocksDirectory, name);
@@ -72,7 +68,7 @@ export class BlockOffers {
     }
   }
 
-  /** The route that other nodes ask. */
+  /** Adds the manifest route for other nodes. */
   routes(parent: FastifyInstance): void {
     const app = parent.withTypeProvider<ZodTypeProvider>();
     app.get(
@@ -101,12 +97,12 @@ export class BlockOffers {
     );
   }
 
-  /** A block that lies there already, fetched by peer-to-peer, stays. */
+  /** Symlinks a blob as a block. An existing block that p2p fetched is kept. */
   async #link(digest: string, target: string): Promise<void> {
     const path = join(this.#blocksDirectory, digest);
     const present = await lstat(path).catch(() => undefined);
     if (present !== undefined && !present.isSymbolicLink()) return;
-    // Made beside and renamed: the path is never without the link while somebody reads it.
+    // Replace the link atomically, so that readers never find the path missing.
     const made = `${path}.link`;
     await rm(made, { force: true });
     await symlink(target, made);
@@ -118,10 +114,9 @@ async function isLink(path: string): Promise<boolean> {
   return (await lstat(path).catch(() => undefined))?.isSymbolicLink() === true;
 }
 
-/** A manifest with the digest that was asked for. */
+/** A manifest that has the requested digest. */
 export interface FoundManifest {
   bytes: Buffer;
-  /** When the model was made. */
   modifiedAt: Date;
 }
 
@@ -129,8 +124,8 @@ const limitMilliseconds = 10_000;
 const limitBytes = 1024 ** 2;
 
 /**
- * @param nodeUrl of the API of the other node
- * @throws Error where it can't be reached, refuses, or has another manifest
+ * @param nodeUrl API URL of the other node @throws Error if the node is unreachable, rejects the request or has a different
+ * manifest
  */
 export async function askManifest(
   client: BackendClient,

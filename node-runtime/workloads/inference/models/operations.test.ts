@@ -10,7 +10,7 @@ import { ModelOperations } from "./operations.ts";
 const never = new AbortController().signal;
 const operations = new ModelOperations(new BackendClient(undefined));
 
-/** Answers each path with a status and a text. @returns its URL, and what was asked */
+/** Serves a status and a body for each path. @returns the server's URL and the recorded requests */
 async function serve(t: TestContext, answers: Record<string, [number, string]>) {
   const asked: string[] = [];
   const server = createServer((request, response) => {
@@ -28,7 +28,7 @@ async function serve(t: TestContext, answers: Record<string, [number, string]>) 
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, asked };
 }
 
-test("a model that only embeds is loaded by an embedding of nothing", async (t) => {
+test("loads an embedding-only model with an empty embed request", async (t) => {
   const { url, asked } = await serve(t, {
     "/api/generate": [400, '{"error":"\\"m\\" does not support generate"}'],
     "/api/embed": [200, "{}"],
@@ -40,13 +40,13 @@ test("a model that only embeds is loaded by an embedding of nothing", async (t) 
   ]);
 });
 
-test("how long a model stays is said in seconds", async (t) => {
+test("sends the keep-alive in seconds", async (t) => {
   const { url, asked } = await serve(t, { "/api/generate": [200, "{}"] });
   await operations.load(url, "m", 300, never);
   assert.deepEqual(asked, ['POST /api/generate {"model":"m","keep_alive":"300s","stream":false}']);
 });
 
-test("errors are Ollama's own, whether they come at once or later", async (t) => {
+test("reports Ollama's own errors, whether they arrive as a status or in the stream", async (t) => {
   const { url } = await serve(t, {
     "/api/pull": [200, '{"status":"pulling manifest"}\n{"error":"pull model manifest: file does not exist"}\n'],
     "/api/generate": [500, '{"error":"model requires more memory"}'],

@@ -4,10 +4,10 @@ import type { Dispatcher } from "undici";
 import { parseJson } from "../../../common/calls.ts";
 import type { BackendClient, ControlRequest } from "../proxy/backend-client.ts";
 
-/** An Ollama didn't do what it was asked. The message is its own. */
+/** An operation failed. The message is Ollama's own. */
 class OllamaError extends Error {
   override readonly name = "OllamaError";
-  /** 0 where it said so after it had begun to answer. */
+  /** 0 if the error arrived after the response had started. */
   readonly status: number;
 
   constructor(status: number, message: string) {

@@ -1,4 +1,4 @@
-/** From what the fleet is to what this node has to do for copies of models. Pure. */
+/** Plans this node's replication work from the state of the fleet. Pure. */
 import { createHash } from "node:crypto";
 import { copiesByModel, type Held, newestOf, servedOf } from "../fleet/catalog.ts";
 import { registryOf } from "../model-name.ts";
@@ -6,35 +6,31 @@ import type { Backend, BackendId, ModelCopy } from "../types.ts";
 import type { CopySource } from "./copy-by-blocks.ts";
 import type { OwnBackend } from "./fleet-watch.ts";
 
-// Which backends should have a copy of a model. Every node computes it for itself from the same facts, and so comes to
-// the same answer without asking anybody.
-//
-// Taken into account, in this order:
-// 1. copies that are there: they are kept where they are, and count first. None is ever taken away, however many;
-// 2. backends that are healthy, not draining, and have disk space for the model;
-// 3. different nodes before a second copy on one node;
-// 4. memory: what its loaded models take, in steps of powers of two from 8 GiB on, so that a model which comes and goes
-//    doesn't move copies (Ollama doesn't say how much memory there is);
-// 5. rendezvous hashing of model and backend: a backend that comes or goes moves as few copies as possible.
+// Decides which backends should have a copy of a model. Every node computes the same result from the same input, without
+// coordination. The criteria, in order:
+// 1. Existing copies count first and stay in place. Surplus copies are never removed.
+// 2. A backend must be healthy, not draining, and have disk space for the model.
+// 3. Different nodes are preferred over a second copy on one node.
+// 4. Less memory used by loaded models is preferred (Ollama does not report total memory). Usage is rounded to powers of two
+//   from 8 GiB, so that loading and unloading a model does not move copies.
+// 5. Rendezvous hashing of model and backend, so that adding or removing a backend moves as few copies as possible.
 
-/** A backend as one model sees it. */
+/** A backend as a candidate for one model. */
 export interface CandidateBackend {
   id: BackendId;
   nodeId: string;
   /** It has a copy that counts. */
   holds: boolean;
-  /** It may be given one: healthy, not draining, with space for it. */
+  /** It can receive a copy: it is healthy, not draining, and has enough disk space. */
   eligible: boolean;
-  /** Bytes of memory that its loaded models take. */
+  /** Memory used by its loaded models. */
   loadedBytes: number;
 }
 
-/** Up to here models in memory don't matter. */
+/** Memory usage below this is ignored. */
 const smallLoadBytes = 8 * 1024 ** 3;
 
-/**
- * Those that should have the model: all that have it, and so many more that there are `wanted`, or as many as can be.
- */
+/** Returns the backends that should have the model: all current holders, plus others up to `wanted` if available. */
 export function desiredCopies(
   model: string,
   wanted: number,
@@ -53,7 +49,7 @@ export function desiredCopies(
       onNode.set(backend.nodeId, position + 1);
       return { id: backend.id, position };
     })
-    // Sorting is stable: within a position the order from above stays.
+    // The sort is stable, so the order from above is kept within a position.
     .sort((left, right) => left.position - right.position);
   for (const { id } of ranked.slice(0, Math.max(0, wanted - holders.length))) chosen.add(id);
   return chosen;
@@ -67,37 +63,35 @@ function rendezvousHash(model: string, id: BackendId): string {
   return createHash("sha256").update(`${model}\0${id}`).digest("hex");
 }
 
-/** What is looked at. */
 export interface CopyFacts {
   backends: readonly Backend[];
   own: readonly OwnBackend[];
-  /** Copies of a model that are wanted. */
+  /** Desired number of copies of each model. */
   factor: number;
-  /** Whether a model of so many bytes fits on a backend. */
+  /** Returns whether a model of this size fits on a backend. */
   fits: (backend: Backend, bytes: number) => boolean;
-  /** Whether a copy is one of those that were deleted. */
   isDeleted: (copy: ModelCopy) => boolean;
-  /** Whether the copies of a backend that doesn't answer count still: it may be back soon. */
+  /** Returns whether the copies on an unhealthy backend still count, because it may recover soon. */
   isAwaited: (backend: Backend) => boolean;
   pulls: { enabled: boolean; registries: readonly string[] };
 }
 
-/** A copy that a backend of this node should get. */
+/** A copy that a local backend should receive. */
 export interface CopyNeed {
   backend: OwnBackend;
   model: string;
   digest: string;
-  /** `blocks` from these sources; or `pull` from the registry. */
+  /** `blocks` from these sources, or `pull` from the registry. */
   way: { kind: "blocks"; sources: readonly CopySource[]; modelsDirectory: string } | { kind: "pull" };
 }
 
 export interface CopyPlan {
   needs: readonly CopyNeed[];
-  /** Copies that are to go, for their model was deleted. */
+  /** Copies to remove because their model was deleted. */
   deletions: readonly { backend: OwnBackend; model: string }[];
-  /** Backends that should have each model. */
+  /** Desired number of copies of each model. */
   wanted: ReadonlyMap<string, number>;
-  /** Copies that should be there, and that there is no way to make, with the reason. */
+  /** Desired copies that cannot be created, with the reason. */
   stuck: readonly { backend: OwnBackend; model: string; reason: string }[];
 }
 
@@ -138,7 +132,7 @@ export function planCopies(facts: CopyFacts): CopyPlan {
       const held = holders.find((holder) => holder.backend.id === backend.id);
       if (held?.copy.digest === newest.digest) continue;
       if (held !== undefined && held.copy.name !== model) {
-        // A copy would lie beside it, and Ollama answer with either.
+        // The new copy would exist next to the old one, and Ollama could serve either.
         stuck.push({ backend, model, reason: `another version of it is there, spelled ${held.copy.name}` });
         continue;
       }
@@ -150,7 +144,7 @@ export function planCopies(facts: CopyFacts): CopyPlan {
   return { needs, deletions, wanted, stuck };
 }
 
-/** Copies that weren't deleted, by model, sorted by name. */
+/** Returns the copies that were not deleted, grouped by model and sorted by name. */
 function livingCopies({ backends, isDeleted }: CopyFacts): Holder[][] {
   return [...copiesByModel(backends)]
     .sort(([left], [right]) => (left < right ? -1 : 1))
@@ -158,7 +152,7 @@ function livingCopies({ backends, isDeleted }: CopyFacts): Holder[][] {
     .filter(({ length }) => length > 0);
 }
 
-/** How a copy can be made; a text says why it can't be. */
+/** Returns the transfer method for a copy, or a string with the reason why there is none. */
 function wayOf(
   { pulls }: CopyFacts,
   need: {
@@ -173,7 +167,7 @@ function wayOf(
   const node = id.slice(0, id.indexOf("/"));
   const sources = sourcesOf(need.holders, need.newest.digest, node);
   if (modelsDirectory !== null && sources.length > 0) return { kind: "blocks", sources, modelsDirectory };
-  // What the registry has now may be something else than the newest copy: nothing that is there is replaced by it.
+  // The registry may have a different version than the newest copy, so a pull never replaces an existing copy.
   if (need.outdated) return "another version of it is there, and no node gives blocks of the newest";
   const registry = registryOf(need.model) ?? "";
   if (!pulls.enabled) return "no node gives blocks of it to this backend, and inference.pulls.enabled is false";
@@ -181,12 +175,12 @@ function wayOf(
   return `no node gives blocks of it to this backend, and ${registry} is not in inference.pulls.registries`;
 }
 
-/** Nodes that give this version as blocks, each once. */
+/** Returns the distinct nodes that offer this version as blocks. */
 function sourcesOf(holders: readonly Holder[], digest: string, ownNode: string): CopySource[] {
   const sources = new Map<string, CopySource>();
   for (const { backend, copy } of holders) {
     const { nodeId, nodeUrl, offersBlocks } = backend;
-    // A backend that doesn't answer has its files still, and its node gives them.
+    // An unhealthy backend still has its files, and its node can serve them.
     if (offersBlocks && copy.digest === digest && nodeId !== ownNode) sources.set(nodeId, { nodeId, nodeUrl });
   }
   return [...sources.values()];

@@ -1,4 +1,4 @@
-/** Models that are kept loaded. */
+/** Tests model preloading. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { recordingLog } from "../../../node/testing/in-process-node.ts";
@@ -10,7 +10,7 @@ import { backendOf, copyOf, TestFleet, testSettings } from "./testing/fake-fleet
 const forGood = { sizeBytes: 1, sizeVramBytes: 0, expiresAt: "2318-01-01T00:00:00Z" };
 const forNow = { ...forGood, expiresAt: "2026-01-01T00:05:00Z" };
 
-/** A preloader on one backend; its loads are handed out one by one. */
+/** Creates a preloader for one backend. `next` returns its loads one at a time. */
 function prepare(t: TestContext, models: readonly ModelCopy[], load?: () => Promise<void>) {
   const fleet = new TestFleet([backendOf("node-1/local", { models, local: true })]);
   const loads: [string, KeepAlive][] = [];
@@ -43,7 +43,7 @@ function prepare(t: TestContext, models: readonly ModelCopy[], load?: () => Prom
   return { fleet, preloader, next, configure, records };
 }
 
-test("a model of the list is loaded for good, again when it was unloaded, and let go when it leaves the list", async (t) => {
+test("pins a listed model, reloads it if it was unloaded, and unpins it when it leaves the list", async (t) => {
   const { fleet, preloader, next, configure } = prepare(t, [copyOf("kept:latest"), copyOf("other:latest")]);
   const become = (loaded: ModelCopy["loaded"]): void => {
     const models = [copyOf("kept:latest", { loaded }), copyOf("other:latest", { loaded: forGood })];
@@ -52,7 +52,7 @@ test("a model of the list is loaded for good, again when it was unloaded, and le
   preloader.start();
   assert.deepEqual(await next(), ["kept:latest", "forever"]);
   become(forGood);
-  // A request gave it five minutes, and later it was unloaded.
+  // A request set a keep-alive of five minutes, and the model was unloaded later.
   become(null);
   assert.deepEqual(await next(), ["kept:latest", "forever"]);
   become(forGood);
@@ -60,13 +60,13 @@ test("a model of the list is loaded for good, again when it was unloaded, and le
   assert.deepEqual(await next(), ["kept:latest", 600]);
 });
 
-test("a model that is loaded for a while only is loaded for good", async (t) => {
+test("pins a model that is only loaded temporarily", async (t) => {
   const { preloader, next } = prepare(t, [copyOf("kept:latest", { loaded: forNow })]);
   preloader.start();
   assert.deepEqual(await next(), ["kept:latest", "forever"]);
 });
 
-test("a load that fails is said and tried again", async (t) => {
+test("logs and retries a failed load", async (t) => {
   let failures = 1;
   const { preloader, next, records } = prepare(t, [copyOf("kept:latest")], () =>
     failures-- > 0 ? Promise.reject(new Error("no memory")) : Promise.resolve(),

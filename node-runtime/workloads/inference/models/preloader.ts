@@ -1,10 +1,9 @@
 /**
- * Keeps the models of `inference.preload` loaded on this node's own backends that have them, whoever runs those backends:
- * a load without a prompt and with `keep_alive: -1`, which holds until a request says otherwise, and again when the model
- * was unloaded. A model that leaves the list gets `inference.keep_alive` again.
- *
- * How long other models stay loaded is up to their server: the gateway doesn't change what clients ask. A server that the
- * node runs gets `inference.keep_alive` as OLLAMA_KEEP_ALIVE when it starts; one that somebody else runs has its own.
+ * Keeps the models in `inference.preload` loaded on the local backends that have them, managed or not. It sends a request
+ * without a prompt and with `keep_alive: -1`, which applies until another request overrides it, and repeats this if the
+ * model was unloaded. A model that is removed from the list gets `inference.keep_alive` again. The server decides how long
+ * other models stay loaded, because the gateway does not modify client requests. A managed server gets
+ * `inference.keep_alive` as OLLAMA_KEEP_ALIVE at startup; an external server uses its own setting.
  */
 import type { Logger } from "pino";
 import { modelKey } from "../model-name.ts";
@@ -24,13 +23,13 @@ interface PreloaderOptions {
   pauseMilliseconds?: number;
 }
 
-/** A model that is to be unloaded later than this is loaded for good. */
+/** A model that expires later than this counts as pinned in memory. */
 const longMilliseconds = 24 * 3_600_000;
 const retryMilliseconds = { first: 1_000, most: 60_000 };
 
 export class Preloader {
   readonly #options: PreloaderOptions;
-  /** What this node has loaded for good: `<backend>\0<model>`. */
+  /** The models that this node has pinned: `<backend>\0<model>`. */
   readonly #kept = new Set<string>();
   readonly #loop: FleetLoop;
 
@@ -48,7 +47,7 @@ export class Preloader {
     this.#loop.start();
   }
 
-  /** Looks at once, as after a change of the config. */
+  /** Reconciles now, for example after a config change. */
   wake(): void {
     this.#loop.wake();
   }
@@ -81,14 +80,14 @@ export class Preloader {
     return healthCheckInterval;
   }
 
-  /** What the server is to be told; undefined where all is well. */
+  /** Returns the keep-alive to set, or undefined if no change is needed. */
   #wishFor(
     key: string,
     { name, loaded }: ModelCopy,
     { preload, keepAlive }: { preload: readonly string[]; keepAlive: number },
   ): KeepAlive | undefined {
     if (!preload.includes(modelKey(name))) {
-      // One that somebody else loaded for good is none of ours.
+      // Leave a model alone if another client pinned it.
       return this.#kept.has(key) ? keepAlive / 1_000 : undefined;
     }
     const lasting = loaded !== null && Date.parse(loaded.expiresAt) - this.#options.now() > longMilliseconds;

@@ -1,4 +1,4 @@
-/** Disk space for models, told to all nodes so that they agree where copies go. */
+/** Publishes the free disk space for models, so that all nodes agree on where copies go. */
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Logger } from "pino";
@@ -12,13 +12,13 @@ import type { OwnBackend } from "./fleet-watch.ts";
 const prefix = "inference/room/";
 const record = z.object({ free_bytes: z.number() });
 
-/** Kept free beside the models: the store of the node may be on the same disk. */
+/** Space to keep free, because the node's store may be on the same disk. */
 export const reservedBytes = 1024 ** 3;
 
-/** Free space is told in whole steps, so that it isn't written all the time. */
+/** Free space is rounded down to this step, to avoid constant writes. */
 const stepBytes = 512 * 1024 ** 2;
 
-/** Free bytes of the file system of a directory, which need not be there yet. */
+/** Returns the free bytes on a directory's file system. The directory need not exist yet. */
 export async function freeBytes(directory: string): Promise<number> {
   try {
     const { bavail, bsize } = await statfs(directory);
@@ -63,12 +63,12 @@ export class Room {
     await this.#mirror?.close();
   }
 
-  /** Resolves when it is known what the nodes have told. */
+  /** Resolves when the published values have been read. */
   get ready(): Promise<void> {
     return this.#mirror?.ready ?? Promise.resolve();
   }
 
-  /** Tells of this node's own backends what has changed. @throws the store's errors */
+  /** Publishes the changed values of the local backends. @throws store errors */
   async announce(): Promise<void> {
     const { store, own, measure = freeBytes } = this.#options;
     for (const { id, modelsDirectory } of own()) {
@@ -81,7 +81,7 @@ export class Room {
     }
   }
 
-  /** Whether a model fits on a backend. Of one whose disk no node sees it is taken to. */
+  /** Returns whether a model fits on a backend. Assumes that it does if the free space is unknown. */
   fits(id: BackendId, bytes: number): boolean {
     const free = this.#mirror?.values.get(id)?.value;
     return free === undefined || free - bytes >= reservedBytes;

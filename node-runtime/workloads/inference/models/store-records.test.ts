@@ -1,4 +1,4 @@
-/** What nodes tell each other of models through the store: deletions and disk space. */
+/** Tests the model records that nodes share through the store: tombstones and disk space. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
@@ -10,7 +10,7 @@ import { Tombstones } from "./tombstones.ts";
 const log = pino({ level: "silent" });
 const gibibyte = 1024 ** 3;
 
-test("a tombstone covers copies that were there at the deletion, on all nodes, until the model is there again", async (t) => {
+test("a tombstone covers the copies that existed at the deletion, on all nodes, until the model is recreated", async (t) => {
   const store = await openTestStore(t);
   let now = Date.parse("2026-01-02T00:00:00Z");
   const make = () => {
@@ -55,7 +55,7 @@ test("a tombstone covers copies that were there at the deletion, on all nodes, u
   assert.equal(here.tombstones.covers(old), false);
 });
 
-test("space is told in steps, written only where it changed, and unknown space is enough", async (t) => {
+test("publishes free space in steps and only on change, and treats unknown space as sufficient", async (t) => {
   const store = await openTestStore(t);
   let free = 10.3 * gibibyte;
   const own = [{ id: "node-1/local", name: "local", url: "http://127.0.0.1:1", modelsDirectory: "/models" }];

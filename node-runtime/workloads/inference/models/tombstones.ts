@@ -1,6 +1,6 @@
 /**
- * Models that were deleted on purpose. A node that was down has its copy still when it comes back: the tombstone in the
- * store tells it that the copy is to go, and not to be given to others again.
+ * Tombstones for deleted models. A node that was down during the delete still has its copy when it returns. The tombstone in
+ * the store causes it to remove the copy rather than replicate it.
  */
 import type { Logger } from "pino";
 import { z } from "zod";
@@ -13,10 +13,10 @@ import type { ModelCopy } from "../types.ts";
 const prefix = "inference/deleted/";
 const record = z.object({ at: z.number() });
 
-/** After this long a tombstone goes, too: 90 days. */
+/** Tombstones expire after 90 days. */
 const keptMilliseconds = 90 * 24 * 3_600_000;
 
-/** Its name is spelled as the client did who deleted the model. */
+/** The name is spelled as in the client's delete request. */
 type Tombstone = [name: string, { readonly value: number }];
 
 export class Tombstones {
@@ -25,10 +25,10 @@ export class Tombstones {
   readonly #now: () => number;
   readonly #onChange: () => void;
   #mirror: PrefixMirror<number> | undefined;
-  /** By the key of their model; made when it is asked for, after each change. */
+  /** Keyed by `modelKey`. Rebuilt lazily after each change. */
   #index: Map<string, Tombstone[]> | undefined;
 
-  /** @param options.onChange told when there is another one, or one less */
+  /** @param options.onChange called when a tombstone is added or removed */
   constructor(options: { store: Store; log: Logger; now: () => number; onChange: () => void }) {
     this.#store = options.store;
     this.#log = options.log;
@@ -55,42 +55,42 @@ export class Tombstones {
     await this.#mirror?.close();
   }
 
-  /** Resolves when the tombstones are known. */
+  /** Resolves when the tombstones have been read. */
   get ready(): Promise<void> {
     return this.#mirror?.ready ?? Promise.resolve();
   }
 
-  /** Every copy that is there now is to go, wherever it is. @throws the store's errors; nothing is changed then */
+  /** Marks all existing copies for removal, on all nodes. @throws store errors; nothing has changed then */
   async forget(model: string): Promise<void> {
     const value = JSON.stringify({ at: this.#now() });
     await this.#store.txn({ then: [{ operation: "put", key: prefix + withTag(model), value }] });
   }
 
-  /** There is a model of this name again. @throws the store's errors */
+  /** Removes the tombstones of a model that exists again. @throws store errors */
   async remember(model: string): Promise<void> {
-    // Of most models nothing was ever deleted, and then there is nothing to write.
+    // Most models were never deleted, so there is usually nothing to write.
     for (const [name] of this.#of(model))
       await this.#store.txn({ then: [{ operation: "delete", key: prefix + name }] });
   }
 
-  /** Whether a copy is one of those that were deleted: it is no younger than the deletion. */
+  /** Returns whether a copy is deleted, which means that it is not newer than the tombstone. */
   covers({ name, modifiedAt }: Pick<ModelCopy, "name" | "modifiedAt">): boolean {
     return this.deletedSince(name, Date.parse(modifiedAt));
   }
 
-  /** Whether a model was deleted at this time or later. */
+  /** Returns whether a model was deleted at or after this time. */
   deletedSince(model: string, time: number): boolean {
     return this.#of(model).some(([, { value }]) => value >= time);
   }
 
   #of(model: string): readonly Tombstone[] {
-    // The first list comes without a word, so nothing is kept of the time before it.
+    // The initial list triggers no change event, so the index must not be built before it.
     if (this.#mirror === undefined || this.#mirror.values.size === 0) return [];
     this.#index ??= Map.groupBy(this.#mirror.values, ([name]) => modelKey(name));
     return this.#index.get(modelKey(model)) ?? [];
   }
 
-  /** Removes those that are so old that no node can have been away for as long. */
+  /** Removes tombstones that are older than any plausible node outage. */
   async prune(): Promise<void> {
     const limit = this.#now() - keptMilliseconds;
     const old = [...(this.#mirror?.values ?? [])].filter(([, { value }]) => value < limit);

@@ -1,23 +1,23 @@
-/** The answer to a client: the head once, then the backend's bytes as they come, no faster than the client reads. */
+/** Writes the response to a client: the headers once, then the backend's bytes as they arrive, with backpressure. */
 import type { ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
 import { requestIdHeader } from "../../../http/request.ts";
 import type { Backend } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
 
-/** The backend that answered, `<node>/<name>`. */
+/** The backend that responded, `<node>/<name>`. */
 const backendHeader = "x-quorumkit-backend";
 /** The node of that backend. */
 const nodeHeader = "x-quorumkit-node";
 
-/** Where an answer came from and how long the gateway took, in milliseconds. */
+/** The source of a response, and the time spent in the gateway. */
 interface AnswerOrigin {
   backend: Pick<Backend, "id" | "nodeId">;
   queueMilliseconds: number;
   gatewayMilliseconds: number;
 }
 
-/** The headers of an answer that a backend gave, for `writeHead`. */
+/** Returns the headers of a proxied response, for `writeHead`. */
 export function answerHeaders(
   requestId: string,
   contentType: string,
@@ -39,14 +39,14 @@ export function answerHeaders(
   ];
 }
 
-/** Begins an answer that fastify takes no further part in. @param length undefined where it goes out as it comes */
+/** Starts a response that bypasses fastify. @param length undefined if the response is streamed */
 export function beginAnswer(
   reply: FastifyReply,
   status: number,
   headers: string[],
   length?: number | string,
 ): ServerResponse {
-  // Proxies in front would collect a stream, to pass it on in lumps or to compress it.
+  // Otherwise reverse proxies would buffer the stream, to batch or compress it.
   if (length === undefined) headers.push("x-accel-buffering", "no", "cache-control", "no-cache, no-transform");
   else headers.push("content-length", String(length));
   reply.hijack();
@@ -55,10 +55,10 @@ export function beginAnswer(
   return raw;
 }
 
-/** What may wait for a slow client: enough for most answers, so that the model seldom waits with it. */
+/** Buffer for a slow client. Most responses fit, so the model rarely has to wait. */
 const aheadBytes = 2 * 1024 * 1024;
 
-/** Writes a part; while the client is far behind, nothing more is read from the backend either. */
+/** Writes a chunk, and pauses reading from the backend while the client is far behind. */
 export function passOn(raw: ServerResponse, chunk: Buffer, attempt: Pick<Attempt<never>, "pause" | "resume">): void {
   if (raw.write(chunk) || raw.writableLength < aheadBytes) return;
   attempt.pause();

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Dispatcher } from "undici";
 import { PlainAttempt } from "./attempt.ts";
 
-test("a backend that waits for its reader is read on before its connection ends; any other is left at once", (t) => {
+test("cancelling drains a paused response before closing it, and closes any other immediately", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const unheard = () => assert.fail("the listener heard of it");
   for (const paused of [false, true]) {

@@ -1,24 +1,24 @@
-/** One request on one backend: what undici tells, turned into few events, each at most once where it says so. */
+/** One request to one backend. Reduces undici's callbacks to a few events. */
 import type { IncomingHttpHeaders } from "node:http";
 import type { Dispatcher } from "undici";
 import type { Backend, Outcome, Placement } from "../types.ts";
 import { type BackendClient, type BackendRequest, question } from "./backend-client.ts";
 import type { Delivery } from "./delivery.ts";
 
-/** Whoever waits for an answer. After `onEnd`, `onFailed` or a cancellation nothing comes any more. */
+/** Receives the response. No events follow `onEnd`, `onFailed` or a cancellation. */
 export interface AnswerListener<Of> {
   onHead: (attempt: Of, status: number, headers: IncomingHttpHeaders) => void;
   onData: (attempt: Of, chunk: Buffer) => void;
   onEnd: (attempt: Of) => void;
-  /** The connection failed, or broke off. */
+  /** The connection failed or was interrupted. */
   onFailed: (attempt: Of, error: Error) => void;
 }
 
 const cancelled = new Error("the client has gone");
-/** How long a backend that had to wait for its reader is read on before its connection ends. */
+/** How long to drain a paused backend response before closing the connection. */
 const drainMilliseconds = 500;
 
-/** @typeParam Of what the listener is given: the attempt itself, as the class that it is of */
+/** @typeParam Of the concrete attempt class, which is passed to the listener */
 export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
   readonly #listener: AnswerListener<Of>;
   #controller: Dispatcher.DispatchController | undefined;
@@ -30,17 +30,16 @@ export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
 
   protected abstract get self(): Of;
 
-  /** Whether nothing comes any more. */
   get over(): boolean {
     return this.#over;
   }
 
-  /** Whether it got as far as a connection. */
+  /** Whether a connection was established. */
   get sent(): boolean {
     return this.#controller !== undefined;
   }
 
-  /** Reads no further until {@link resume}. */
+  /** Stops reading until {@link resume}. */
   pause(): void {
     this.#controller?.pause();
   }
@@ -49,7 +48,7 @@ export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
     if (!this.#over) this.#controller?.resume();
   }
 
-  /** Ends the work upstream. The listener hears nothing of it. */
+  /** Cancels the upstream request without notifying the listener. */
   cancel(): void {
     if (this.#over) return;
     this.#over = true;
@@ -58,14 +57,14 @@ export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
       controller?.abort(cancelled);
       return;
     }
-    // Where the connection ends while Ollama can't write, its generation can keep its place for good.
+    // If the connection closes while Ollama is blocked on a write, the generation can hold its slot permanently.
     controller.resume();
     setTimeout(() => {
       controller.abort(cancelled);
     }, drainMilliseconds).unref();
   }
 
-  /** It never got as far as a connection. */
+  /** Fails the attempt, for example if it never got a connection. */
   fail(error: Error): void {
     if (this.#over) return;
     this.#over = true;
@@ -96,17 +95,17 @@ export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
   }
 }
 
-/** An attempt that carries nothing. */
+/** An attempt without extra state. */
 export class PlainAttempt extends Attempt<PlainAttempt> {
   protected override get self(): this {
     return this;
   }
 }
 
-/** Answers up to this size are kept until they are whole, so that one that breaks off can still be asked for elsewhere. */
+/** Responses up to this size are buffered until complete, so that an interrupted one can be retried elsewhere. */
 const wholeAnswerBytes = 4 * 1024 * 1024;
 
-/** Keeps an answer that is passed on as a whole. */
+/** Buffers a non-streaming response. */
 export class Collector {
   readonly #parts: Buffer[] = [];
   readonly #limit: number;
@@ -116,25 +115,25 @@ export class Collector {
     this.#limit = limitBytes;
   }
 
-  /** @returns whether it still fits; what doesn't is kept too */
+  /** @returns whether the total is within the limit; the chunk is kept either way */
   push(chunk: Buffer): boolean {
     this.#parts.push(chunk);
     this.#bytes += chunk.length;
     return this.#bytes <= this.#limit;
   }
 
-  /** Everything so far; mostly one part, which is not copied. */
+  /** Returns all bytes so far. A single chunk, the usual case, is not copied. */
   bytes(): Buffer {
     const [first] = this.#parts;
     return this.#parts.length === 1 && first !== undefined ? first : Buffer.concat(this.#parts, this.#bytes);
   }
 }
 
-/** An attempt on the backend that the scheduler gave. */
+/** An attempt on the backend that the scheduler chose. */
 export class PlacedAttempt extends Attempt<PlacedAttempt> {
   readonly placement: Placement;
   readonly sentAt = performance.now();
-  /** 0 until the head of the answer is there. */
+  /** 0 until the response headers arrive. */
   status = 0;
   delivery: Delivery | undefined;
   #released = false;
@@ -148,7 +147,7 @@ export class PlacedAttempt extends Attempt<PlacedAttempt> {
     return this;
   }
 
-  /** Gives the place back, once. */
+  /** Releases the slot. Idempotent. */
   release(outcome: Outcome): void {
     if (this.#released) return;
     this.#released = true;
@@ -156,7 +155,7 @@ export class PlacedAttempt extends Attempt<PlacedAttempt> {
   }
 }
 
-/** The backend didn't answer; the message is for the log. */
+/** The backend did not respond. The message is meant for the log. */
 export class AskError extends Error {
   override readonly name = "AskError";
 }
@@ -170,16 +169,15 @@ export interface WholeAnswer {
 const largestAnswerBytes = 64 * 1024 * 1024;
 const askMilliseconds = 30_000;
 
-/** Asks a backend whether it is there. @throws as {@link ask} */
+/** Checks that a backend is up. @throws the same errors as {@link ask} */
 export async function knock(client: BackendClient, backend: Backend, signal: AbortSignal): Promise<void> {
   const { status } = await ask(client, backend, question("GET", "/api/version", "probe"), { signal });
   if (status !== 200) throw new AskError(`${backend.id} answered ${status}`);
 }
 
 /**
- * Asks a backend for an answer that is kept whole: for what the gateway itself reads, or puts together from several.
- * @param throughNode by way of the backend's node in any case
- * @throws AskError; what `signal` aborts with
+ * Calls a backend and buffers the response, for results that the gateway reads or combines itself. @param throughNode always
+ * route through the backend's node @throws AskError, or the abort reason of `signal`
  */
 export function ask(
   client: BackendClient,

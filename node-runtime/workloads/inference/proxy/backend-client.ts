@@ -12,22 +12,22 @@ import type { Backend } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
 import { loadHeader } from "./failure.ts";
 
-// Connections to model servers and to the nodes that pass requests on to theirs.
+// Connections to model servers and to the nodes that forward requests to them.
 
-/** Where requests for a URL go. */
+/** The connection pools for a URL. */
 interface Destination {
   /** Keep-alive connections, for proxied requests. */
   pool: Pool;
   /** A new connection for each of the node's own requests, so that a stale connection cannot fail a health check. */
   control: Pool;
-  /** Comes before the path of every request; empty for a URL without a path. */
+  /** Prepended to the path of every request; empty if the URL has no path. */
   basePath: string;
 }
 
-/** A host that is gone doesn't refuse connections: nothing comes back at all. */
+/** A host that is down does not refuse connections; it never responds. */
 const connectMilliseconds = 2_000;
 const idleMilliseconds = 30_000;
-/** How often it is looked whether the certificates of the node are others. */
+/** Interval for checking whether the node's certificates have changed. */
 const certificatesMilliseconds = 60_000;
 
 interface SecureDestination extends Destination {
@@ -40,12 +40,12 @@ class Pools {
   readonly #secure = new Map<string, SecureDestination>();
   readonly #tls: (() => Promise<PeerTls>) | undefined;
 
-  /** @param tls what connections to other nodes are made with; undefined for a node that has no others */
+  /** @param tls TLS settings for connections to other nodes; undefined if the node has no peers */
   constructor(tls: (() => Promise<PeerTls>) | undefined) {
     this.#tls = tls;
   }
 
-  /** A model server itself. */
+  /** Returns the pools for a model server. */
   direct(url: string): Destination {
     const known = this.#plain.get(url);
     if (known !== undefined) return known;
@@ -54,7 +54,10 @@ class Pools {
     return made;
   }
 
-  /** The API of another node: at once where no certificate has to be read. @throws Error naming a file that can't be read */
+  /**
+   * Returns the pools for another node's API, synchronously if no certificate must be read. @throws Error naming an
+   * unreadable file
+   */
   peer(url: string): Destination | Promise<Destination> {
     if (!url.startsWith("https:") || this.#tls === undefined) return this.direct(url);
     const known = this.#secure.get(url);
@@ -63,7 +66,7 @@ class Pools {
       : this.#securely(url, this.#tls);
   }
 
-  /** Lets go of what is none of these any more; requests that run are finished. */
+  /** Closes the pools of all other URLs once their requests have finished. */
   retain(urls: ReadonlySet<string>): void {
     for (const destinations of [this.#plain, this.#secure]) {
       for (const [url, destination] of destinations) {
@@ -74,7 +77,7 @@ class Pools {
     }
   }
 
-  /** Ends every connection, with whatever runs on it. */
+  /** Closes all connections and aborts their requests. */
   async close(): Promise<void> {
     const pools = [...this.#plain.values(), ...this.#secure.values()].flatMap(({ pool, control }) => [pool, control]);
     this.#plain.clear();
@@ -102,7 +105,7 @@ function destinationOf(url: string, tls?: PeerTls): Destination {
   const shared = { allowH2: false, connect: { ...rest, ...(ca === undefined ? {} : { ca: [...ca] }) } };
   const pool = new Pool(origin, {
     ...shared,
-    // One look a second over all requests is cheaper than timers for each of them (see watch.ts).
+    // One periodic sweep over all requests is cheaper than a timer for each (see timeout-sweeper.ts).
     headersTimeout: 0,
     bodyTimeout: 0,
     keepAliveTimeout: idleMilliseconds,
@@ -112,7 +115,7 @@ function destinationOf(url: string, tls?: PeerTls): Destination {
   return { pool, control, basePath: pathname.replace(/\/+$/, "") };
 }
 
-/** A pool that can't be closed has no connection left to lose. */
+/** Ignores errors: a pool that fails to close has no connections left. */
 function closeLater({ pool, control }: Destination): void {
   for (const each of [pool, control]) each.close().catch(() => undefined);
 }
@@ -124,38 +127,37 @@ function isSame(left: PeerTls, right: PeerTls): boolean {
 
 type SentAttempt = Dispatcher.DispatchHandler & Pick<Attempt<never>, "over" | "fail">;
 
-/** What is sent to a backend. */
 export interface BackendRequest {
   method: "GET" | "HEAD" | "POST" | "DELETE";
-  /** Of Ollama's API, without a query. */
+  /** An Ollama API path, without a query. */
   path: string;
   contentType: string | undefined;
   accept: string | undefined;
-  /** A stream for blobs alone. */
+  /** Only blobs are streams. */
   body: Buffer | readonly Buffer[] | Readable | null;
-  /** Of the client's request. */
+  /** ID of the client's request. */
   requestId: string;
-  /** Which model it is for, empty where it is for none; its node counts by it. */
+  /** The model to run, or empty if there is none. The backend's node uses it for accounting. */
   model: string;
   loadOptions?: string;
 }
 
-/** A question of the node's own, without a body. */
+/** Creates a request without a body that the node sends on its own behalf. */
 export function question(method: "GET" | "HEAD", path: string, requestId: string): BackendRequest {
   return { method, path, contentType: undefined, accept: undefined, body: null, requestId, model: "" };
 }
 
-/** The id of the client's request, for the logs of both nodes. */
+/** The ID of the client's request, for the logs of both nodes. */
 export const forwardedRequestIdHeader = "x-quorumkit-request-id";
 
-/** The model of a request that a node passes on. */
+/** The model of a forwarded request. */
 export const forwardedModelHeader = "x-quorumkit-model";
 export const forwardedOptionsHeader = "x-quorumkit-load-options";
 
-/** Where a node passes requests on to its backends. */
+/** Base path under which a node forwards requests to its backends. */
 export const forwardBase = "/api/v1/inference/backends";
 
-/** A backend that is reached through its node, on a node that can't sign requests to others. */
+/** A backend is only reachable through its node, and this node cannot sign requests to other nodes. */
 class NoWayError extends Error {
   override readonly name = "NoWayError";
 }
@@ -205,19 +207,19 @@ export class BackendClient {
     return this.#pools.close();
   }
 
-  /** Whether requests for a backend go through its node, where it is wished or there is no other way. */
+  /** Returns whether requests go through the backend's node, because that is requested or required. */
   #isForwarded({ local, via }: Backend, throughNode = false): boolean {
     return !local && (via === "node" || (throughNode && this.#peers !== undefined));
   }
 
-  /** Whether an answer is the word of the backend's node, and not of the backend. */
+  /** Returns whether a response was generated by the backend's node rather than by the backend. */
   isOfNode(backend: Backend, headers: IncomingHttpHeaders, throughNode = false): boolean {
     return this.#isForwarded(backend, throughNode) && headers[loadHeader] === undefined;
   }
 
   /**
-   * Sends it; the attempt hears the rest.
-   * @param throughNode by way of the backend's node in any case, so that it learns of a change at once
+   * Sends the request. The attempt receives all further events. @param throughNode always route through the backend's node,
+   * so that it sees a change immediately
    */
   send(backend: Backend, request: BackendRequest, attempt: SentAttempt, throughNode = false): void {
     if (this.#isForwarded(backend, throughNode)) {
@@ -235,7 +237,7 @@ export class BackendClient {
       throw new NoWayError(`${backend.id} is reached through its node, and this node has no join token`);
     }
     const { body, method } = request;
-    // A blob isn't signed itself: its digest is in the path, and the model server holds it against that.
+    // A blob's content is not signed. Its digest is in the path, and the model server verifies it.
     const streamed = body instanceof Readable;
     const path = `${forwardBase}/${backend.name}/${streamed ? "upload" : "forward"}${request.path}`;
     const bodyDigest = await digestInTurns(streamed || body === null ? [] : [body].flat());
@@ -250,7 +252,7 @@ export class BackendClient {
   }
 }
 
-/** Nothing else of the client's headers goes further: neither credentials nor cookies. */
+/** No other client headers are forwarded, in particular no credentials or cookies. */
 function headersOf({ contentType, accept, requestId }: BackendRequest): string[] {
   const headers = [forwardedRequestIdHeader, requestId];
   if (contentType !== undefined) headers.push("content-type", contentType);

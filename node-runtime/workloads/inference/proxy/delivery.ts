@@ -1,4 +1,4 @@
-/** What the client gets of one attempt: a stream record by record, any other answer as a whole. */
+/** Delivers one attempt's response to the client: a stream record by record, any other response buffered. */
 import type { ServerResponse } from "node:http";
 import { passOn } from "./answer.ts";
 import { type Attempt, Collector } from "./attempt.ts";
@@ -9,11 +9,11 @@ import type { ModelRequest } from "./request.ts";
 import type { TokenMeter } from "./tokens.ts";
 
 export interface Delivery {
-  /** Takes a part of the backend's answer. */
+  /** Handles a chunk of the backend's response. */
   push(chunk: Buffer): Failure | undefined;
-  /** The backend's answer is over. @returns undefined where the client has it */
+  /** Handles the end of the backend's response. @returns undefined if it was delivered to the client */
   end(): Failure | undefined;
-  /** Ends an answer that has begun, so that no client takes it for whole. */
+  /** Ends a response that has started, so that no client mistakes it for a complete one. */
   cut(message: string): void;
 }
 
@@ -21,7 +21,7 @@ export interface DeliveryParts {
   asked: ModelRequest;
   attempt: Pick<Attempt<never>, "pause" | "resume">;
   meter: TokenMeter;
-  /** Writes the head: from then on this attempt is the answer. @param length undefined where it goes out as it comes */
+  /** Writes the headers, which commits the response to this attempt. @param length undefined if the response is streamed */
   begin: (length?: number) => ServerResponse;
 }
 
@@ -45,10 +45,10 @@ export class StreamDelivery implements Delivery {
   }
 
   end(): Failure | undefined {
-    // The answer to a request that only loads or unloads a model is one record without a line's end.
+    // A request that only loads or unloads a model returns one record without a trailing newline.
     const rest = this.#records.rest();
     if (rest !== undefined && (this.#parts.asked.style.endsIn(rest) ?? this.#whole)) this.#pass(rest);
-    // So Ollama ends where a model repeats itself, and under /v1 also where it has failed.
+    // Ollama ends a stream like this if a model repeats itself, and under /v1 also after a failure.
     if (!this.#whole) return { outcome: { kind: "doubtful" }, cause: "its stream ended without the last record" };
     this.#raw?.end();
     return undefined;
@@ -67,7 +67,7 @@ export class StreamDelivery implements Delivery {
   }
 }
 
-/** Kept until its end, so that one that breaks off can still be asked for elsewhere; a large one goes out as it comes. */
+/** Buffers the response, so that an interrupted one can be retried elsewhere. A large response is streamed instead. */
 export class WholeDelivery implements Delivery {
   readonly #parts: DeliveryParts;
   readonly #collected = new Collector();
@@ -107,14 +107,14 @@ export class WholeDelivery implements Delivery {
   }
 }
 
-/** An answer that is no success: the client gets it only where it is about the request. */
+/** An error response. The client receives it only if it concerns the request. */
 export class ErrorDelivery implements Delivery {
   readonly #begin: DeliveryParts["begin"];
   readonly #status: number;
   readonly #ofNode: boolean;
   readonly #collected = new Collector();
 
-  /** @param ofNode whether it is the word of the backend's node, and not of the backend */
+  /** @param ofNode whether the backend's node generated the response, rather than the backend */
   constructor({ begin }: DeliveryParts, status: number, ofNode: boolean) {
     this.#begin = begin;
     this.#status = status;
@@ -133,6 +133,6 @@ export class ErrorDelivery implements Delivery {
   }
 
   cut(): void {
-    // It goes out at once or not at all.
+    // The response is sent in one piece or not at all.
   }
 }

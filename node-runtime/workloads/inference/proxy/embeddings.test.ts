@@ -6,7 +6,7 @@ import { Base64Vectors } from "./embeddings.ts";
 const answerOf = (vectors: readonly unknown[]) =>
   `${JSON.stringify({ data: vectors.map((embedding, index) => ({ object: "embedding", embedding, index })), model: "é" })}\n`;
 
-test("encodes numbers however the answer is cut, and leaves what is encoded already", () => {
+test("encodes vectors however the response is chunked, and leaves encoded vectors unchanged", () => {
   const number = fc.float({ noNaN: true, noDefaultInfinity: true }).map((value) => value + 0);
   fc.assert(
     fc.property(fc.array(fc.array(number)), fc.integer({ min: 1, max: 200 }), (vectors, step) => {

@@ -1,6 +1,6 @@
 /**
- * The openai client asks for vectors in base64, and decodes whatever comes; Ollama before 0.12.7 sends numbers all the
- * same. They are encoded here one vector at a time, as they pass: an answer may have thousands.
+ * The openai client requests base64 vectors and always decodes the result, but Ollama before 0.12.7 sends numbers. The
+ * vectors are encoded here one at a time as they pass through, because a response may have thousands.
  */
 
 const numbers = /"embedding":\s*\[([^\]]*)\]/g;
@@ -8,7 +8,7 @@ const numbers = /"embedding":\s*\[([^\]]*)\]/g;
 export class Base64Vectors {
   #held = "";
 
-  /** @returns what is ready to go on; bytes other than vectors stay as they are */
+  /** @returns the bytes that are ready to send; only vectors are changed */
   push(chunk: Buffer): Buffer {
     const text = this.#held + chunk.toString("latin1");
     const end = text.lastIndexOf("}") + 1;

@@ -1,41 +1,41 @@
 /**
- * What a failed attempt means for the backend, whether another one may be made, and what the client is told. Nothing that
- * a backend said is in that.
+ * Classifies a failed attempt: its effect on the backend, whether it can be retried, and the error for the client. The
+ * client's error never contains text from the backend.
  */
 import { ApiProblem } from "../../../http/problem.ts";
 import type { RetryReason } from "../metrics.ts";
 import type { Backend, Outcome } from "../types.ts";
 import { inferenceProblem } from "../problems.ts";
 
-/** The load of the backend as its node has it: only answers of the backend itself carry it, none of its node's refusals. */
+/** The backend's load, reported by its node. Only set on the backend's own responses, never on the node's rejections. */
 export const loadHeader = "x-quorumkit-backend-load";
 
 export interface Failure {
   outcome: Outcome;
-  /** Why it may be sent elsewhere. Not what a model has worked on: what ended one runner would end the next. */
+  /** Why it may be retried elsewhere. Unset if a model ran it, because a request that crashed one runner would crash the next. */
   retry?: RetryReason;
-  /** Where the fault is the request's. */
+  /** Set if the request is at fault. */
   problem?: ApiProblem;
-  /** For the log; may hold anything that the backend said. */
+  /** For the log. May contain any text from the backend. */
   cause: string;
 }
 
-/** Keeps the openai client from sending a request twice more. */
+/** Stops the openai client from retrying the request twice. */
 export const noRetry = { "x-should-retry": "false" } as const;
 const retryAfter = { "retry-after": "2" };
 
 export const cutMessage = "the model server broke off its answer; ask again";
 
-/** @param sent whether the request had gone out */
+/** @param sent whether the request had been sent */
 export function connectionFailure(error: Error, sent: boolean): Failure {
   const { code } = error as NodeJS.ErrnoException;
-  // It couldn't be sent as it is: that says nothing about the backend.
+  // The request could not be sent in this form, which is not the backend's fault.
   if (code === "UND_ERR_INVALID_ARG") return { outcome: { kind: "neutral" }, cause: error.message };
   const cause = code === undefined ? error.message : `${code}: ${error.message}`;
   return { outcome: { kind: sent ? "dropped" : "unreachable" }, retry: "unreachable", cause };
 }
 
-/** Reads what a node says that did not get an answer of its backend (api/forward-route.ts). */
+/** Classifies the error of a node that got no response from its backend (api/forward-route.ts). */
 export function nodeFailure(status: number, body: string): Failure {
   const cause = `its node answered ${status}: ${body.slice(0, 2_000)}`;
   if (body.includes('"backend-busy"')) return { outcome: { kind: "busy" }, retry: "busy", cause };
@@ -43,10 +43,10 @@ export function nodeFailure(status: number, body: string): Failure {
   return { outcome: { kind }, retry: "unreachable", cause };
 }
 
-/** Reads an answer of a backend. @returns undefined where the client should see it as it is */
+/** Classifies a backend's error response. @returns undefined if the client should get it unchanged */
 export function answerFailure(status: number, body: string): Failure | undefined {
   const cause = `answered ${status}: ${body.slice(0, 2_000)}`;
-  // Ollama's word for a full queue.
+  // Ollama returns 503 if its queue is full.
   if (status === 503) return { outcome: { kind: "overloaded" }, retry: "busy", cause };
   if (status === 404) {
     const problem = inferenceProblem(
@@ -55,12 +55,12 @@ export function answerFailure(status: number, body: string): Failure | undefined
     );
     return { outcome: { kind: "doubtful" }, retry: "error-answer", problem, cause };
   }
-  // Ollama has no other status: this is a proxy in front of it.
+  // Ollama uses no other 5xx status, so this comes from a proxy in front of it.
   if (status > 500) return { outcome: { kind: "model-failed" }, cause };
   return status === 500 ? saidFailure(cause) : undefined;
 }
 
-/** Mistakes of a request for which Ollama says 500 (api/types.go, llm/server.go, server/routes.go), in our words. */
+/** Client errors for which Ollama returns 500 (api/types.go, llm/server.go, server/routes.go), with our own messages. */
 const mistakes: readonly (readonly [pattern: RegExp, message: string, code?: "unknown-model"])[] = [
   [/pull model manifest: file does not exist/, "the registry has no model of that name", "unknown-model"],
   [/"option .* must be of/, "body options: one of them has the wrong type"],
@@ -74,7 +74,7 @@ const mistakes: readonly (readonly [pattern: RegExp, message: string, code?: "un
 const stoppedRunner =
   /\brunner\b|while running the model|unable to load model|requires more system memory|out of memory/;
 
-/** Reads an error that Ollama wrote, as an answer or into a stream. Only what is surely its own counts against it. */
+/** Classifies an Ollama error from a response or a stream. Only errors that are clearly its own count against it. */
 export function saidFailure(cause: string): Failure {
   const mistake = mistakes.find(([pattern]) => pattern.test(cause));
   if (mistake !== undefined) {
@@ -85,10 +85,7 @@ export function saidFailure(cause: string): Failure {
   return { outcome: { kind: stoppedRunner.test(cause) ? "model-failed" : "doubtful" }, cause };
 }
 
-/**
- * What the client is told when nobody could answer.
- * @param worked attempts that a backend may have worked on
- */
+/** Returns the error for the client after all attempts failed. @param worked attempts that a backend may have run */
 export function finalProblem({ outcome, retry, problem }: Failure, { id }: Backend, worked: number): ApiProblem {
   if (problem !== undefined) return problem;
   if (retry === "busy") {

@@ -1,4 +1,4 @@
-/** Passes the answer of one given backend on as it comes, without a second try: pulls, uploads, what other nodes ask for. */
+/** Streams the response of one given backend without retries. Used for pulls, uploads and forwarded requests. */
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
 import { onShutOut } from "../../../http/access/open-requests.ts";
@@ -12,24 +12,24 @@ interface PassageOptions {
   client: BackendClient;
   backend: Backend;
   reply: FastifyReply;
-  /** Whether 5xx of the backend go to the client as they are. */
+  /** Whether the backend's 5xx responses reach the client unchanged. */
   passErrors: boolean;
-  /** By way of the backend's node in any case. */
+  /** Always route through the backend's node. */
   throughNode?: boolean;
   headers: (contentType: string) => string[];
-  /** Told of each part of a good answer. */
+  /** Called for each chunk of a successful response. */
   onPart?: (() => void) | undefined;
-  /** Before the answer ends, so that whoever has read it finds what it did. @returns what is added to it */
+  /** Runs before the response ends, so that the client can see the request's effects. @returns text to append */
   beforeEnd?: (status: number, tail: string) => Promise<string>;
-  /** Nothing has been sent to the client. */
+  /** Called only if nothing has been sent to the client. */
   onFailure: (failure: Failure) => void;
   /** Ends a response that was interrupted, by the backend or by shutdown. */
   onCut: (raw: ServerResponse, tail: string, message: string) => void;
-  /** Once, with how it went. */
+  /** Called once, with the outcome. */
   onOver?: (outcome: Outcome) => void;
 }
 
-/** As much of the end of an answer as tells how a change went. */
+/** Enough of the end of a response to determine the result of a change. */
 const tailLength = 4_096;
 
 export class Passage implements AnswerListener<PlainAttempt> {
@@ -96,14 +96,14 @@ export class Passage implements AnswerListener<PlainAttempt> {
     const raw = this.#begin();
     const firstTokenMilliseconds = this.#firstByteAt === undefined ? null : this.#firstByteAt - this.#sentAt;
     const status = this.#status;
-    // What an error says of the backend is judged by the node that reads it.
+    // The node that reads an error decides what it means for the backend.
     this.#end(status === 200 ? { kind: "answered", firstTokenMilliseconds } : { kind: "neutral" });
     const { beforeEnd } = this.#options;
     if (beforeEnd === undefined) {
       raw.end();
       return;
     }
-    // Whether the backend's node could look again is in its log; the client's change is made in any case.
+    // The client's change is applied even if the refresh fails. The backend's node logs that failure.
     beforeEnd(status, this.#tail).then(
       (last) => raw.end(last),
       () => raw.end(),
@@ -131,7 +131,7 @@ export class Passage implements AnswerListener<PlainAttempt> {
     if (this.#raw !== undefined) return this.#raw;
     this.#firstByteAt = performance.now();
     const head = this.#options.headers(this.#headers["content-type"] ?? "application/json; charset=utf-8");
-    // With a length, the client would have its answer before `beforeEnd` is through.
+    // With a Content-Length, the client would have the full response before `beforeEnd` finishes.
     const length = this.#options.beforeEnd === undefined ? this.#headers["content-length"] : undefined;
     this.#raw = beginAnswer(this.#options.reply, this.#status, head, length);
     return this.#raw;

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { errorRecordIn, Records } from "./records.ts";
 import { ollamaStyle, openAiStyle } from "./style.ts";
 
-test("gives out whole records only, nothing is lost, and the order stays", () => {
+test("emits only complete records, in order and without loss", () => {
   fc.assert(
     fc.property(
       fc.constantFrom(ollamaStyle, openAiStyle),
@@ -27,7 +27,7 @@ test("gives out whole records only, nothing is lost, and the order stays", () =>
   );
 });
 
-test("a record that never ends goes out in parts", () => {
+test("emits an endless record in parts", () => {
   const records = new Records(ollamaStyle);
   assert.equal(records.push(Buffer.alloc(60_000, "x")), undefined);
   assert.equal(records.push(Buffer.alloc(60_000, "x"))?.length, 120_000);
@@ -35,7 +35,7 @@ test("a record that never ends goes out in parts", () => {
   assert.equal(records.cut("x"), '\n{"error":"x"}\n', "an error has a line of its own");
 });
 
-test("knows an error by how its record begins, not by what stands in others", () => {
+test("detects an error by the start of its record, not by the content of other records", () => {
   const find = (text: string) => errorRecordIn(Buffer.from(text), ollamaStyle.errorStart);
   assert.equal(find('{"error":"x"}\n'), 0);
   assert.equal(find('{"a":1}\n{"error":"x"}\n'), 8);

@@ -16,7 +16,7 @@ const broken: Answering = (_request, response) => {
   response.write(`${JSON.stringify(parts[0])}\n{"model":"ti`, () => response.destroy());
 };
 
-test("passes a stream on byte for byte, and says where it came from", async (t) => {
+test("relays a stream byte for byte, and names its backend", async (t) => {
   const server = await startStandIn(t, lines(...parts));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const body = '{ "messages": [{"role":"user","content":"hi"}], "model" :"tiny" }';
@@ -42,7 +42,7 @@ test("passes a stream on byte for byte, and says where it came from", async (t) 
   assert.match(text, /ollama_inference_output_tokens_total{model="tiny:latest"} 2/);
 });
 
-test("goes elsewhere until something was sent: nothing listens, a full queue, a model that is gone, a broken first line", async (t) => {
+test("retries elsewhere until output is sent: connection refused, full queue, missing model, broken first line", async (t) => {
   const gone = await startStandIn(t, hang);
   await gone.stop();
   const failing = await startStandIn(t, json({ error: "server busy" }, 503));
@@ -74,7 +74,7 @@ test("goes elsewhere until something was sent: nothing listens, a full queue, a 
   assert.match(await gateway.metrics.text(), /inference_retries_total{reason="unreachable"} 2/);
 });
 
-test("goes elsewhere only as often as the attempts and the budget allow", async (t) => {
+test("retries only as often as the attempt limit and the retry budget allow", async (t) => {
   const gone = await startStandIn(t, hang);
   await gone.stop();
   const backends = ["a", "b", "c", "d"].map((name) => backend({ url: gone.url, name }));
@@ -86,7 +86,7 @@ test("goes elsewhere only as often as the attempts and the budget allow", async 
   assert.equal(gateway.scheduler.outcomes.length, 4, "no retry without budget");
 });
 
-test("an error that a backend answers isn't tried elsewhere, and counts against it only where it is its own", async (t) => {
+test("does not retry a backend's error response, and counts it against the backend only if it is at fault", async (t) => {
   const server = await startStandIn(t, hang);
   const gateway = await startGateway(t, { backends: ["a", "b"].map((name) => backend({ url: server.url, name })) });
   const cases = [
@@ -104,7 +104,7 @@ test("an error that a backend answers isn't tried elsewhere, and counts against 
   }
 });
 
-test("the only backend is asked once more where a connection ends without an answer", async (t) => {
+test("retries once on the only backend if the connection closes without a response", async (t) => {
   const server = await startStandIn(t, (_request, response) => {
     server.answer = lines(...parts);
     response.destroy();
@@ -114,7 +114,7 @@ test("the only backend is asked once more where a connection ends without an ans
   assert.equal(server.seen.length, 2);
 });
 
-test("letters cut in two, unknown fields and a line of 2 MB arrive as they were sent", async (t) => {
+test("relays split characters, unknown fields and a 2 MB line unchanged", async (t) => {
   const first = Buffer.from('{"response":"🦙é","unheard_of":{"done":true},"done":false}\n');
   const last = `{"done":true,"context":[${"1,".repeat(1_000_000)}1],"prompt_eval_count":7,"eval_count":1}\n`;
   const server = await startStandIn(t, (_request, response) => {
@@ -135,7 +135,7 @@ test("letters cut in two, unknown fields and a line of 2 MB arrive as they were 
   );
 });
 
-test("busy ones don't count as attempts; when all are, it is 503 with Retry-After", async (t) => {
+test("busy responses do not count as attempts; returns 503 with Retry-After if all backends are busy", async (t) => {
   const busy = await startStandIn(t, json({ error: "server busy, please try again" }, 503));
   const backends = ["a", "b", "c", "d", "e"].map((name) => backend({ url: busy.url, name }));
   const gateway = await startGateway(t, { backends, config: { fault_tolerance: { retry_attempts: 1 } } });
@@ -146,7 +146,7 @@ test("busy ones don't count as attempts; when all are, it is 503 with Retry-Afte
   assert.equal(busy.seen.length, 5);
 });
 
-test("a stream that breaks off ends with the error record of its API, whole records before it", async (t) => {
+test("an interrupted stream ends with complete records and then its API's error record", async (t) => {
   const server = await startStandIn(t, broken);
   const other = await startStandIn(t, lines(...parts));
   const backends = [backend({ url: server.url }), backend({ url: other.url, name: "other" })];
@@ -173,7 +173,7 @@ test("a stream that breaks off ends with the error record of its API, whole reco
   assert.doesNotMatch(events.text, /\[DONE\]/);
 });
 
-test("an error that a backend writes into its stream is replaced by ours", async (t) => {
+test("replaces an error in the backend's stream with the gateway's own", async (t) => {
   const server = await startStandIn(t, lines(parts[0], { error: "CUDA error at /secret/path" }));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const answer = await post(gateway, "/api/chat", chat);
@@ -185,7 +185,7 @@ test("an error that a backend writes into its stream is replaced by ours", async
   );
 });
 
-test("a whole answer that breaks off is asked for elsewhere", async (t) => {
+test("retries an interrupted non-streaming response elsewhere", async (t) => {
   const server = await startStandIn(t, (_request, response) => {
     response.writeHead(200, { "content-type": "application/json", "content-length": "1000" });
     response.write('{"model":', () => response.destroy());
@@ -198,7 +198,7 @@ test("a whole answer that breaks off is asked for elsewhere", async (t) => {
   assert.equal(answer.headers.get("content-length"), String(answer.text.length));
 });
 
-test("a client that hangs up ends the work upstream at once", async (t) => {
+test("a client disconnect cancels the upstream request immediately", async (t) => {
   const server = await startStandIn(t, (_request, response) => {
     response.writeHead(200, { "content-type": "application/x-ndjson" });
     response.write(`${JSON.stringify(parts[0])}\n`);
@@ -222,7 +222,7 @@ test("a client that hangs up ends the work upstream at once", async (t) => {
   assert.match(await gateway.metrics.text(), /code="499"/);
 });
 
-test("a client that reads slowly slows the backend down: nothing piles up here", async (t) => {
+test("a slow client applies backpressure to the backend, so buffers stay bounded", async (t) => {
   const line = `${JSON.stringify({ message: { content: "x".repeat(10_000) }, done: false })}\n`;
   const end = '{"done":true}\n';
   let written = 0;
@@ -246,7 +246,7 @@ test("a client that reads slowly slows the backend down: nothing piles up here",
   const [response] = (await once(client, "response")) as [IncomingMessage];
   response.pause();
   let before = -1;
-  // It stands still once the buffers of the connections are full.
+  // Writing stalls once the socket buffers are full.
   while (written !== before) {
     before = written;
     await new Promise((resolve) => setTimeout(resolve, 300));
@@ -257,7 +257,7 @@ test("a client that reads slowly slows the backend down: nothing piles up here",
   assert.equal(bytes, line.length * total + end.length);
 });
 
-test("time limits: 504 before the answer, the error record in a stream", async (t) => {
+test("a timeout gives 504 before the response has started, and an error record in a stream", async (t) => {
   const server = await startStandIn(t, hang);
   const config = { inference: { first_token_timeout: "1s", request_timeout: "2s" } };
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
@@ -278,7 +278,7 @@ test("time limits: 504 before the answer, the error record in a stream", async (
   assert.match(cut.text, /\n{"error":"the answer took longer than inference.request_timeout \(2000 ms\)"}\n$/);
 });
 
-test("embeddings are asked for twice where that is on and the first one takes long", async (t) => {
+test("hedges a slow embedding request if hedging is enabled", async (t) => {
   const slow = await startStandIn(t, hang);
   const fast = await startStandIn(t, json({ model: "tiny", embeddings: [[1, 2]], prompt_eval_count: 1 }));
   const backends = [backend({ url: slow.url }), backend({ url: fast.url, name: "other" })];

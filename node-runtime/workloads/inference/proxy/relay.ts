@@ -1,6 +1,6 @@
 /**
- * The way of one request: a place, an attempt, another one where that failed, and the answer to the client. One class in one
- * file, since each step hangs on what the others have done so far.
+ * The life cycle of one request: scheduling, an attempt, retries, and the response to the client. It is one class because
+ * each step depends on the state of the others.
  */
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply, FastifyRequest } from "fastify";
@@ -23,7 +23,7 @@ import type { Watched } from "./watch.ts";
 const neutral: Outcome = { kind: "neutral" };
 const knockMilliseconds = 5_000;
 const noTokens = { input: 0, output: 0 };
-/** The client left; nginx' number for it. */
+/** nginx's status for a client that closed the connection. */
 const clientGone = 499;
 
 export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, Watched {
@@ -41,20 +41,19 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
   readonly #reply: FastifyReply;
   readonly #meter: TokenMeter;
   readonly #running: PlacedAttempt[] = [];
-  /** Among the requests that are looked at for their time limits. */
   #watched: Place<Watched> | undefined;
   #left: AbortController | undefined;
   #placing = false;
   #made = 0;
   #retries = 0;
-  /** Attempts that failed after a model may have worked on them. */
+  /** Failed attempts that a model may have run. */
   #worked = 0;
-  /** When the first backend turned out to be busy; the wait for another place counts from then. */
+  /** When a backend first reported busy. The wait for another slot counts from then. */
   #busySince: number | undefined;
   #hedge: NodeJS.Timeout | undefined;
   #hedged: PlacedAttempt | undefined;
   #failed: { failure: Failure; backend: Backend } | undefined;
-  /** The attempt whose answer the client gets, as it comes. */
+  /** The attempt whose response is being sent to the client. */
   #chosen: PlacedAttempt | undefined;
   #firstByteAt: number | undefined;
   #overhead: number | undefined;
@@ -77,14 +76,14 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     this.#outgoing = { method: "POST", path, contentType, accept, body, requestId: request.id, model, loadOptions };
   }
 
-  /** Aborts when the request is over. Made when somebody asks for it: hardly any request has to wait. */
+  /** Aborts when the request ends. Created lazily, because few requests are queued. */
   get signal(): AbortSignal {
     this.#left ??= new AbortController();
     return this.#left.signal;
   }
 
   start(): void {
-    // It may have left while its key or its quota was looked up.
+    // The client may have disconnected during the key or quota lookup.
     if (this.#reply.raw.closed) return;
     this.#watched = this.#parts.watch.add(this);
     this.#reply.raw.on("close", () => {
@@ -158,7 +157,7 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
 
   readonly #placed = (placement: Placement): void => {
     this.#placing = false;
-    // The client may have left, or the first of two attempts may have been answered.
+    // The client may have disconnected, or the first of two attempts may have responded.
     if (this.#over || this.#chosen !== undefined) {
       placement.release(neutral);
       return;
@@ -173,7 +172,7 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     if (this.#made === 1 && this.#asked.operation === "embed") this.#hedgeLater(attempt);
   };
 
-  /** There is one second try, and servers often die together: it isn't spent before this one has shown that it is there. */
+  /** There is only one such retry, and servers often fail together, so ping the backend before spending it. */
   async #sendAgain(attempt: PlacedAttempt): Promise<void> {
     const { client } = this.#parts;
     const { backend } = attempt.placement;
@@ -192,7 +191,7 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     else this.#refuse(finalProblem(this.#failed.failure, this.#failed.backend, this.#worked));
   };
 
-  /** Sends embeddings to a second backend too where the first one takes long. */
+  /** Also sends an embedding request to a second backend if the first is slow. */
   #hedgeLater(first: PlacedAttempt): void {
     const { enabled, delay } = this.#parts.settings().hedging;
     if (!enabled) return;
@@ -204,7 +203,7 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     }, delay);
   }
 
-  /** From now on this attempt is the answer. */
+  /** Commits the response to this attempt. */
   #begin(attempt: PlacedAttempt, contentType: string | undefined, length: number | undefined): ServerResponse {
     this.#chosen = attempt;
     this.#firstByteAt = performance.now();
@@ -233,11 +232,11 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     if (retry === undefined || outcome.kind === "dropped") this.#worked += 1;
     if (this.#running.length > 0 || this.#placing) return;
     if (retry === "busy") {
-      // The scheduler leaves it alone until it has room again; meanwhile the request waits as any other does.
+      // The scheduler skips the backend until it has capacity again. Until then the request queues like any other.
       this.#busySince ??= attempt.sentAt - attempt.placement.queueMilliseconds;
       this.waited = performance.now() - this.#busySince;
     } else if (outcome.kind !== "dropped" || this.#parts.fleet.holders(this.model).length > 1) {
-      // The only one is asked again: a connection that was kept may end just as it is used.
+      // The only holder is not excluded, because a keep-alive connection may close just as it is reused.
       this.exclude.add(backend.id);
     }
     if (retry !== undefined && this.#mayRetry(retry)) {
@@ -248,7 +247,7 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     }
   }
 
-  /** A busy backend has done nothing, so asking again adds no work. */
+  /** A busy backend has done no work, so a retry after that adds no load. */
   #mayRetry(reason: RetryReason): boolean {
     const { queue, retries } = this.#parts.settings();
     if (reason === "busy") return this.waited < queue.timeout;
@@ -292,7 +291,7 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     this.#cancel(neutral);
   }
 
-  /** @param whole whether the client has all of the backend's answer */
+  /** @param whole whether the client received the backend's complete response */
   #finish(code: number, whole = false): void {
     if (this.#over) return;
     this.#over = true;
@@ -300,13 +299,13 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     if (this.#placing) this.#left?.abort();
     const { watch, metrics, fleet } = this.#parts;
     if (this.#watched !== undefined) watch.remove(this.#watched);
-    // A model works also for a client who doesn't wait for it.
+    // A model also consumes tokens for a client that disconnected.
     const used = code === 200 || (code === clientGone && this.#running.length > 0);
     const tokens = used ? this.#meter.close(whole) : noTokens;
     const { operation, receivedAt } = this.#asked;
     metrics.finished({
       operation,
-      // As the cluster spells it, so that clients can't make up series.
+      // Use the cluster's spelling, so that clients cannot create arbitrary series.
       model: fleet.served(this.model)?.name ?? "(unknown)",
       code,
       node: this.#chosen?.placement.backend.nodeId ?? "",

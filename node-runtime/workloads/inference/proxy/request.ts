@@ -1,4 +1,4 @@
-/** A request for a model, and what it is relayed with. */
+/** An inference request, and the dependencies for relaying it. */
 import type { Logger } from "pino";
 import type { Quota, Quotas } from "../../../http/access/quotas.ts";
 import type { InferenceMetrics, Operation } from "../metrics.ts";
@@ -17,11 +17,11 @@ export interface RelayParts {
   watch: Watch;
   quotas: Pick<Quotas, "hasLeft" | "spend" | "resetsAt">;
   log: Logger;
-  /** Told how many requests a backend works on, as its node said with an answer. */
+  /** Called with a backend's in-flight request count, which its node reports with each response. */
   onLoad: (backend: BackendId, load: number) => void;
 }
 
-/** A request for a model that has been found to be good. */
+/** A validated inference request. */
 export interface ModelRequest extends Runner {
   style: ApiStyle;
   operation: Operation;
@@ -30,18 +30,18 @@ export interface ModelRequest extends Runner {
   priority: Priority;
   prefix: string | undefined;
   body: Buffer | readonly Buffer[];
-  /** Whether the gateway asks for `usage` in a stream, and the client didn't. */
+  /** Whether the gateway requested `usage` in the stream and the client did not. */
   hidesUsage: boolean;
-  /** Whether it only asks to take the model out of memory. */
+  /** Whether it only unloads the model. */
   unloads: boolean;
-  /** Whether vectors are wanted in base64. */
+  /** Whether the client requested base64 vectors. */
   base64: boolean;
-  /** Of its text, without pictures. */
+  /** Size of its text, excluding images. */
   textBytes: () => number;
-  /** When the whole request was there, by `performance.now()`. */
+  /** When the request was fully received, from `performance.now()`. */
   receivedAt: number;
-  /** What its tokens count against. */
+  /** The quota that its tokens are charged to. */
   quota: Quota | undefined;
-  /** Which models its key may know of. */
+  /** Filter for the models that its key may see. */
   mayUse: (model: string) => boolean;
 }

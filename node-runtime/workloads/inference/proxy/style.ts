@@ -1,21 +1,19 @@
-/** How the two APIs write streams and errors. */
+/** The stream and error formats of the two APIs. */
 import type { ApiProblem } from "../../../http/problem.ts";
 
 export interface ApiStyle {
   name: "ollama" | "openai";
-  /** Comes after each record of a stream. */
+  /** Follows each record of a stream. */
   separator: Buffer;
-  /** How a record begins that says that the stream failed. */
+  /** The prefix of an error record. */
   errorStart: Buffer;
-  /** Lines of a stream for each token. */
   linesPerToken: 1 | 2;
-  /** Whether the last of these records is the last of a whole stream; undefined where they don't say. */
+  /** Returns whether the last of these records completes the stream; undefined if they do not show it. */
   endsIn: (records: Buffer) => boolean | undefined;
-  /** What stands before the numbers of tokens. Quotes inside strings are escaped, so no text of a model has these. */
+  /** The keys that precede the token counts. Quotes in strings are escaped, so model output cannot contain them. */
   counts: { input: string; output: string };
-  /** The last record of a stream that was broken off. */
+  /** Returns the final record of an interrupted stream. */
   cutRecord: (message: string) => string;
-  /** The body of an error. */
   errorBody: (problem: ApiProblem) => string;
 }
 
@@ -23,7 +21,7 @@ const doneKey = Buffer.from('"done":');
 const durationKey = Buffer.from('"total_duration":');
 const doneEvent = Buffer.from("data: [DONE]\n");
 
-/** Lines of JSON; errors are `{"error":"…"}`. */
+/** Newline-delimited JSON. Errors are `{"error":"…"}`. */
 export const ollamaStyle: ApiStyle = {
   name: "ollama",
   separator: Buffer.from("\n"),
@@ -31,7 +29,7 @@ export const ollamaStyle: ApiStyle = {
   linesPerToken: 1,
   endsIn: (records) => {
     const place = records.lastIndexOf(doneKey);
-    // A long record comes in parts, which may be cut anywhere.
+    // A long record arrives in parts, which may be split anywhere.
     if (place === -1) return records.includes(durationKey) || undefined;
     return records.toString("latin1", place + doneKey.length, place + doneKey.length + 5).includes("true");
   },
@@ -40,7 +38,7 @@ export const ollamaStyle: ApiStyle = {
   errorBody: ({ message }) => JSON.stringify({ error: message }),
 };
 
-/** Server-sent events; errors are as in OpenAI's reference of error codes. */
+/** Server-sent events. Errors follow OpenAI's error code reference. */
 export const openAiStyle: ApiStyle = {
   name: "openai",
   separator: Buffer.from("\n\n"),
@@ -65,7 +63,7 @@ const types: Readonly<Record<number, string>> = {
   429: "rate_limit_error",
 };
 
-/** Codes that clients of OpenAI know by another name. */
+/** Codes that have a different name in OpenAI's API. */
 const codes: Readonly<Record<string, string>> = {
   "unknown-model": "model_not_found",
   "model-queue-full": "queue_full",

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { ollamaStyle, openAiStyle } from "./style.ts";
 import { TokenMeter } from "./tokens.ts";
 
-/** The text in pieces, cut at the given places. */
+/** Splits the text into chunks at the given offsets. */
 function pieces(text: string, cuts: readonly number[]): Buffer[] {
   const bytes = Buffer.from(text);
   const places = [...new Set([0, ...cuts.map((cut) => cut % bytes.length), bytes.length])].sort((a, b) => a - b);
@@ -19,7 +19,7 @@ function tokensOf(text: string, linesPerToken: 0 | 1 | 2, cuts: readonly number[
   return meter.close(true);
 }
 
-test("finds the numbers at the end of an answer, however it was cut and whatever a model wrote", () => {
+test("finds the counts at the end of a response, regardless of chunking and model output", () => {
   fc.assert(
     fc.property(
       fc.nat(1_000_000),
@@ -43,14 +43,14 @@ test("finds the numbers at the end of an answer, however it was cut and whatever
   );
 });
 
-test("counts the parts of an answer that doesn't say how many tokens it has, and estimates its prompt", () => {
+test("counts the records and estimates the prompt if a response has no token counts", () => {
   assert.deepEqual(tokensOf('{"a":1}\n{"a":2}\n{"a":3}\n', 1), { input: 10, output: 3 });
   assert.deepEqual(tokensOf('data: {"a":1}\n\ndata: {"a":2}\n\ndata: [DONE]\n\n', 2), { input: 10, output: 2 });
   assert.deepEqual(tokensOf('{"embedding":[1,2]}', 0), { input: 10, output: 0 });
   assert.deepEqual(tokensOf('{"embeddings":[[1]],"prompt_eval_count":5}', 0), { input: 5, output: 0 });
 });
 
-test("books a stream on its way, and at its end only the rest", () => {
+test("charges a stream incrementally, and only the remainder at its end", () => {
   const spent: number[] = [];
   const quota = { key: "a", kind: "tokens", limit: 3 } as const;
   const meter = new TokenMeter(

@@ -1,4 +1,4 @@
-/** The tokens of a request: counted as its answer passes, and booked on the quota of its key on the way. */
+/** Counts a request's tokens as its response passes through, and charges them to the key's quota incrementally. */
 import type { Quotas } from "../../../http/access/quotas.ts";
 import type { ModelRequest } from "./request.ts";
 
@@ -7,7 +7,7 @@ export interface TokenCount {
   output: number;
 }
 
-/** Ollama's numbers stand last, after a context that may be long; OpenAI's `usage` is the last object before [DONE]. */
+/** Ollama's counts come last, after a possibly long context. OpenAI's `usage` is the last object before [DONE]. */
 const keptBytes = 512;
 const newline = 10;
 /** The usual rule of thumb, for prompts that no model server has counted. */
@@ -41,20 +41,20 @@ export class TokenMeter {
     }
   }
 
-  /** Books what a stream has used so far. @returns whether it may go on */
+  /** Charges the tokens that a stream has used so far. @returns whether the stream may continue */
   book(): boolean {
     const { quota } = this.#request;
     if (quota === undefined || !this.#spendUpTo(this.#pieces)) return true;
     const left = this.#quotas.hasLeft(quota);
     if (typeof left === "boolean") return left;
-    // The store is being asked: the next look knows.
+    // A store lookup is in progress. The next check has its result.
     left.catch(() => undefined);
     return true;
   }
 
   /**
-   * Books the rest: what the backend counted, or where it didn't come to that, an estimate.
-   * @param whole whether the answer has its end; numbers anywhere else may be a model's
+   * Charges the remaining tokens, using the backend's counts or else an estimate. @param whole whether the response is
+   * complete; counts anywhere but at its end may be model output
    */
   close(whole: boolean): TokenCount {
     const tokens = (whole ? this.#reported() : undefined) ?? {
@@ -65,14 +65,14 @@ export class TokenMeter {
     return tokens;
   }
 
-  /** A record of a stream is a token; the last one that has come may be none. */
+  /** Each stream record is one token, except for the final record. */
   get #pieces(): number {
     const records = Math.floor(this.#newlines / this.#request.style.linesPerToken);
     const last = this.#tail.at(-1);
     return last !== undefined && this.#request.style.endsIn(last) === true ? Math.max(0, records - 1) : records;
   }
 
-  /** @returns whether that was more than before */
+  /** @returns whether any tokens were charged */
   #spendUpTo(tokens: number): boolean {
     const { quota } = this.#request;
     if (quota === undefined || tokens <= this.#booked) return false;
@@ -92,7 +92,7 @@ export class TokenMeter {
   }
 }
 
-/** The last one counts: `/v1/completions` has zeros in every record before. */
+/** Uses the last occurrence, because `/v1/completions` has zeros in all earlier records. */
 function lastNumber(text: string, name: string): number | undefined {
   const place = text.lastIndexOf(name);
   const number = place === -1 ? NaN : Number.parseInt(text.slice(place + name.length, place + name.length + 15), 10);

@@ -1,9 +1,8 @@
-/** Time limits of requests to backends: one look at all of them now and then, instead of timers for each. */
+/** Enforces the timeouts of backend requests with one periodic sweep instead of a timer per request. */
 import { InFlight, type Place } from "../../../common/in-flight.ts";
 
-/** A request that is watched. */
 export interface Watched {
-  /** @param now as `performance.now()` has it */
+  /** @param now from `performance.now()` */
   look: (now: number) => void;
 }
 
@@ -17,7 +16,7 @@ export class Watch {
     return this.#watched.size;
   }
 
-  /** @returns what {@link remove} wants */
+  /** @returns the entry to pass to {@link remove} */
   add(request: Watched): Place<Watched> {
     this.#timer ??= setInterval(() => {
       this.#look();

@@ -1,6 +1,6 @@
 /**
- * The latest decisions, to be explained. Their records are written over, and worked out when somebody asks: what a request
- * leaves behind for a thousand further ones would grow old, and only a full collection, which stalls all, frees that.
+ * Keeps the latest decisions for `explain`. Records are reused, and expanded only on request. Objects that survive a
+ * thousand requests would reach the old generation, which only a full, blocking GC frees.
  */
 import { Ring } from "../../../common/series.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
@@ -13,7 +13,6 @@ import { affinityBonus, loadCost, loadedBonus } from "./score.ts";
 const kept = 1_000;
 const figuresPerBackend = 6;
 
-/** What a decision was made of. */
 export interface Deciding {
   request: Pick<PlacementRequest, "requestId" | "model" | "priority">;
   at: number;
@@ -39,7 +38,7 @@ class DecisionRecord {
   write({ request, at, policy, queueMilliseconds, holders, found }: Deciding): this {
     this.requestId = request.requestId;
     this.#at = at;
-    // Each request has a text of its own for the same name.
+    // Each request has its own string for the same name, so keep the existing one.
     if (this.model !== request.model) this.model = request.model;
     this.#policy = policy;
     this.#priority = request.priority;
@@ -95,7 +94,7 @@ class DecisionRecord {
   }
 }
 
-/** A decision that isn't written down. */
+/** Builds a decision without logging it. */
 export function explained(deciding: Deciding): Decision {
   return new DecisionRecord().write(deciding).read();
 }

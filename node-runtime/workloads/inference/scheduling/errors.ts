@@ -1,13 +1,13 @@
-/** Why there is no place for a request. The messages are made for clients. */
+/** Errors for requests that cannot be scheduled. The messages are meant for clients. */
 import { nearest } from "@quorumkit/schema";
 import type { BackendId, Fleet } from "../types.ts";
 
 type SchedulingErrorCode = "unknown-model" | "no-backend" | "model-queue-full" | "queue-timeout";
 
-/** There is no place for a request; nothing was sent to a backend. */
+/** The request could not be scheduled, and nothing was sent to a backend. */
 export abstract class SchedulingError extends Error {
   abstract readonly code: SchedulingErrorCode;
-  /** When it is worth another try; null where another try changes nothing. */
+  /** When a retry is worthwhile; null if a retry cannot help. */
   readonly retryAfterSeconds: number | null;
 
   constructor(message: string, retryAfterSeconds: number | null) {
@@ -16,7 +16,7 @@ export abstract class SchedulingError extends Error {
   }
 }
 
-/** A model that there is, with where it lives. */
+/** An existing model, with the backends that have it. */
 interface NearModel {
   name: string;
   backends: readonly BackendId[];
@@ -40,12 +40,12 @@ export class UnknownModelError extends SchedulingError {
   }
 }
 
-/** Backends have the model, and none of them can be asked now. */
+/** Some backends have the model, but none of them is available. */
 export class NoBackendError extends SchedulingError {
   override readonly name = "NoBackendError";
   readonly code = "no-backend";
   readonly model: string;
-  /** Why not, by backend. */
+  /** The reason for each backend. */
   readonly reasons: Readonly<Record<BackendId, string>>;
 
   constructor(model: string, reasons: Readonly<Record<BackendId, string>>, retryAfterSeconds: number) {
@@ -58,7 +58,6 @@ export class NoBackendError extends SchedulingError {
   }
 }
 
-/** As many requests wait as may. */
 export class QueueFullError extends SchedulingError {
   override readonly name = "QueueFullError";
   readonly code = "model-queue-full";
@@ -75,7 +74,6 @@ export class QueueFullError extends SchedulingError {
   }
 }
 
-/** It has waited for as long as requests may. */
 export class QueueTimeoutError extends SchedulingError {
   override readonly name = "QueueTimeoutError";
   readonly code = "queue-timeout";
@@ -88,11 +86,9 @@ export class QueueTimeoutError extends SchedulingError {
   }
 }
 
-// Which models may have been meant.
-
 const most = 3;
 
-/** Those with another tag first, then those with a name like it. */
+/** Suggests models: first the same name with another tag, then similar names. */
 export function nearestModels(model: string, fleet: Pick<Fleet, "models" | "holders">): NearModel[] {
   const known = fleet.models();
   const base = baseOf(model);
@@ -100,7 +96,7 @@ export function nearestModels(model: string, fleet: Pick<Fleet, "models" | "hold
   const rest = new Set(known.filter((name) => !found.includes(name)));
   const names = [...found];
   while (names.length < most) {
-    // A mistyped base counts the same whatever the tag.
+    // A mistyped name matches regardless of the tag.
     const near = nearest(model, [...rest]) ?? [...rest].find((name) => nearest(base, [baseOf(name)]) !== undefined);
     if (near === undefined) break;
     rest.delete(near);

@@ -1,16 +1,16 @@
-/** Looks at all backends that have a model. On the hot path: what it finds stays in arrays that are used again. */
+/** Scores all backends that have a model. This is the hot path, so the results go into reused arrays. */
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
 import { delayOf, type Exclusion, type Question, refusalOf, reservationOf } from "./exclusions.ts";
 import type { PrefixMemory } from "./prefix-memory.ts";
 import { capacityOf, hashOf, loadCost, rendezvous, scoreOf, withinSlack } from "./score.ts";
 
-/** A load that may push another model out counts as so many requests. */
+/** A model load that may evict another model counts as this many requests. */
 const displacementLoad = 0.5;
-/** Reservations pass with time, of which no event tells. */
+/** Last-resort states expire without an event, so they are rechecked at this interval. */
 const reconsiderMilliseconds = 500;
 
-/** What a decision is explained from, one entry for each backend. */
+/** The values behind a decision, with one entry per backend. */
 export class Findings {
   readonly exclusion: Exclusion[] = [];
   readonly reservation: Exclusion[] = [];
@@ -18,20 +18,19 @@ export class Findings {
   preferred = new Uint8Array(8);
   load = new Float64Array(8);
   capacity = new Float64Array(8);
-  /** Latency relative to the slowest, or the place in the conversation's order: 0 to 1. */
+  /** Tiebreaker from 0 to 1: latency relative to the slowest backend, or the rank in the conversation's hash order. */
   second = new Float64Array(8);
   turn = new Float64Array(8);
   score = new Float64Array(8);
-  /** Whether `second` is the order of the conversation. */
+  /** Whether `second` is the conversation's hash order. */
   hashed = false;
-  /** Position of the best; -1 for none. */
+  /** Index of the best backend; -1 if there is none. */
   chosen = -1;
-  /** Whether waiting helps where none was chosen. */
+  /** Whether queueing can help if no backend was chosen. */
   worthWaiting = false;
-  /** When something is possible that isn't now, without an event that tells it; Infinity where nothing is. */
+  /** When a backend may become available without an event; Infinity if none will. */
   againAt = Infinity;
 
-  /** Makes room for this many. */
   ensure(count: number): void {
     if (this.score.length >= count) return;
     const length = 2 * count;
@@ -45,18 +44,17 @@ export class Findings {
   }
 }
 
-/** What is evaluated by. */
 interface EvaluationBasis {
   settings: InferenceSettings;
   memory: PrefixMemory;
-  /** Digest of the build that is served; undefined where any will do. */
+  /** Digest of the served build; undefined if any build is acceptable. */
   build: string | undefined;
   now: number;
-  /** Where round robin stands. */
+  /** Current round-robin position. */
   turn: number;
 }
 
-/** Fills the findings. Equal scores: a backend of this node, then the first by id. */
+/** Fills in the evaluation. Ties go to a local backend, then to the first by ID. */
 export function evaluate(
   found: Findings,
   holders: readonly LiveBackend[],
@@ -87,7 +85,7 @@ export function evaluate(
     if (second > slowest) slowest = second;
   }
   if (leastLoad === Infinity) return;
-  // Servers without the model in memory don't compete with those that have it.
+  // Backends without the model in memory do not compete with those that have it.
   const least = scheduling === "model_affinity" && leastLoadedLoad !== Infinity ? leastLoadedLoad : leastLoad;
   const sticky = affinity.prefix && prefix !== undefined && scheduling !== "round_robin";
   const remembered = sticky ? memory.recall(model, prefix, now) : undefined;
@@ -99,7 +97,7 @@ export function evaluate(
     const backend = holders[index] as LiveBackend;
     const load = found.load[index] ?? 0;
     const loaded = found.loaded[index] === 1;
-    // A load begins with an empty cache.
+    // A newly loaded model starts with an empty cache.
     const preferred = loaded && remembered === backend.id && withinSlack(load, least, affinity.slack);
     const capacity = capacityOf(backend.maxConcurrent, backend.weight, backend.warmthAt(now, breaker.slowStart));
     const second = found.hashed
@@ -121,7 +119,7 @@ export function evaluate(
   }
 }
 
-/** Finds which backends can't have the request now, and whether waiting helps. */
+/** Determines which backends cannot take the request now, and whether queueing can help. */
 function exclude(
   found: Findings,
   holders: readonly LiveBackend[],

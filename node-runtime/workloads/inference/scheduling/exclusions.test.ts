@@ -7,7 +7,7 @@ import { makeScheduler, request } from "./testing/scheduler.ts";
 const answered = { kind: "answered", firstTokenMilliseconds: null } as const;
 const models = [modelCopy("x:1", true), modelCopy("y:1"), modelCopy("z:1")];
 
-/** Backends `n/0`, `n/1` and so on, with these models. */
+/** Creates backends `n/0`, `n/1` and so on, with these models. */
 function fleetOf(t: TestContext, ...copies: ModelCopy[][]) {
   const bench = makeScheduler(
     t,
@@ -20,7 +20,7 @@ function fleetOf(t: TestContext, ...copies: ModelCopy[][]) {
   };
 }
 
-test("requests with other load options keep to a backend each, and rather wait for it", async (t) => {
+test("requests with different load options each stick to one backend, and prefer to wait for it", async (t) => {
   const { place, scheduler } = fleetOf(t, models, models);
   const homes = [];
   for (const options of ["num_ctx=1", "num_ctx=2", "num_ctx=1", "num_ctx=2"]) {
@@ -36,7 +36,7 @@ test("requests with other load options keep to a backend each, and rather wait f
   assert.equal((await fifth).backend.id, "n/0");
 });
 
-test("nothing else goes where a model is being loaded, until it answers, is listed, or is given up", async (t) => {
+test("avoids a backend that is loading a model until the model responds, is listed or is abandoned", async (t) => {
   for (const end of ["answers", "is listed", "is given up"]) {
     const { place, why, backends } = fleetOf(t, models, models);
     const loading = await place("y:1");
@@ -61,7 +61,7 @@ test("nothing else goes where a model is being loaded, until it answers, is list
   }
 });
 
-test("the only backend takes what needs no further load, and loads one model at a time", async (t) => {
+test("the only backend accepts requests that need no new load, and loads one model at a time", async (t) => {
   const { place, scheduler } = fleetOf(t, models);
   const [loading] = [await place("y:1"), await place("y:1"), await place("x:1")];
   const next = place("z:1");
@@ -76,7 +76,7 @@ test("a model that is loaded under another name needs no load", async (t) => {
   assert.deepEqual(why("alias:1"), [null]);
 });
 
-test("silence adds up over clients who give up; then a backend gets single trials", async (t) => {
+test("silence accumulates across clients that give up, and the backend then gets only single trials", async (t) => {
   const { place, why, clock } = fleetOf(t, models, models);
   for (let client = 0; client < 4; client += 1) {
     assert.deepEqual(why("x:1"), [null, null]);
@@ -92,7 +92,7 @@ test("silence adds up over clients who give up; then a backend gets single trial
   assert.deepEqual(why("x:1"), [null, null]);
 });
 
-test("a backend whose answers take long isn't silent for that", async (t) => {
+test("does not treat a backend with slow responses as stalled", async (t) => {
   const { place, why, clock } = fleetOf(t, models, models);
   const first = await place("x:1");
   clock.time += 60_000;
@@ -102,7 +102,7 @@ test("a backend whose answers take long isn't silent for that", async (t) => {
   assert.deepEqual(why("x:1"), [null, null]);
 });
 
-test("a model that failed is asked for elsewhere first; errors that may be a client's never close it", async (t) => {
+test("prefers other backends for a failed model, and never blocks it for possible client errors", async (t) => {
   const two = fleetOf(t, models, models);
   (await two.place("x:1")).release({ kind: "model-failed" });
   assert.deepEqual(two.why("x:1"), ["failed lately", null]);
@@ -111,7 +111,7 @@ test("a model that failed is asked for elsewhere first; errors that may be a cli
   assert.deepEqual(why("x:1"), [null]);
 });
 
-test("failures in a row close a model for those load options alone, each time for longer", async (t) => {
+test("consecutive failures block a model only for those load options, for longer each time", async (t) => {
   const { place, why, clock } = fleetOf(t, models);
   const fail = async (together = 1) => {
     const placements = await Promise.all(Array.from({ length: together }, () => place("x:1", "num_ctx=9")));
@@ -126,7 +126,7 @@ test("failures in a row close a model for those load options alone, each time fo
   await assert.rejects(fail(), { retryAfterSeconds: 10 });
 });
 
-test("after a connection that ended, requests wait for the probe", async (t) => {
+test("requests wait for the probe after a dropped connection", async (t) => {
   const { place, why, backends } = fleetOf(t, models);
   (await place("x:1")).release({ kind: "dropped" });
   assert.deepEqual(why("x:1"), ["being probed"]);
@@ -135,7 +135,7 @@ test("after a connection that ended, requests wait for the probe", async (t) => 
   assert.equal((await waiting).backend.id, "n/0");
 });
 
-test("of two builds under one name, one gets all requests; without it the other may chat, but never embed", async (t) => {
+test("one of two builds gets all requests; if it is unavailable, the other may chat but never embed", async (t) => {
   const { why, place, scheduler } = fleetOf(t, models, [
     { ...modelCopy("x:1"), digest: "new", modifiedAt: "2026-02-01T00:00:00Z" },
   ]);

@@ -1,4 +1,4 @@
-/** Why a backend doesn't get a request. The words are those of `explain`. */
+/** Reasons why a backend does not get a request. The strings appear in `explain`. */
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { PlacementRequest, Runner } from "../types.ts";
@@ -7,7 +7,7 @@ export type Question = Pick<PlacementRequest, "model" | "loadOptions" | "prefix"
 
 export type Exclusion = ReturnType<typeof refusalOf | typeof delayOf | typeof reservationOf>;
 
-/** It is out of the question. @param build digest of the one that is served; undefined for any */
+/** Returns why the backend is ruled out, or null. @param build digest of the served build; undefined for any */
 export function refusalOf(backend: LiveBackend, question: Question, build: string | undefined, now: number) {
   if (question.exclude.size > 0 && question.exclude.has(backend.id)) return "failed already";
   if (!backend.healthy) return "unhealthy";
@@ -17,7 +17,7 @@ export function refusalOf(backend: LiveBackend, question: Question, build: strin
   return backend.refusedUntil(question) > now ? "model fails there" : null;
 }
 
-/** It is worth waiting for. */
+/** Returns why the backend is unavailable but worth waiting for, or null. */
 export function delayOf(backend: LiveBackend, runner: Runner, now: number) {
   if (backend.isProbed(now)) return "being probed";
   if (backend.busyUntil > now) return "busy";
@@ -25,9 +25,9 @@ export function delayOf(backend: LiveBackend, runner: Runner, now: number) {
   return backend.memory.mustWait(runner, now) ? "loading another model" : null;
 }
 
-/** It is the last resort: the request rather waits for a backend of which none of this holds. */
+/** Returns why the backend is a last resort, or null. A request prefers to wait for a backend without such a reason. */
 export function reservationOf(backend: LiveBackend, runner: Runner, settings: InferenceSettings, now: number) {
-  // While one model makes room for another, Ollama lets nobody in.
+  // Ollama admits no requests while it evicts one model for another.
   if (backend.isLoading(now)) return "loading";
   const { breaker, scheduling } = settings;
   if (breaker.enabled && backend.silence.keepsAway(now, breaker.silence)) return "silent";

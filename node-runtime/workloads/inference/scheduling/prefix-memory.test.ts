@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { chatPrefix } from "../api/model-requests.ts";
 import { PrefixMemory } from "./prefix-memory.ts";
 
-test("a conversation is forgotten when its time is over, and is another one with another model", () => {
+test("a conversation expires, and is tracked separately for each model", () => {
   const memory = new PrefixMemory();
   memory.remember("m", "one", "a/x", 100);
   assert.equal(memory.recall("m", "one", 99), "a/x");
@@ -13,7 +13,7 @@ test("a conversation is forgotten when its time is over, and is another one with
   assert.equal(memory.recall("m", "one", 100), "b/x");
 });
 
-test("where there is no room, the conversation that was quiet for longest gives way", () => {
+test("evicts the least recently used conversation if a set is full", () => {
   const memory = new PrefixMemory(1);
   const names = "a b c d e f g h".split(" ");
   for (const [position, name] of names.entries()) memory.remember("m", name, `${name}/x`, 100 + position);
@@ -23,7 +23,7 @@ test("where there is no room, the conversation that was quiet for longest gives 
   assert.deepEqual(forgotten, ["b"]);
 });
 
-test("of 300,000 conversations nearly all of the latest 30,000 are known, and strangers are not", () => {
+test("keeps nearly all of the latest 30,000 of 300,000 conversations, and does not match unknown ones", () => {
   const memory = new PrefixMemory();
   const prefixOf = (number: number) =>
     chatPrefix({ messages: [{ role: "user", content: `question ${number}` }] }) ?? "";

@@ -1,11 +1,12 @@
 /**
- * Which backend had a conversation last. A table of fixed size that holds hashes: most requests begin a conversation, and in
- * a map each of them left garbage that had grown old. One that is taken for another only finds a cache without its text.
+ * Records which backend last served a conversation, in a fixed-size table of hashes. Most requests start a new conversation,
+ * and with a Map each of them left old-generation garbage. A hash collision only causes a miss in the backend's prompt
+ * cache.
  */
 import type { BackendId } from "../types.ts";
 import { hashOf } from "./score.ts";
 
-/** Places that one conversation can have; among those who have them, the one that was quiet for longest gives way. */
+/** Entries per set. If a set is full, the least recently used conversation is evicted. */
 const ways = 8;
 
 export class PrefixMemory {
@@ -13,14 +14,14 @@ export class PrefixMemory {
   readonly #until: Float64Array;
   readonly #backends: (BackendId | undefined)[];
 
-  /** @param sets of eight places each */
+  /** @param sets number of sets, with eight entries each */
   constructor(sets = 8_192) {
     this.#hashes = new Int32Array(sets * ways);
     this.#until = new Float64Array(sets * ways);
     this.#backends = Array.from({ length: sets * ways });
   }
 
-  /** Undefined where it isn't known, or not any more. */
+  /** Returns undefined if the conversation is unknown or has expired. */
   recall(model: string, prefix: string, now: number): BackendId | undefined {
     const hash = conversationHash(model, prefix);
     const place = this.#placeOf(hash);
@@ -35,7 +36,7 @@ export class PrefixMemory {
     this.#backends[place] = backend;
   }
 
-  /** Where it stands, or would. */
+  /** Returns the index of the hash, or of the entry to evict for it. */
   #placeOf(hash: number): number {
     const first = ((hash >>> 0) % (this.#hashes.length / ways)) * ways;
     let quietest = first;
@@ -47,7 +48,7 @@ export class PrefixMemory {
   }
 }
 
-/** A cache belongs to one model. */
+/** Includes the model, because each model has its own cache. */
 function conversationHash(model: string, prefix: string): number {
   return Math.imul(hashOf(model), 31) ^ hashOf(prefix);
 }

@@ -11,8 +11,8 @@ interface Item extends Waiting {
 
 const rank: Readonly<Record<Priority, number>> = { high: 0, normal: 1, low: 2 };
 
-describe("the line of those that wait", () => {
-  it("loses nothing and serves by priority, then in order, each model as far as there is room", () => {
+describe("the request queue", () => {
+  it("loses nothing and serves by priority, then in order, while each model has free slots", () => {
     const step = fc.oneof(
       fc.record({
         kind: fc.constant("add" as const),
@@ -48,7 +48,7 @@ describe("the line of those that wait", () => {
             const room: Record<string, number> = { ...each.room };
             const served: Item[] = [];
             line.serve((item) => {
-              // A picky one finds no place here, whatever the others find.
+              // A picky item never gets a slot here, even if other items do.
               if (item.picky || (room[item.model] ?? 0) === 0) return "no-room";
               room[item.model] = (room[item.model] ?? 0) - 1;
               line.remove(item);
@@ -78,7 +78,7 @@ describe("the line of those that wait", () => {
     );
   });
 
-  it("asks once for each model without room, however many wait", () => {
+  it("tries only once per model without free slots, however many requests are queued", () => {
     const line = new WaitingLine<Waiting>();
     for (let each = 0; each < 1_000; each += 1) {
       line.add({ model: each % 2 === 0 ? "a" : "b", priority: "normal", picky: false });
@@ -100,8 +100,8 @@ describe("the line of those that wait", () => {
   });
 });
 
-describe("counts of the last seconds", () => {
-  it("are what a list of all events gives", () => {
+describe("sliding counts", () => {
+  it("match the counts from a list of all events", () => {
     const events = fc.array(fc.record({ wait: fc.nat(4_000), amount: fc.integer({ min: 1, max: 5 }) }), {
       maxLength: 40,
     });

@@ -1,17 +1,16 @@
-/** Requests that wait: by priority, first in first out within, and apart by model, so that one model doesn't hold up another. */
+/** The request queue: by priority, FIFO within a priority, and separate per model to avoid head-of-line blocking. */
 import type { Priority } from "../types.ts";
 
 const priorities: readonly Priority[] = ["high", "normal", "low"];
 
-/** What waits. */
 export interface Waiting {
   readonly model: string;
   readonly priority: Priority;
-  /** Whether it can go to fewer backends than others of its model: that it finds no place says nothing about them. */
+  /** Whether it can use fewer backends than other requests for its model, so that they may fit even if it does not. */
   readonly picky: boolean;
 }
 
-/** What came of an attempt to place one: it `left` the queue, placed or refused, or there is `no-room`. */
+/** `left`: the item was placed or rejected, and has left the queue. `no-room`: it keeps waiting. */
 export type Attempt = "left" | "no-room";
 
 interface Place<Item> {
@@ -20,7 +19,7 @@ interface Place<Item> {
 }
 
 export class WaitingLine<Item extends Waiting> {
-  /** For each priority, by model. A set keeps the order of insertion, and lets go of any item at once. */
+  /** By priority, then by model. A Set keeps insertion order and removes any item in constant time. */
   readonly #lanes: ReadonlyMap<Priority, Map<string, Set<Place<Item>>>> = new Map(
     priorities.map((priority) => [priority, new Map<string, Set<Place<Item>>>()]),
   );
@@ -31,7 +30,7 @@ export class WaitingLine<Item extends Waiting> {
     return this.#places.size;
   }
 
-  /** Whether any waits for this model. */
+  /** Returns whether any request is queued for this model. */
   waitsFor(model: string): boolean {
     if (this.#places.size === 0) return false;
     for (const lane of this.#lanes.values()) if (lane.has(model)) return true;
@@ -47,7 +46,7 @@ export class WaitingLine<Item extends Waiting> {
     else line.add(place);
   }
 
-  /** @returns whether it was waiting */
+  /** @returns whether the item was queued */
   remove(item: Item): boolean {
     const place = this.#places.get(item);
     if (place === undefined) return false;
@@ -64,10 +63,9 @@ export class WaitingLine<Item extends Waiting> {
   }
 
   /**
-   * Tries to place those that wait, in their order, until none can be. One try for each model is enough, except for the
-   * picky ones.
-   * @param attempt has to remove what it says has left
-   * @param concerns whether something has changed for a model; the others are left as they are
+   * Tries to place queued items in order until none fits. One failure per model is enough, except for `picky` items. @param
+   * attempt must remove the item if it returns `left` @param concerns whether anything has changed for a model; other models
+   * are skipped
    */
   serve(attempt: (item: Item) => Attempt, concerns: (model: string) => boolean = () => true): void {
     const settled = new Set<string>();

@@ -1,4 +1,4 @@
-/** All that the scheduler promises, long since each promise has its own fleet. */
+/** Tests the scheduler's guarantees. Each test sets up its own fleet. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
@@ -10,7 +10,7 @@ import { makeScheduler, request } from "./testing/scheduler.ts";
 const answered = { kind: "answered", firstTokenMilliseconds: 10 } as const;
 const model = "llama3:latest";
 
-/** Settled or not, without waiting for it. */
+/** Returns whether a promise is still pending, without waiting for it. */
 async function isWaiting(promise: Promise<unknown>): Promise<boolean> {
   const waiting = Symbol("waiting");
   const first = await Promise.race([promise.catch(() => undefined), Promise.resolve(waiting)]);
@@ -18,7 +18,7 @@ async function isWaiting(promise: Promise<unknown>): Promise<boolean> {
 }
 
 describe("a request", () => {
-  it("gets a place at once where a backend has room, and gives it back once", async (test) => {
+  it("gets a slot immediately if a backend has capacity, and releases it once", async (test) => {
     const { scheduler, backends, metrics } = makeScheduler(test, [{ id: "node-1/local" }, { id: "node-2/local" }]);
     const placement = await scheduler.place(request({ requestId: "one" }));
     assert.equal(placement.backend.id, "node-1/local");
@@ -43,7 +43,7 @@ describe("a request", () => {
     assert.match(await metrics.text(), /ollama_inference_queue_seconds_count\{priority="normal"\} 1/);
   });
 
-  it("is explained as it was decided, until a thousand others have come", async (test) => {
+  it("can be explained until a thousand later decisions have replaced it", async (test) => {
     const { scheduler } = makeScheduler(test, [
       { id: "node-1/local", models: [modelCopy(model), modelCopy("rare:latest")] },
       { id: "node-2/local" },
@@ -71,7 +71,7 @@ describe("a request", () => {
     );
   });
 
-  it("that comes in rounds goes to each by its weight", async (test) => {
+  it("is distributed by weight under round robin", async (test) => {
     const announced = [
       { id: "node-1/local", weight: 2, maxConcurrent: 100 },
       { id: "node-2/local", maxConcurrent: 100 },
@@ -83,7 +83,7 @@ describe("a request", () => {
     assert.equal(ids.slice(0, 3).filter((id) => id === "node-1").length, 2);
   });
 
-  it("of a conversation goes where it was before", async (test) => {
+  it("in a conversation goes to the same backend as before", async (test) => {
     const { scheduler } = makeScheduler(
       test,
       [1, 2, 3].map((node) => ({ id: `node-${node}/local`, models: [modelCopy(model, true)] })),
@@ -101,7 +101,7 @@ describe("a request", () => {
     assert.notEqual(fourth.backend.id, first.backend.id, "three more than the least loaded is beyond the slack");
   });
 
-  it("for a model that nobody has is told the nearest names and where they live", async (test) => {
+  it("for an unknown model is rejected with the most similar names and their backends", async (test) => {
     const models = [modelCopy("llama3:latest"), modelCopy("llama3:8b"), modelCopy("qwen:0.5b")];
     const { scheduler } = makeScheduler(test, [{ id: "node-1/local", models }, { id: "node-2/local" }]);
     for (const [asked, wanted] of [
@@ -120,7 +120,7 @@ describe("a request", () => {
     );
   });
 
-  it("that no backend can take is refused at once, with the reasons and when to come again", async (test) => {
+  it("that no backend can take is rejected immediately, with the reasons and a retry delay", async (test) => {
     const announced = [
       { id: "node-1/local", healthy: false, reason: "nothing listens there" },
       { id: "node-2/local" },
@@ -154,7 +154,7 @@ describe("a request", () => {
     assert.equal(scheduler.recentRetries, 0);
   });
 
-  it("whose client has gone doesn't wait", async (test) => {
+  it("is not queued if its client has disconnected", async (test) => {
     const { scheduler } = makeScheduler(test, [{ id: "node-1/local", maxConcurrent: 1 }]);
     await scheduler.place(request());
     await assert.rejects(scheduler.place(request({ signal: AbortSignal.abort(new Error("gone")) })), /gone/);
@@ -162,10 +162,10 @@ describe("a request", () => {
   });
 });
 
-describe("a request that finds everything full", () => {
+describe("a request when all backends are full", () => {
   const one = [{ id: "node-1/local", maxConcurrent: 1 }];
 
-  it("waits until there is room, by priority and then in order", async (test) => {
+  it("waits for a free slot, by priority and then in order", async (test) => {
     const { scheduler, clock } = makeScheduler(test, one);
     let current = await scheduler.place(request());
     const served: string[] = [];
@@ -187,7 +187,7 @@ describe("a request that finds everything full", () => {
     assert.equal(scheduler.queued, 0);
   });
 
-  it("is refused when as many wait as may", async (test) => {
+  it("is rejected if the queue is full", async (test) => {
     const { scheduler, metrics } = makeScheduler(test, one, { queue: { max_length: 1 } });
     const first = await scheduler.place(request());
     const second = scheduler.place(request());
@@ -201,7 +201,7 @@ describe("a request that finds everything full", () => {
     (await second).release(answered);
   });
 
-  it("is refused when it has waited for as long as it may, and leaves the queue when its client goes", async (test) => {
+  it("is rejected after the queue timeout, and leaves the queue if its client disconnects", async (test) => {
     test.mock.timers.enable({ apis: ["setTimeout"] });
     const { scheduler, clock, backends } = makeScheduler(test, one, { queue: { timeout: "2s" } });
     const first = await scheduler.place(request());
@@ -221,7 +221,7 @@ describe("a request that finds everything full", () => {
     assert.equal(backends[0]?.inFlight, 0);
   });
 
-  it("is refused as soon as waiting is in vain", async (test) => {
+  it("is rejected as soon as waiting cannot help", async (test) => {
     const { scheduler, backends, changed } = makeScheduler(test, one);
     const first = await scheduler.place(request());
     const waiting = scheduler.place(request());
@@ -233,7 +233,7 @@ describe("a request that finds everything full", () => {
     first.release(answered);
   });
 
-  it("goes to a backend that takes requests again", async (test) => {
+  it("goes to a backend that accepts requests again", async (test) => {
     const { scheduler, backends, changed } = makeScheduler(test, [...one, { id: "node-2/local" }]);
     const [, second] = backends;
     assert.ok(second);
@@ -246,7 +246,7 @@ describe("a request that finds everything full", () => {
     assert.equal((await waiting).backend.id, "node-2/local");
   });
 
-  it("is tried again at a backend whose node said that it was busy", async (test) => {
+  it("is retried on a backend whose node reported it busy", async (test) => {
     test.mock.timers.enable({ apis: ["setTimeout"] });
     const { scheduler, clock } = makeScheduler(test, [{ id: "node-1/local" }]);
     (await scheduler.place(request())).release({ kind: "busy" });
@@ -259,13 +259,13 @@ describe("a request that finds everything full", () => {
     placement.release(answered);
   });
 
-  it("doesn't wait where requests don't", async (test) => {
+  it("is not queued if queueing is disabled", async (test) => {
     const { scheduler } = makeScheduler(test, one, { queue: { max_length: 0 } });
     await scheduler.place(request());
     await assert.rejects(scheduler.place(request()), QueueFullError);
   });
 
-  it("is refused when the scheduler stops", async (test) => {
+  it("is rejected when the scheduler stops", async (test) => {
     const { scheduler } = makeScheduler(test, one);
     await scheduler.place(request());
     const waiting = scheduler.place(request());
@@ -275,7 +275,7 @@ describe("a request that finds everything full", () => {
 });
 
 describe("the scheduler", () => {
-  it("explains without counting anything", async (test) => {
+  it("explains without side effects", async (test) => {
     const { scheduler, backends } = makeScheduler(test, [{ id: "node-1/local" }]);
     const decision = scheduler.explain({ model, prefix: undefined, priority: "low" });
     assert.deepEqual([decision.chosen, decision.policy, decision.priority], ["node-1/local", "model_affinity", "low"]);
@@ -293,7 +293,7 @@ describe("the scheduler", () => {
     assert.match(await metrics.text(), /ollama_inference_retries_denied_total 2/);
   });
 
-  it("never has more on a backend than it can take, loses nobody, and takes no place back twice", async () => {
+  it("never overloads a backend, loses a request or releases a slot twice", async () => {
     const step = fc.oneof(
       {
         weight: 4,

@@ -1,6 +1,6 @@
 /**
- * Finds a place for each request: at once where a backend has room, else after it has waited. One class in one file: all of
- * it works on the same queue and the same findings, which are used again for each request.
+ * Assigns each request to a backend: immediately if a slot is free, otherwise after queueing it. It is one class because all
+ * steps share the queue and the reused evaluation.
  */
 import { inferenceMetrics } from "@quorumkit/schema";
 import { RetryBudget, windowSeconds } from "../../../common/retrier.ts";
@@ -36,15 +36,15 @@ interface SchedulerOptions {
   now: () => number;
 }
 
-/** The scheduler, and what the workload needs of it beside its contract. */
+/** The scheduler, with the extra members that the workload needs. */
 export interface StoppableScheduler extends Scheduler {
-  /** Requests of the last minute that got a further place after another backend had failed them. */
+  /** Requests in the last minute that were rescheduled after a backend failed them. */
   readonly recentRetries: number;
-  /** Refuses whoever still waits. */
+  /** Rejects all queued requests. */
   stop(): void;
 }
 
-/** A request that waits. */
+/** A queued request. */
 interface Waiter {
   readonly model: string;
   readonly priority: Priority;
@@ -113,7 +113,7 @@ export class RequestScheduler implements StoppableScheduler {
   place(request: PlacementRequest): Promise<Placement> {
     const { model } = request;
     if (request.exclude.size === 0 && request.waited === 0) this.#budget.called();
-    // Whoever waits already comes first.
+    // Requests that are already queued go first.
     if (this.#line.waitsFor(model)) this.#serve();
     const holders = this.#evaluate(request);
     const placement = this.#take(request, holders, request.waited);
@@ -146,7 +146,7 @@ export class RequestScheduler implements StoppableScheduler {
     }
   }
 
-  /** Looks at the backends that have the model; what it finds is in `#found` until the next time. */
+  /** Evaluates the backends that have the model. The result stays in `#evaluation` until the next call. */
   #evaluate(question: Question & Pick<PlacementRequest, "oneBuild">): readonly LiveBackend[] {
     const { fleet, settings, now } = this.#options;
     const holders = fleet.holders(question.model);
@@ -158,7 +158,7 @@ export class RequestScheduler implements StoppableScheduler {
     return holders;
   }
 
-  /** Takes the place that was found; undefined where there is none. */
+  /** Acquires a slot on the chosen backend; undefined if none was chosen. */
   #take(request: PlacementRequest, holders: readonly LiveBackend[], waited: number): Placement | undefined {
     const backend = holders[this.#found.chosen];
     if (backend === undefined) return undefined;
@@ -189,13 +189,13 @@ export class RequestScheduler implements StoppableScheduler {
     };
   }
 
-  /** Servers take turns by their weight: one that has had its turn is due again after 1/weight. */
+  /** Weighted round robin: after its turn, a backend is due again after 1/weight. */
   #advance(backend: LiveBackend): void {
     this.#turn = Math.max(this.#turn, backend.turn);
     backend.turn = this.#turn + 1 / (backend.weight * backend.warmth);
   }
 
-  /** Why the request can't wait either; undefined where it can. */
+  /** Returns the error if the request cannot be queued either; undefined if it can. */
   #refusal(request: PlacementRequest, holders: readonly LiveBackend[], waited: number): SchedulingError | undefined {
     const { fleet, settings } = this.#options;
     const { model } = request;
@@ -247,7 +247,7 @@ export class RequestScheduler implements StoppableScheduler {
     waiter.request.signal.removeEventListener("abort", waiter.onAbort);
   }
 
-  /** Places those that wait, as far as there is room. @param freed where only one backend has changed */
+  /** Places queued requests while slots are free. @param freed set if only one backend has changed */
   #serve(freed?: LiveBackend): void {
     if (this.#line.length === 0) return;
     const { fleet } = this.#options;
@@ -271,7 +271,7 @@ export class RequestScheduler implements StoppableScheduler {
       waiter.resolve(placement);
       return "left";
     }
-    // It has its place in the queue, however long that is now.
+    // The request is already queued, so the queue limit does not apply.
     const refusal = this.#refusal(request, holders, Math.max(waited, 1));
     if (refusal === undefined) return "no-room";
     this.#leave(waiter);
@@ -279,7 +279,7 @@ export class RequestScheduler implements StoppableScheduler {
     return "left";
   }
 
-  /** Looks again at a time at which nothing else tells that there is room. */
+  /** Schedules a recheck for when a backend may become available without an event. */
   #serveAt(at: number): void {
     if (at === Infinity || (this.#again !== undefined && this.#again.at <= at)) return;
     clearTimeout(this.#again?.timer);
@@ -308,7 +308,7 @@ export class RequestScheduler implements StoppableScheduler {
     );
   }
 
-  /** When the first of them is looked at again. */
+  /** Returns the seconds until the first of these backends is tried again. */
   #recoverySeconds(request: PlacementRequest, holders: readonly LiveBackend[]): number {
     const { settings, now } = this.#options;
     const { openFor } = settings().breaker;
@@ -319,7 +319,7 @@ export class RequestScheduler implements StoppableScheduler {
     return secondsOf(Math.min(...waits));
   }
 
-  /** When those that wait now will have had their turn, at the pace of the last seconds. */
+  /** Estimates when the current queue will have been served, from the recent throughput. */
   #retryAfter(): number {
     const { settings, now } = this.#options;
     const pace = this.#finished.sum(now()) / rateSeconds;

@@ -8,7 +8,7 @@ import { evaluate, Findings } from "./evaluate.ts";
 
 const model = "llama3:latest";
 
-/** What a test says of a backend. */
+/** The state of a backend in a test. */
 interface Standing {
   healthy: boolean;
   draining: boolean;
@@ -70,7 +70,7 @@ function choose(
 }
 
 describe("the score", () => {
-  it("falls with load and with what comes second, and grows with capacity", () => {
+  it("falls with load and with the tiebreaker, and rises with capacity", () => {
     const load = fc.integer({ min: 0, max: 2_000 });
     const capacity = fc.double({ min: 0.1, max: 100_000, noNaN: true });
     const second = fc.double({ min: 0, max: 1, noNaN: true });
@@ -86,7 +86,7 @@ describe("the score", () => {
     );
   });
 
-  it("puts a loaded model first, then the conversation, then load", () => {
+  it("ranks a loaded model first, then the conversation, then load", () => {
     const cost = loadCost(1, capacityOf(4, 1, 1), 0);
     assert.equal(scoreOf("model_affinity", true, false, cost, 0), loadedBonus - cost);
     assert.equal(scoreOf("model_affinity", false, true, cost, 0), affinityBonus - cost);
@@ -95,8 +95,8 @@ describe("the score", () => {
   });
 });
 
-describe("the choice", () => {
-  it("is never an excluded backend, and always one where there is any", () => {
+describe("the chosen backend", () => {
+  it("is never an excluded one, and exists whenever a backend is eligible", () => {
     fc.assert(
       fc.property(fc.array(standing, { maxLength: 12 }), policy, (standings, scheduling) => {
         const backends = standings.map((each, index) =>
@@ -121,7 +121,7 @@ describe("the choice", () => {
     );
   });
 
-  it("of model_affinity has the model loaded where any possible one has, and of equal ones the least loaded", () => {
+  it("under model_affinity has the model loaded if any candidate does, and is the least loaded among equals", () => {
     const equal = fc.record({ loaded: fc.boolean(), inFlight: fc.integer({ min: 0, max: 5 }) });
     fc.assert(
       fc.property(fc.array(equal, { minLength: 1, maxLength: 10 }), (standings) => {
@@ -141,7 +141,7 @@ describe("the choice", () => {
     );
   });
 
-  it("stays with the server of a conversation while that costs no more than the slack", () => {
+  it("stays the same for a conversation while its load is within the slack", () => {
     const loads = fc.array(fc.integer({ min: 0, max: 3 }), { minLength: 2, maxLength: 8 });
     fc.assert(
       fc.property(loads, fc.nat(), fc.integer({ min: 0, max: 4 }), (inFlights, pick, slack) => {
@@ -162,7 +162,7 @@ describe("the choice", () => {
     );
   });
 
-  it("for a conversation that nobody remembers is the same on all nodes, among the least loaded", () => {
+  it("for an unknown conversation is the same on all nodes, and among the least loaded", () => {
     const ids = Array.from({ length: 8 }, (_, index) => `node-${index}/local`);
     const backends = ids.map((id, index) =>
       backendOf({ ...calm, inFlight: index < 4 ? 0 : 1, latency: index + 1 }, id),
@@ -178,7 +178,7 @@ describe("the choice", () => {
     assert.equal(rendezvous(1, 2), rendezvous(1, 2));
   });
 
-  it("of equally loaded servers is the one that answers sooner; one that hasn't answered yet is tried", () => {
+  it("is the faster one at equal load, and a backend without measurements is tried", () => {
     const slow = backendOf({ ...calm, latency: 900 }, "node-1/local");
     const fast = backendOf({ ...calm, latency: 100 }, "node-2/local");
     assert.equal(choose([slow, fast], "least_loaded").id, "node-2/local");
@@ -188,7 +188,7 @@ describe("the choice", () => {
     assert.equal(choose([slow, fast, fresh], "least_loaded").id, "node-3/local");
   });
 
-  it("says why each other one was out of the question", () => {
+  it("comes with the reason why each other backend was excluded", () => {
     const backends = [
       backendOf({ ...calm, healthy: false }, "node-1/local"),
       backendOf({ ...calm, draining: true }, "node-2/local"),

@@ -1,38 +1,38 @@
 /**
- * How good a backend is for a request: higher is better. Pure, and without objects, since it is worked out for each
- * backend and request.
- *
- * `model_affinity` and `least_loaded`: what the backend would work on with this request, relative to what it can, decides;
- * what comes second (latency, or the order of a conversation) counts as half a request at most, so that among equal
- * servers it only decides where they are equally loaded. Above that comes the server that had the conversation last, and
- * with `model_affinity` above all whether the model is in memory. `round_robin`: whose turn it is.
+ * Scores a backend for a request; higher is better. Pure and allocation-free, because it runs for every backend and request.
+ * - `model_affinity` and `least_loaded`: the base is the backend's load, including this request, relative to its capacity.
+ *   The tiebreaker (latency, or a conversation's hash order) counts as at most half a request, so among equal servers it
+ *   only decides at equal load. Having last served the conversation outranks load. With `model_affinity`, having the model
+ *   in memory outranks everything.
+ * - `round_robin`: the backend whose turn it is wins.
  */
 import type { SchedulingPolicy } from "../settings.ts";
 import type { AnnouncedBackend } from "../types.ts";
 
-/** More than everything below it can add up to. */
+/** Exceeds the sum of all lower-ranked components. */
 export const loadedBonus = 1_000;
 export const affinityBonus = 100;
-/** What an endlessly loaded server loses. */
+/** The cost of an infinitely loaded server. */
 const loadScale = 10;
 
-/** What load costs: from 0 (idle and endlessly large) to `loadScale`, growing with load and `second`, falling with capacity. */
+/**
+ * Returns a cost from 0 (idle, infinite capacity) to `loadScale`. It rises with load and `tiebreaker`, and falls with
+ * capacity.
+ */
 export function loadCost(load: number, capacity: number, second: number): number {
   const pressure = (load + 1 + second / 2) / capacity;
-  // Written so that rounding keeps the order: each step is monotonic by itself.
+  // Each step is monotonic, so rounding preserves the order.
   return loadScale - loadScale / (1 + pressure);
 }
 
-/** What a server can take: its requests at the same time, by its weight, as far as it is warm. */
+/** Returns a server's concurrency limit, scaled by its weight and its slow-start factor. */
 export function capacityOf(maxConcurrent: number, weight: number, warmth: number): number {
   return maxConcurrent * weight * warmth;
 }
 
 /**
- * @param loaded whether the model is in memory there
- * @param preferred whether it had the conversation last, and isn't loaded too much for that to count
- * @param cost {@link loadCost}
- * @param turn where round robin stands with it: lower ones come first
+ * @param loaded whether the backend has the model in memory @param preferred whether it last served the conversation and is
+ * within the affinity slack @param cost {@link loadCost} @param turn its round-robin position; lower goes first
  */
 export function scoreOf(
   policy: SchedulingPolicy,
@@ -45,12 +45,12 @@ export function scoreOf(
   return (policy === "model_affinity" && loaded ? loadedBonus : 0) + (preferred ? affinityBonus : 0) - cost;
 }
 
-/** Whether affinity counts: it may cost `slack` requests more than the least loaded server. */
+/** Returns whether affinity applies. The server may have up to `slack` more requests than the least loaded one. */
 export function withinSlack(load: number, leastLoad: number, slack: number): boolean {
   return load <= leastLoad + slack;
 }
 
-/** FNV-1a over the UTF-16 units of a text: 32 bits. */
+/** 32-bit FNV-1a over the UTF-16 code units of a string. */
 export function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < text.length; index += 1) {
@@ -59,14 +59,14 @@ export function hashOf(text: string): number {
   return hash >>> 0;
 }
 
-/** Of a server, the same on all nodes: one that each calls itself may be announced under several ids. */
+/** Returns a hash that is the same on all nodes. A directly reachable server may be announced under several IDs. */
 export function serverHash({ via, url, id }: AnnouncedBackend): number {
   return hashOf(via === "direct" ? url : id);
 }
 
 /**
- * Where a server stands in a conversation's own order, the same on all nodes: from 0 (first) to below 1. Murmur3's last
- * step mixes the bits.
+ * Returns a server's rank for a conversation, the same on all nodes: from 0 (first) to below 1. Mixes the bits with
+ * Murmur3's finalizer.
  */
 export function rendezvous(conversation: number, server: number): number {
   let hash = conversation ^ server;

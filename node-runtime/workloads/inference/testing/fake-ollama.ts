@@ -1,9 +1,9 @@
-/** A program that behaves as `ollama serve` does, as far as a node that runs it can see. */
+/** A fake `ollama serve` with the behaviour that a supervising node can observe. */
 import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import process from "node:process";
 
-/** By OLLAMA_TEST: `silent` never answers, `crash` ends at once, `stubborn` ignores SIGTERM. */
+/** OLLAMA_TEST selects a mode: `silent` never responds, `crash` exits immediately, `stubborn` ignores SIGTERM. */
 const source = `
 const { createServer } = require("node:http");
 const { spawn } = require("node:child_process");
@@ -31,12 +31,12 @@ else if (mode === "crash") {
 }
 `;
 
-/** Writes it into a directory. @returns the program */
+/** Writes the fake into a directory. @returns the path of the executable */
 export async function writeFakeOllama(directory: string): Promise<string> {
   const script = join(directory, "ollama.cjs");
   const program = join(directory, "ollama");
   await writeFile(script, source);
-  // The shell steps aside, so that the process has the program's name as Ollama's has.
+  // `exec -a` replaces the shell, so that the process has the program's name like the real Ollama.
   const text = `#!/bin/bash\nexec -a "$0" ${JSON.stringify(process.execPath)} ${JSON.stringify(script)} "$@"\n`;
   await writeFile(program, text);
   await chmod(program, 0o755);

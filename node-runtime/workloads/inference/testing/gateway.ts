@@ -1,4 +1,4 @@
-/** Backends that stand in for Ollama, and gateways in front of them with the entrance of a real node: one set for all tests. */
+/** Shared test fixtures: Ollama stubs, and gateways in front of them with the request hooks of a real node. */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
@@ -28,29 +28,29 @@ import { liveSettings } from "../../live-settings.ts";
 import { inferenceSettings } from "../settings.ts";
 import type { Backend, Fleet, Outcome, Placement, PlacementRequest, Scheduler } from "../types.ts";
 
-/** A request as the stand-in had it. */
+/** A request that the stub received. */
 export interface SeenRequest {
   method: string;
   url: string;
   headers: IncomingMessage["headers"];
   body: string;
-  /** Resolves when the connection ends before the answer was written. */
+  /** Resolves if the connection closes before the response is complete. */
   left: Promise<void>;
 }
 
 export type Answering = (request: SeenRequest, response: ServerResponse) => void;
 
-/** A model server of a test. */
+/** A stub model server. */
 export interface StandIn {
   url: string;
   seen: SeenRequest[];
-  /** How it answers from now on. */
+  /** Handles all further requests. */
   answer: Answering;
-  /** Ends its connections and listens no more. */
+  /** Closes its connections and stops listening. */
   stop: () => Promise<void>;
 }
 
-/** Starts a stand-in that stops with the test. */
+/** Starts a stub that stops with the test. */
 export async function startStandIn(test: Pick<TestContext, "after">, answer: Answering): Promise<StandIn> {
   const server = createServer((request, response) => {
     const parts: Buffer[] = [];
@@ -82,14 +82,14 @@ export async function startStandIn(test: Pick<TestContext, "after">, answer: Ans
   return standIn;
 }
 
-/** Answers with JSON. */
+/** Responds with JSON. */
 export function json(value: unknown, status = 200): Answering {
   return (_request, response) => {
     response.writeHead(status, { "content-type": "application/json; charset=utf-8" }).end(JSON.stringify(value));
   };
 }
 
-/** Answers with lines of JSON, each written by itself. */
+/** Responds with JSON lines, each in its own write. */
 export function lines(...values: unknown[]): Answering {
   return (_request, response) => {
     response.writeHead(200, { "content-type": "application/x-ndjson" });
@@ -98,7 +98,7 @@ export function lines(...values: unknown[]): Answering {
   };
 }
 
-/** A backend of a test; it has the model `tiny:latest` unless something else is said. */
+/** Creates a backend, by default with the model `tiny:latest`. */
 export function backend(fields: Partial<Backend> & { url: string }): Backend {
   const nodeId = fields.nodeId ?? "node-1";
   const name = fields.name ?? "local";
@@ -118,7 +118,7 @@ export function copyOf(name: string, fields: Partial<Backend["models"][number]> 
   };
 }
 
-/** A fleet that a test changes by hand. */
+/** A fleet that the test controls. */
 export interface TestFleet extends Fleet {
   backends: Backend[];
   refreshed: string[];
@@ -142,18 +142,18 @@ function testFleet(backends: Backend[]): TestFleet {
   return fleet;
 }
 
-/** Takes the first holder that may be taken; remembers what was asked and how it ended. */
+/** Picks the first eligible holder, and records the requests and their outcomes. */
 export interface TestScheduler extends Scheduler {
   asked: PlacementRequest[];
   outcomes: { backend: string; outcome: Outcome }[];
-  /** Retries that are still allowed. */
+  /** Remaining retries. */
   budget: number;
-  /** Thrown instead of a placement, where it is set. */
+  /** If set, `place` rejects with this error. */
   refusal: Error | undefined;
 }
 
 function testScheduler(fleet: Fleet): TestScheduler {
-  /** As the real one does, it leaves backends alone that said that they are busy. */
+  /** Like the real scheduler, it skips backends that reported busy. */
   const busy = new Set<string>();
   const scheduler: TestScheduler = {
     asked: [],
@@ -204,16 +204,16 @@ function testScheduler(fleet: Fleet): TestScheduler {
 export interface GatewayOptions {
   backends: Backend[];
   nodeId?: string;
-  /** Wire form. */
+  /** In wire format. */
   config?: Record<string, unknown>;
   joinToken?: string;
   store?: Pick<Store, "txn">;
   now?: () => number;
-  /** Places for requests that other nodes pass on. */
+  /** Slots for requests that other nodes forward. */
   places?: number;
 }
 
-/** A gateway that listens, and what it is made of. */
+/** A listening gateway and its components. */
 export interface Gateway {
   url: string;
   app: FastifyInstance;
@@ -224,9 +224,9 @@ export interface Gateway {
   quotas: Quotas;
   records: Record<string, unknown>[];
   loads: [string, number][];
-  /** Outcomes of requests that other nodes passed on. */
+  /** Outcomes of requests that other nodes forwarded. */
   left: Outcome[];
-  /** Models that were to be forgotten or remembered, in order. */
+  /** Calls to mark a model deleted or to clear its tombstone, in order. */
   kept: string[];
   serving: { now: boolean };
 }
@@ -326,14 +326,14 @@ function peerWays(signer: PeerSigner): PeerWays {
   };
 }
 
-/** An answer, whole. */
+/** A fully read response. */
 export interface TextAnswer {
   status: number;
   headers: Headers;
   text: string;
 }
 
-/** Posts JSON, or a text as it is. */
+/** Posts a value as JSON, or a string unchanged. */
 export async function post(
   { url }: { url: string },
   path: string,
@@ -348,7 +348,7 @@ export async function post(
   return { status: response.status, headers: response.headers, text: await response.text() };
 }
 
-/** The error of an answer of Ollama's API. */
+/** Returns the message of an error response in Ollama's format. */
 export function errorIn({ text }: TextAnswer): string {
   const { error } = JSON.parse(text) as { error: unknown };
   if (typeof error !== "string") throw new Error(`no error in Ollama's shape: ${text}`);

@@ -1,4 +1,4 @@
-/** Model servers that only answer health questions, a store, and fleets on it. */
+/** Fixtures: model servers that only handle health checks, a store, and fleets that use it. */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -19,12 +19,12 @@ import { type FetchJson, jsonFetcher } from "../ask.ts";
 import { ClusterFleet, type FleetOptions, type LiveFleet } from "../fleet.ts";
 import { LiveBackend, type BackendEvents } from "../live-backend.ts";
 
-/** A clock that stands still until a test moves it. */
+/** A clock that only the test advances. */
 export interface TestClock {
   time: number;
 }
 
-/** Settings of a node config with these options, in the names of files. */
+/** Returns the settings for these options, which use the names of the config file. */
 export function testSettings(
   inference: Record<string, unknown> = {},
   faultTolerance: Record<string, unknown> = {},
@@ -39,7 +39,7 @@ function testConfig(inference: Record<string, unknown> = {}, faultTolerance: Rec
   return read.value;
 }
 
-/** An empty store, removed after the test. */
+/** Opens an empty store that is removed after the test. */
 export async function openTestStore(test: TestContext): Promise<Store> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-inference-"));
   const store = await openEmbeddedStore({ directory });
@@ -71,7 +71,7 @@ export function announcedBackend(id: string, differs: Partial<AnnouncedBackend> 
   };
 }
 
-/** A backend with nothing around it. */
+/** Creates a backend that is not part of a fleet. */
 export function liveBackend(
   id: string,
   options: {
@@ -100,14 +100,14 @@ export function liveBackend(
   });
 }
 
-/** A stand-in for an Ollama: its answers can be changed, and it can be stopped and started again on its port. */
+/** An Ollama stub with configurable responses, which can be stopped and restarted on the same port. */
 export interface StandIn {
   readonly url: string;
-  /** What it says of itself. */
+  /** The values that it reports. */
   version: string;
   tags: unknown[];
   processes: unknown[];
-  /** Paths that it was asked for. */
+  /** Requested paths. */
   readonly asked: string[];
   stop(): Promise<void>;
   start(): Promise<void>;
@@ -154,7 +154,7 @@ export async function startStandIn(test: TestContext, models: readonly string[] 
   return standIn;
 }
 
-/** A model as /api/tags has it. */
+/** Returns a model entry for /api/tags. */
 export function tagOf(name: string): Record<string, unknown> {
   return {
     ...{ name, model: name, digest: "b".repeat(64), size: 475_000, modified_at: "2026-01-01T00:00:00Z" },
@@ -162,7 +162,7 @@ export function tagOf(name: string): Record<string, unknown> {
   };
 }
 
-/** A fleet, stopped after the test. */
+/** Creates a fleet that is stopped after the test. */
 export function makeFleet(
   test: TestContext,
   store: FleetOptions["store"],
@@ -191,7 +191,7 @@ export function makeFleet(
   return { fleet, metrics, stop };
 }
 
-/** Resolves when a fleet is as it should be: after one of its changes. */
+/** Waits until `check` passes, re-evaluating it after each fleet change. */
 export async function until(fleet: Pick<LiveFleet, "onChange">, check: () => boolean): Promise<void> {
   if (check()) return;
   const reached = Promise.withResolvers<undefined>();

@@ -1,10 +1,10 @@
-/** Fleets for tests of this folder. */
+/** Fake fleets for the tests in this folder. */
 import { inferenceSettings, type InferenceSettings } from "../../settings.ts";
 import { testConfig } from "../../../../node/testing/in-process-node.ts";
 import { catalogOf } from "../../fleet/catalog.ts";
 import type { Backend, Fleet, ModelCopy } from "../../types.ts";
 
-/** Settings of a node, from options as a file has them. */
+/** Returns the settings for these options, which use the names of the config file. */
 export function testSettings(
   inference: Record<string, unknown> = {},
   redundancy: Record<string, unknown> = {},
@@ -14,7 +14,7 @@ export function testSettings(
   );
 }
 
-/** A copy of a model, made in the year 2026 unless something else is said. */
+/** Creates a model copy, dated 2026 by default. */
 export function copyOf(name: string, overrides: Partial<ModelCopy> = {}): ModelCopy {
   return {
     name,
@@ -27,7 +27,7 @@ export function copyOf(name: string, overrides: Partial<ModelCopy> = {}): ModelC
   };
 }
 
-/** A healthy backend of a node. */
+/** Creates a healthy backend. */
 export function backendOf(id: string, overrides: Partial<Backend> = {}): Backend {
   const [nodeId = "", name = ""] = id.split("/");
   return {
@@ -55,11 +55,11 @@ export function backendOf(id: string, overrides: Partial<Backend> = {}): Backend
   };
 }
 
-/** A fleet that a test changes. */
+/** A fleet that the test controls. */
 export class TestFleet implements Fleet {
   readonly refreshed: string[] = [];
   readonly #listeners = new Set<() => void>();
-  /** Done at each refresh, as asking the backend would be. */
+  /** Called on each refresh, in place of polling the backend. */
   onRefresh: (name: string) => Promise<void> = () => Promise.resolve();
   #backends: readonly Backend[] = [];
 

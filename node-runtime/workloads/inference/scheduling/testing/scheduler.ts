@@ -1,4 +1,4 @@
-/** A scheduler over backends that a test makes. */
+/** A scheduler over backends that the test defines. */
 import type { TestContext } from "node:test";
 import { Metrics } from "../../../../metrics/metrics.ts";
 import { catalogOf } from "../../fleet/catalog.ts";
@@ -12,7 +12,7 @@ export interface SchedulerBench {
   metrics: Metrics;
   clock: TestClock;
   backends: LiveBackend[];
-  /** As the fleet does after each change. */
+  /** Notifies the scheduler, as the fleet does after each change. */
   changed: () => void;
 }
 
