@@ -1,6 +1,6 @@
 import type { NodeConfig } from "@quorumkit/schema";
 
-/** The settings of the config of now, read again only when the config object is another one. */
+/** Returns a getter for settings derived from the config. They are recomputed only if the config object changes. */
 export function liveSettings<Settings>(
   config: () => NodeConfig,
   read: (config: NodeConfig) => Settings,

@@ -1,4 +1,4 @@
-/** What a workload (tasks, inference, vectors, artifacts) is to the node: one interface, so that the node knows none by name. */
+/** The interface between the node and a workload (tasks, inference, vectors, artifacts), which keeps the node generic. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { Logger } from "pino";
@@ -11,38 +11,37 @@ import type { P2pView } from "../p2p/view.ts";
 import type { ProcessSupervisor } from "../process/supervisor.ts";
 import type { Store } from "../store/store.ts";
 
-/** How a workload speaks to the other nodes of the cluster. */
+/** Credentials for a workload's requests to other nodes. */
 export interface PeerWays {
-  /** The value of `authorization` for a request to the API of another node: signed with the join token, good for one use. */
+  /** Returns a single-use `authorization` value, signed with the join token, for a request to another node. */
   authorize: (request: RequestParts) => Promise<string>;
-  /** What TLS connections to other nodes are made with; read anew when certificates change. */
+  /** Returns the TLS material for connections to other nodes. It is reread when the certificates change. */
   tls: () => Promise<PeerTls>;
 }
 
-/** What the node gives to its workload. */
+/** The services that the node provides to its workload. */
 export interface WorkloadContext {
-  /** The node's id. */
   nodeId: string;
-  /** The config of now; hot options may differ at the next call. */
+  /** Returns the current config. Hot options may change between calls. */
   config: () => NodeConfig;
-  /** Told after hot options have changed. @returns what ends it */
+  /** Subscribes to changes of hot options. @returns a function that unsubscribes */
   onConfig: (listener: () => void) => () => void;
   store: Store;
   metrics: Metrics;
   log: Logger;
-  /** Undefined for a node without a join token: it has no others. */
+  /** Undefined if the node has no join token, and therefore no peers. */
   peers: PeerWays | undefined;
-  /** Blocks of other nodes. */
+  /** Fetches blocks from other nodes. */
   p2p: () => Pick<P2pView, "fetchBlock">;
   /** Supervises the declared engine, which the node starts before the workload. Undefined if the node does not run it. */
   engine: Pick<ProcessSupervisor, "state" | "subscribe" | "restart"> | undefined;
-  /** What API keys may use up in a day. */
+  /** The daily quotas of API keys. */
   quotas: Quotas;
-  /** Milliseconds since the epoch, as the cluster has it. */
+  /** The cluster's time, in milliseconds since the epoch. */
   now: () => number;
-  /** Whether this machine has another time, or its region is not the primary: then others do what time brings about. */
+  /** Whether this host's clock is skewed or its region is not the primary. Other nodes then run time-driven work. */
   outOfStep: () => boolean;
-  /** The Raft term; it changes with each election. */
+  /** The Raft term, which changes with each election. */
   term: () => number;
 }
 
@@ -61,13 +60,13 @@ export interface Workload {
   /** `tasks`, `inference`, `vectors` or `artifacts`. */
   readonly name: string;
   /**
-   * Starts background work. Called with the store open, before any request; called again when it failed with
-   * StoreUnavailableError or NoQuorumError, after which nothing of it may run.
+   * Starts background work. Called after the store opens and before any request. If it fails with StoreUnavailableError or
+   * NoQuorumError, it must leave nothing running and is called again.
    */
   start(): Promise<void>;
-  /** Stops background work; resolves when nothing of it runs any more. No request comes after it. */
+  /** Resolves after all background work has stopped. No requests arrive afterwards. */
   stop(): Promise<void>;
-  /** Adds the routes of the workload. Called once, before the server listens. */
+  /** Registers the workload's routes. Called once, before the server listens. */
   routes(app: FastifyInstance): void;
   /** Key prefixes under which a nearly full embedded store rejects new keys, but still accepts updates. */
   readonly quotaPrefixes?: readonly string[];
@@ -75,6 +74,6 @@ export interface Workload {
   readonly engines?: readonly SupervisedEngine[];
   /** The workload's part of `/api/v1/health/detailed`. */
   health(): Promise<HealthCheck[]>;
-  /** What it is doing now, for the status page and `/api/health/operations`, snake_case. */
+  /** Returns the current activity with snake_case keys, for the status page and `/api/health/operations`. */
   activity(): Promise<Record<string, unknown>>;
 }
