@@ -4,7 +4,7 @@ import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 
 type Send = (method: string, path: string, body?: object) => ReturnType<typeof call>;
 
-/** A node that asks for credentials, and what calls it with a key of these options. */
+/** Starts a node that requires authentication, and returns clients for API keys with these options. */
 async function nodeWithKeys(t: TestContext, keys: Readonly<Record<string, object>>) {
   const api_keys = Object.entries(keys).map(([name, options]) => ({
     name,
@@ -17,7 +17,7 @@ async function nodeWithKeys(t: TestContext, keys: Readonly<Record<string, object
       call(url, `/api/v1/${path}`, { method, body, headers: { "x-api-key": `sk-${name}-0123456789abcdef` } });
 }
 
-test("a worker works and a submitter submits, and neither does more", async (t) => {
+test("worker and submitter keys can each do only their own part", async (t) => {
   const as = await nodeWithKeys(t, { worker: { permissions: ["worker"] }, submitter: { permissions: ["submitter"] } });
   const [worker, submitter] = [as("worker"), as("submitter")];
   assert.equal((await worker("POST", "tasks", { type: "build" })).status, 403);
@@ -46,7 +46,7 @@ test("a worker works and a submitter submits, and neither does more", async (t) 
   }
 });
 
-test("a key for some types of tasks has no others", async (t) => {
+test("a key scoped to some task types cannot access other types", async (t) => {
   const permissions = ["data:*"];
   const as = await nodeWithKeys(t, { all: { permissions }, builder: { permissions, task_types: ["build", "test"] } });
   const [all, builder] = [as("all"), as("builder")];
@@ -64,7 +64,7 @@ test("a key for some types of tasks has no others", async (t) => {
   assert.equal((await builder("GET", "tasks?type=deploy")).status, 403);
   assert.ok(!idsOf(await builder("GET", "tasks")).includes(deploy));
   assert.deepEqual(idsOf(await builder("GET", "tasks?type=build")), [build]);
-  // One of another type is answered as one that isn't there.
+  // A task of another type gets the same response as a missing one.
   const unknown = deploy.replace(/.$/, (last) => (last === "0" ? "1" : "0"));
   for (const id of [deploy, unknown]) {
     const { status, body } = await builder("GET", `tasks/${id}`);

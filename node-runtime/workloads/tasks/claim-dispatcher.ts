@@ -1,7 +1,7 @@
 /**
- * Gives tasks to the claim requests of this node. All requests that are there at the same time are served by one reading
- * of the queue and one transaction; those that find nothing wait until a task comes that they can take. Which node wins a
- * task is decided by the store: a claim that comes second fails on the task's revision, and its request tries the next one.
+ * Assigns tasks to this node's claim requests. Concurrent requests share one queue read and one transaction. Requests that
+ * find nothing wait for a matching task. The store decides which node wins a task: the second claim fails on the task's
+ * revision, and its request tries the next task.
  */
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
@@ -17,13 +17,13 @@ import { WaitingLine } from "./waiting-line.ts";
 
 interface ClaimRequest {
   readonly workerId: string;
-  /** Empty: tasks of every type. */
+  /** Empty means all types. */
   readonly types: readonly string[];
-  /** Tasks wanted at most. */
+  /** Maximum number of tasks. */
   readonly limit: number;
-  /** How long to wait for the first one; milliseconds. */
+  /** Milliseconds to wait for the first task. */
   readonly wait: number;
-  /** The client has gone, or is refused from now on: then the reason is that ApiProblem. */
+  /** Aborts if the client disconnects or is rejected from now on. In the latter case the reason is the ApiProblem. */
   readonly signal?: AbortSignal;
 }
 
@@ -37,26 +37,26 @@ interface DispatcherParts {
   now: () => number;
 }
 
-/** Tasks that one round gives out at most: about what one transaction holds. */
+/** Maximum tasks assigned per round, about what fits in one transaction. */
 const tasksPerRound = 64;
 
-/** Queues that one round reads. */
+/** Maximum queues read per round. */
 const queuesPerRound = 32;
 
-/** Rounds in which a request may lose every task to other nodes before it is told to come back later. */
+/** Rounds in which a request may lose every task to other nodes before it is rejected with a retry hint. */
 const maximumLostRounds = 8;
 
 interface Waiter {
   readonly request: ClaimRequest;
-  /** Counts the requests as they come. */
+  /** Sequence number of the request. */
   readonly arrival: number;
   readonly queues: readonly string[];
   readonly claimed: LocatedTask[];
   readonly finish: (problem?: unknown) => void;
   lostRounds: number;
-  /** Its time is up: it takes what is there and waits no more. */
+  /** Its wait has timed out, so it takes what is available and returns. */
   late: boolean;
-  /** It wants to wait, and too many do: it takes what is there, or is refused. */
+  /** Too many requests are already waiting, so it takes what is available or is rejected. */
   readonly crowded: boolean;
 }
 
@@ -71,14 +71,14 @@ export class ClaimDispatcher {
     this.#parts = parts;
   }
 
-  /** Requests that wait. */
+  /** Number of waiting requests. */
   get waiting(): number {
     return this.#line.all.size;
   }
 
   /**
-   * Claims up to `limit` tasks, waiting for the first one. None where none came in time.
-   * @throws ApiProblem `maintenance`; `overloaded` where other nodes kept winning, or too many wait already
+   * Claims up to `limit` tasks, waiting for the first one. Returns none on timeout.
+   * @throws ApiProblem `maintenance`; `overloaded` if other nodes kept winning or too many requests are waiting
    */
   claim(request: ClaimRequest): Promise<readonly LocatedTask[]> {
     return new Promise((resolve, reject) => {
@@ -115,7 +115,7 @@ export class ClaimDispatcher {
     });
   }
 
-  /** Tasks were queued; `types` has the type of each. Without it any may have been, and all who wait look again. */
+  /** Signals newly queued tasks; `types` has one entry per task. Without `types`, all waiters check again. */
   wake(types?: readonly string[]): void {
     if (types === undefined) for (const waiter of this.#line.all) this.#line.rouse(waiter);
     else {
@@ -127,14 +127,14 @@ export class ClaimDispatcher {
     this.#pump();
   }
 
-  /** From now on nobody waits any more: those who do are answered, and later requests take what is there. */
+  /** Ends long polling: current waiters get a response, and later requests take only what is available. */
   endWaiting(): void {
     this.#waitingEnded = true;
     for (const waiter of this.#line.all) waiter.late = true;
     this.wake();
   }
 
-  /** Answers everyone who waits, and resolves when no round is under way. */
+  /** Responds to all waiters and resolves when no round is in progress. */
   async stop(): Promise<void> {
     this.endWaiting();
     while (this.#running !== null) await this.#running;
@@ -145,7 +145,7 @@ export class ClaimDispatcher {
   }
 
   async #run(): Promise<void> {
-    // Requests of the same turn of the event loop share the first round.
+    // Requests from the same event loop iteration share the first round.
     await new Promise((resolve) => setImmediate(resolve));
     while (this.#line.roused.size > 0) {
       const round = this.#selectRound();
@@ -154,14 +154,14 @@ export class ClaimDispatcher {
         await this.#round(round, queues);
       } catch (error) {
         for (const waiter of round) waiter.finish(error);
-        // They may have been the only ones who were told of a task.
+        // The failed waiters may have been the only ones woken for a task.
         for (const queue of queues) this.#line.rouseFirst(queue, tasksPerRound);
       }
     }
     this.#running = null;
   }
 
-  /** Who has waited longest comes first in it. */
+  /** Selects the waiters for a round, longest-waiting first. */
   #selectRound(): Waiter[] {
     const round: Waiter[] = [];
     const queues = new Set<string>();
@@ -186,14 +186,14 @@ export class ClaimDispatcher {
       const problem = maintenanceProblem("claims", state, this.#parts.settings().maintenanceRetryAfter);
       for (const waiter of round) waiter.finish(problem);
     }
-    // A queue is looked at until it is seen empty: it may go on behind its head, and a claim may have failed.
+    // Keep checking a queue until it is seen empty: it may have more tasks beyond its head, and a claim may have failed.
     for (const [queue, keys] of candidates) {
       const left = keys.filter((key) => !taken.has(queueOrder(key))).length;
       this.#line.rouseFirst(queue, Math.max(left, 1));
     }
   }
 
-  /** The heads of the queues that are not empty, by queue. */
+  /** Returns the first keys of each non-empty queue. */
   async #readQueues(queues: ReadonlySet<string>): Promise<Map<string, readonly string[]>> {
     const candidates = new Map<string, readonly string[]>();
     await Promise.all(
@@ -210,7 +210,7 @@ export class ClaimDispatcher {
   }
 
   async #serve(waiter: Waiter, keys: readonly string[]): Promise<void> {
-    // Every claim is awaited, also when another one fails: what was won must reach the worker.
+    // Await every claim even if one fails, because the tasks that were won must reach the worker.
     const tries = await Promise.allSettled(keys.map((key) => this.#claim(waiter, key)));
     const failure = tries.find((result) => result.status === "rejected");
     if (failure === undefined)
@@ -243,7 +243,7 @@ export class ClaimDispatcher {
     return "won";
   }
 
-  /** The client went while its claim was being committed. */
+  /** Releases a claim whose client disconnected during the commit. */
   async #giveBack(located: LocatedTask, workerId: string): Promise<void> {
     const transition = release(located, located.claim?.token ?? 0, this.#parts.now());
     if (transition !== null) await this.#parts.writer.write(located, transition, { actor: workerId });
@@ -263,7 +263,7 @@ export class ClaimDispatcher {
   }
 }
 
-/** `cleared`: the task was past its deadline, and has been failed. */
+/** `cleared`: the task was past its deadline and has been marked as failed. */
 type ClaimResult = "won" | "lost" | "cleared";
 
 function lostTooOften(): ApiProblem {
@@ -281,7 +281,7 @@ function queuesOf({ types }: ClaimRequest): string[] {
   return types.length === 0 ? [queuePrefix] : types.map(typeQueuePrefix);
 }
 
-/** The best tasks for a request that nobody has taken in this round. */
+/** Picks the best tasks for a request from those not yet assigned in this round. */
 function assign(waiter: Waiter, candidates: ReadonlyMap<string, readonly string[]>, taken: Set<string>): string[] {
   const wanted = Math.min(tasksPerRound, waiter.request.limit - waiter.claimed.length);
   const free = waiter.queues

@@ -19,7 +19,7 @@ async function claimOne(tasks: TasksWorkload, workerId = "worker-1", types: stri
 }
 
 describe("claims", () => {
-  it("give 500 tasks once each to 50 claimers on three nodes that share a store", async (test) => {
+  it("assign each of 500 tasks exactly once to 50 workers on three nodes that share a store", async (test) => {
     const store = await openTestStore(test);
     const nodes = ["node-1", "node-2", "node-3"].map((nodeId) => makeNode(store, { nodeId }).tasks);
     const [first] = nodes;
@@ -32,7 +32,7 @@ describe("claims", () => {
         assert.ok(tasks);
         for (;;) {
           const claimed = await claimOne(tasks, `worker-${n}`).catch((error: unknown) => {
-            // Losing all the time is answered by 503 Retry-After; the worker comes again.
+            // A request that keeps losing gets 503 with Retry-After, and the worker retries.
             assert.ok(error instanceof ApiProblem && error.code === "overloaded");
             return null;
           });
@@ -50,7 +50,7 @@ describe("claims", () => {
     }
   });
 
-  it("take the highest priority first, then the oldest, and keep to the types asked for", async (test) => {
+  it("take the highest priority first, then the oldest, and only the requested types", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
     await submit(tasks, { payload: jsonOf(1), priority: 1 });
     await submit(tasks, { payload: jsonOf(2), priority: 7 });
@@ -65,7 +65,7 @@ describe("claims", () => {
     assert.equal(await claimOne(tasks), undefined);
   });
 
-  it("give many tasks to one request, beyond what one transaction holds", async (test) => {
+  it("return more tasks to one request than fit in one transaction", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
     await Promise.all(Array.from({ length: 150 }, (_, n) => submit(tasks, { payload: jsonOf(n) })));
     const claimed = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 140, wait: 0 });
@@ -73,7 +73,7 @@ describe("claims", () => {
     assert.equal((await tasks.ledgers.sum()).counts.pending, 10);
   });
 
-  it("wait for a task that another node queues, and each gets one", async (test) => {
+  it("wait for tasks that another node queues, and get one each", async (test) => {
     const store = await openTestStore(test);
     const here = makeNode(store, { nodeId: "node-1" }).tasks;
     const there = makeNode(store, { nodeId: "node-2" }).tasks;
@@ -89,7 +89,7 @@ describe("claims", () => {
     assert.deepEqual(claimed.map(({ task }) => Number(task.payload)).sort(), [1, 2]);
   });
 
-  it("end empty when the wait is over, the client goes, or the node stops", async (test) => {
+  it("return empty if the wait times out, the client disconnects or the node stops", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
     await tasks.start();
     const gone = new AbortController();
@@ -103,7 +103,7 @@ describe("claims", () => {
     assert.deepEqual(await stopped, []);
   });
 
-  it("are not waited for by a server that closes", async (test) => {
+  it("do not delay a server that is closing", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
     await tasks.start();
     test.after(() => tasks.stop());
@@ -129,13 +129,13 @@ describe("claims", () => {
     const begun = performance.now();
     const closed = app.close();
     assert.deepEqual(await (await answer).json(), { tasks: [] });
-    // The client keeps its connection for a next request.
+    // The client keeps its connection open for the next request.
     app.server.closeAllConnections();
     await closed;
     assert.ok(performance.now() - begun < 10_000);
   });
 
-  it("are given back when the client went while they were being committed", async (test) => {
+  it("are released if the client disconnects during the commit", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
     const { task } = await submit(tasks);
     const gone = new AbortController();
@@ -172,7 +172,7 @@ describe("claims", () => {
   });
 });
 
-it("no more claims wait than half of the connections; another one takes what is there, or is refused", async (test) => {
+it("limit waiters to half of the connections; a further claim takes what is available or is rejected", async (test) => {
   const network = { max_concurrent_connections: 10 };
   const { tasks } = makeNode(await openTestStore(test), { network });
   const claim = (type: string, wait = 20_000) =>

@@ -25,23 +25,23 @@ async function pendingOf(store: Store, nodeId: string): Promise<number> {
 describe("selectBatch", () => {
   const items = (changes: Change[]) => changes.map((change) => ({ change }));
 
-  it("fills a transaction, with room for ledger and log", () => {
+  it("fills a transaction, leaving capacity for the ledger and the log", () => {
     assert.equal(selectBatch(items(Array.from({ length: 200 }, (_, n) => put(`k${n}`))), limits).length, 126);
   });
 
-  it("leaves a second change of the same key for later, and goes on behind it", () => {
+  it("defers a second change to the same key and continues past it", () => {
     const queue = items([put("a"), put("a"), put("b")]);
     assert.deepEqual(selectBatch(queue, limits), [queue[0], queue[2]]);
   });
 
-  it("keeps to the bytes of a transaction, but always takes the first", () => {
+  it("respects the transaction's byte limit, but always takes the first change", () => {
     const large = "x".repeat(400_000);
     assert.equal(selectBatch(items([put("a", undefined, large), put("b", undefined, large)]), limits).length, 1);
   });
 });
 
 describe("Committer", () => {
-  it("commits what comes together in one transaction, and keeps the counts in it", async (test) => {
+  it("commits concurrent changes and their counts in one transaction", async (test) => {
     const store = await openTestStore(test);
     const committer = new Committer(store, "node-1");
     await committer.open();
@@ -51,7 +51,7 @@ describe("Committer", () => {
     assert.equal(await pendingOf(store, "node-1"), 100);
   });
 
-  it("refuses the stale change of a batch and commits the others", async (test) => {
+  it("rejects the stale change of a batch and commits the others", async (test) => {
     const store = await openTestStore(test);
     const committer = new Committer(store, "node-1");
     await committer.open();
@@ -64,7 +64,7 @@ describe("Committer", () => {
     assert.equal(committer.projectedCount("pending"), 2);
   });
 
-  it("counts right when two processes use one node id by mistake", async (test) => {
+  it("keeps the counts correct if two processes use the same node id by mistake", async (test) => {
     const store = await openTestStore(test);
     const committers = [new Committer(store, "node-1"), new Committer(store, "node-1")];
     const work = committers.flatMap((committer, c) =>
@@ -74,7 +74,7 @@ describe("Committer", () => {
     assert.equal(await pendingOf(store, "node-1"), 80);
   });
 
-  it("passes on what the store refuses, and goes on", async (test) => {
+  it("propagates the store's rejection and keeps working", async (test) => {
     const store = await openTestStore(test);
     const committer = new Committer(store, "node-1");
     await assert.rejects(committer.commit(put("a", undefined, "x".repeat(store.limits.maximumValueBytes + 1))));

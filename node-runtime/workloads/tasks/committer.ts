@@ -1,7 +1,7 @@
 /**
- * Commits the changes of this node. One transaction is under way at a time, because each one continues the node's ledger
- * and its log. So the store has nothing to group, and changes that wait share a transaction here: one by one, 64 clients
- * would get a quarter of the throughput. Each change stands or falls by its own guards, which alone make it right.
+ * Commits this node's changes. Only one transaction is in flight at a time, because each one builds on the node's ledger and
+ * log. The store therefore cannot batch them, so queued changes share a transaction here; without that, 64 clients would get
+ * a quarter of the throughput. Each change succeeds or fails on its own guards, which alone ensure its correctness.
  */
 import { ApiProblem } from "../../http/problem.ts";
 import { StoreFullError } from "../../store/errors.ts";
@@ -18,7 +18,7 @@ import {
 } from "./ledger.ts";
 import type { TaskStatus } from "./task.ts";
 
-/** The change holds only while the key is at this revision (0: while it does not exist). */
+/** The change applies only while the key is at this revision. 0 means that the key does not exist. */
 export interface Guard {
   readonly key: string;
   readonly target: "modRevision" | "createRevision";
@@ -27,21 +27,21 @@ export interface Guard {
 
 export type ChangeOperation = KeyChange | Extract<Operation, { operation: "deleteRange" }>;
 
-/** Everything that must happen together or not at all. */
+/** A set of writes that must be applied atomically. */
 export interface Change {
   readonly guards: readonly Guard[];
   readonly operations: readonly ChangeOperation[];
   readonly records: readonly LogRecord[];
-  /** Another change of this node's ledger; must be right however often it is applied. */
+  /** An additional change to this node's ledger. Must be idempotent. */
   readonly updateLedger?: (ledger: Ledger) => Ledger;
 }
 
-/** `stale` names the guarded keys that had changed. */
+/** `stale` lists the guarded keys that had changed. */
 export type CommitOutcome =
   | { readonly committed: true; readonly revision: number }
   | { readonly committed: false; readonly stale: ReadonlySet<string> };
 
-/** Transactions that a change may wait through while another writer keeps changing this node's ledger. */
+/** Maximum transactions that a change may go through while another writer keeps modifying this node's ledger. */
 const maximumRounds = 8;
 
 interface Waiting {
@@ -62,7 +62,7 @@ export class Committer {
   readonly #ledgerKey: string;
   #held: HeldLedger | null = null;
   #queue: Waiting[] = [];
-  /** What the waiting changes will do to the counts. */
+  /** The effect that the queued changes will have on the counts. */
   readonly #waitingCounts: Record<TaskStatus, number> = { ...emptyLedger.counts };
   #running: Promise<void> | null = null;
   #inFlight: Promise<void> | null = null;
@@ -73,12 +73,12 @@ export class Committer {
     this.#ledgerKey = ledgerKey(nodeId);
   }
 
-  /** Changes that have not been answered yet. */
+  /** Number of unresolved changes. */
   get waiting(): number {
     return this.#queue.length;
   }
 
-  /** Resolves when the transaction that is under way has ended, whatever its outcome. */
+  /** Resolves when the in-flight transaction ends, whatever its outcome. */
   get inFlight(): Promise<void> {
     return this.#inFlight?.catch(() => undefined) ?? Promise.resolve();
   }
@@ -88,7 +88,7 @@ export class Committer {
     return this.#held?.ledger ?? emptyLedger;
   }
 
-  /** This node's count of a status, as it will be when everything that waits has been committed. */
+  /** Returns this node's count for a status as it will be once all queued changes are committed. */
   projectedCount(status: TaskStatus): number {
     return this.ledger.counts[status] + this.#waitingCounts[status];
   }
@@ -98,12 +98,12 @@ export class Committer {
     this.#held = await this.#readLedger();
   }
 
-  /** In a standby the node's ledger is written by its namesake in the primary. */
+  /** Adopts a newer stored ledger. In a standby, the primary's node with the same id writes it. */
   catchUp(stored: HeldLedger): void {
     if (this.#running === null && stored.revision > (this.#held?.revision ?? 0)) this.#held = stored;
   }
 
-  /** Commits one change, together with others. Rejects with the store's errors. */
+  /** Commits a change, batched with others. Rejects with the store's errors. */
   commit(change: Change): Promise<CommitOutcome> {
     return new Promise((resolve, reject) => {
       this.#queue.push({ change, resolve, reject, rounds: 0 });
@@ -112,13 +112,13 @@ export class Committer {
     });
   }
 
-  /** Resolves when nothing waits any more. */
+  /** Resolves when the queue is empty. */
   async drained(): Promise<void> {
     while (this.#running !== null) await this.#running;
   }
 
   async #run(): Promise<void> {
-    // Callers of the same turn of the event loop join the first batch.
+    // Callers from the same event loop iteration join the first batch.
     await new Promise((resolve) => setImmediate(resolve));
     while (this.#queue.length > 0) {
       const batch = selectBatch(this.#queue, this.#store.limits);
@@ -126,9 +126,9 @@ export class Committer {
         this.#inFlight = this.#commitBatch(batch);
         await this.#inFlight;
       } catch (error) {
-        // Whether it was applied may be unknown, so the ledger has to be read again.
+        // The transaction may or may not have been applied, so the ledger must be read again.
         this.#held = null;
-        // A full store refuses new tasks alone: what shared their transaction goes with the next one.
+        // A full store rejects only new tasks. The other changes of the batch go into the next transaction.
         const refused = error instanceof StoreFullError ? batch.filter(({ change }) => submits(change)) : [];
         for (const item of this.#take(refused.length > 0 ? refused : batch)) item.reject(error);
       }
@@ -156,7 +156,7 @@ export class Committer {
     this.#sortOut(batch, entries);
   }
 
-  /** Answers the changes whose guards failed; the others stay in the queue for the next transaction. */
+  /** Resolves the changes whose guards failed. The others stay queued for the next transaction. */
   #sortOut(batch: readonly Waiting[], entries: ReadonlyMap<string, Entry>): void {
     for (const item of batch) {
       const stale = failedGuards(item.change.guards, entries);
@@ -222,13 +222,14 @@ function toHeld(entry: Entry | null): HeldLedger {
     : { ledger: readLedger(entry.value), revision: entry.modRevision };
 }
 
-/** Room that the ledger and the log take in a transaction: one compare, two operations, and their bytes. */
+/** Capacity that the ledger and the log need in a transaction: one compare, two operations, and their bytes. */
 const ownOperations = 2;
 const recordBytes = 512;
 
 /**
- * The longest useful selection from the queue, in order. A change that touches a key which another one of the batch
- * changes is left for the next transaction. The first change is always taken: the store says what is wrong with it.
+ * Selects the largest batch that fits, in queue order. A change that touches a key modified by another change in the batch
+ * is deferred to the next transaction. The first change is always included, so that the store can report what is wrong with
+ * it.
  */
 export function selectBatch<Item extends { readonly change: Change }>(
   queue: readonly Item[],
@@ -263,7 +264,7 @@ function submits({ records }: Change): boolean {
   return records.some(({ from, to }) => from === null && to !== null);
 }
 
-/** The transaction of a batch. Where a compare fails, `else` reads every compared key. */
+/** Builds a batch's transaction. If a compare fails, `else` reads every compared key. */
 function batchTransaction(changes: readonly Change[], extra: readonly Guard[], own: readonly Operation[]): TxnRequest {
   const guards = new Map<string, Guard>();
   for (const guard of [...extra, ...changes.flatMap((change) => change.guards)]) guards.set(guardName(guard), guard);
@@ -280,7 +281,7 @@ function batchTransaction(changes: readonly Change[], extra: readonly Guard[], o
   };
 }
 
-/** The keys whose guards do not hold. */
+/** Returns the keys whose guards failed. */
 function failedGuards(guards: readonly Guard[], entries: ReadonlyMap<string, Entry>): Set<string> {
   return new Set(
     guards
@@ -300,7 +301,7 @@ function guardName(guard: Guard): string {
   return `${guard.target} ${guard.key} ${guard.revision}`;
 }
 
-/** Bytes of a change, at most: a UTF-16 unit is at most three bytes of UTF-8. */
+/** Returns an upper bound in bytes. A UTF-16 unit is at most three bytes of UTF-8. */
 function sizeOf(change: Change): number {
   return change.operations.reduce(
     (bytes, operation) => bytes + 128 + (operation.operation === "put" ? 3 * operation.value.length : 0),

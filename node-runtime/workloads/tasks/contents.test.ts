@@ -1,4 +1,4 @@
-/** What clients put into tasks, on a whole node and as bytes: a test that parsed answers would round them itself. */
+/** Tests client-supplied task contents on a full node, as raw bytes. Parsing the responses would itself round numbers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checksumOf } from "@quorumkit/schema";
@@ -23,7 +23,7 @@ function holds({ text }: { text: string }, part: string): void {
 const odd = String.raw`{"id": 9007199254740993, "limit": 1e400, "price": 1.10, "2": -0, "1": "\ud800",
   "__proto__": {"a": 1}, "constructor": {"prototype": 1}, "payload": "}"}`;
 
-test("large-numbers: payload, details and result come back as they were written, also after a restart", async (t) => {
+test("large-numbers: returns payload, details and result verbatim, even after a restart", async (t) => {
   const dataDirectory = await temporaryDirectory(t);
   const node = await startTestNode(t, {}, { dataDirectory });
   const { url } = node;
@@ -41,7 +41,7 @@ test("large-numbers: payload, details and result come back as they were written,
   for (const answer of [completed, read]) holds(answer, `"result":[${odd}],`);
 });
 
-test("large-numbers: an idempotency key tells neighbours apart, and not spacing or order", async (t) => {
+test("large-numbers: an idempotency key distinguishes adjacent numbers but ignores whitespace and key order", async (t) => {
   const { url } = await startTestNode(t);
   const submit = async (payload: string) =>
     (await ask(url, "", `{"type":"invoice","idempotency_key":"once","payload":${payload}}`)).status;
@@ -50,7 +50,7 @@ test("large-numbers: an idempotency key tells neighbours apart, and not spacing 
   assert.equal(await submit('{"a":1,"id":9007199254740992}'), 409);
 });
 
-test("deep-payload: 400 names the depth, for a payload and a result; what is allowed comes back", async (t) => {
+test("deep-payload: rejects a too deep payload or result with a 400 that states the depth, and returns an allowed one", async (t) => {
   const { url } = await startTestNode(t);
   const nested = (levels: number) => "[".repeat(levels) + "]".repeat(levels);
   const submit = (levels: number) => ask(url, "", `{"type":"a","idempotency_key":"k","payload":${nested(levels)}}`);
@@ -64,7 +64,7 @@ test("deep-payload: 400 names the depth, for a payload and a result; what is all
   holds(await ask(url, `/${allowed.id}`), '"status":"running"');
 });
 
-test("a body that can't be kept as it is gets a 400 that says why, and makes no task", async (t) => {
+test("rejects a body that cannot be stored verbatim with an explanatory 400, and creates no task", async (t) => {
   const { url } = await startTestNode(t);
   for (const [body, why] of [
     [Buffer.from('{"type":"a","payload":"Söhne"}', "latin1"), /^body: is not UTF-8$/],
@@ -79,13 +79,13 @@ test("a body that can't be kept as it is gets a 400 that says why, and makes no 
   holds(await ask(url, ""), '"tasks":[]');
 });
 
-test("blanks and escapes don't count against the size of a payload", async (t) => {
+test("whitespace and escapes do not count towards the payload size", async (t) => {
   const { url } = await startTestNode(t, { tasks: { max_payload_size: "1Ki" } });
   const answer = await ask(url, "", `{"type":"a","payload":[ 1e400, "${"\\u00e9".repeat(500)}" ]}`);
   holds(answer, `"payload":[1e400,"${"é".repeat(500)}"],`);
 });
 
-test("a task that was stored as one value of JSON.stringify opens, and is found by its idempotency key", async (t) => {
+test("reads a task that was stored with plain JSON.stringify, and finds it by its idempotency key", async (t) => {
   const store = await openTestStore(t);
   const id = "0197a000-0000-7000-8000-000000000000";
   const payload = { b: [0.1, "é"], a: 1e21 };

@@ -1,10 +1,13 @@
-/** Reads that follow a linearizable one in the same piece of work. */
+/** Reads that follow a linearizable read within the same operation. */
 import type { Entry, ReadOptions, Store } from "../../store/store.ts";
 
-/** The reads of one store never go back. So these see all that the first one saw, without asking a quorum again. */
+/** Reads from one store are monotonic, so these see everything that the first read saw, without another quorum round trip. */
 export const following = { consistency: "stale" } as const satisfies ReadOptions;
 
-/** The entry of each key, by one range. @param keys of ASCII, with few or no others between them in the store */
+/**
+ * Reads the entry of each key with a single range request.
+ * @param keys ASCII keys with few or no other keys between them in the store
+ */
 export async function readBetween(store: Store, keys: readonly string[]): Promise<(Entry | null)[]> {
   const sorted = keys.toSorted();
   const [first, last] = [sorted.at(0), sorted.at(-1)];

@@ -1,4 +1,4 @@
-/** What is checked of the workload, and what it is doing. */
+/** Health checks and activity report of the workload. */
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { Store } from "../../store/store.ts";
 import type { ClaimDispatcher } from "./claim-dispatcher.ts";
@@ -11,7 +11,7 @@ import type { Sweeper } from "./sweeper.ts";
 import type { TaskReader } from "./task-reader.ts";
 import { claimBody, showTime } from "./task.ts";
 
-// The counts of the cluster, for the API, the status page and the health checks.
+// Cluster-wide counts for the API, the status page and the health checks.
 
 interface StatsParts {
   ledgers: LedgerReader;
@@ -44,19 +44,19 @@ interface HealthParts extends StatsParts {
   sweeper: Sweeper;
 }
 
-/** Share of the queue limit from which on the queue is degraded. */
+/** Fraction of the queue limit at which the queue is degraded. */
 const queueWarning = 0.9;
 
-/** A task that waits this long, with nobody claiming, is worth a look; milliseconds. */
+/** A task that stays unclaimed this long deserves attention. */
 const pendingWarning = 3_600_000;
 
-/** Claims that should have been ended by the sweep, at least this long ago, in sweep intervals. */
+/** Sweep intervals after which an expired claim that the sweep has not ended counts as overdue. */
 const sweepsLate = 5;
 
-/** Tasks named at most in what the workload is doing. */
+/** Maximum number of tasks listed in the activity report. */
 const operationsShown = 100;
 
-/** @throws the store's errors: whoever asks says that the store is down */
+/** @throws the store's errors, which the caller reports as the store being down */
 export async function checkTasks(parts: HealthParts): Promise<HealthCheck[]> {
   const [queue, age, claims] = await Promise.all([checkQueue(parts), checkAge(parts), checkClaims(parts)]);
   return [queue, age, claims, checkSweep(parts)];
@@ -106,7 +106,7 @@ function checkSweep({ sweeper }: HealthParts): HealthCheck {
   return { name: "task_sweep", status: "degraded", reason: `the latest sweep failed: ${lastError}`, details };
 }
 
-/** What is going on: the running tasks, and what this node has in hand. */
+/** Returns the running tasks and this node's in-progress work. */
 export async function describeActivity(parts: HealthParts): Promise<Record<string, unknown>> {
   const { reader, maintenance, committer, dispatcher, sweeper, now } = parts;
   const [stats, state, running] = await Promise.all([

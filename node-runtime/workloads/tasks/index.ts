@@ -22,7 +22,7 @@ import { TransitionWriter } from "./transition-writer.ts";
 import { UptimeTracker } from "./uptime.ts";
 import { workerRoutes } from "./worker-routes.ts";
 
-/** The workload and what it is made of, for tests and benchmarks. */
+/** The workload with its components exposed, for tests and benchmarks. */
 export interface TasksWorkload extends Workload {
   readonly service: TaskService;
   readonly dispatcher: ClaimDispatcher;
@@ -111,7 +111,7 @@ export function createTasksWorkload(
       await committer.drained();
     },
     routes: (app: FastifyInstance) => {
-      // Claims that wait for a task must not hold up a node that drains.
+      // Waiting claims must not delay a draining node.
       app.addHook("preClose", (done) => {
         dispatcher.endWaiting();
         done();

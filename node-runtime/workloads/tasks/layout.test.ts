@@ -29,7 +29,7 @@ const submission: Submission = {
 };
 
 describe("ids", () => {
-  it("are UUIDs that only rise, within a millisecond and when the clock goes back", () => {
+  it("are strictly increasing UUIDs, even within a millisecond and if the clock goes back", () => {
     const times = [1_700_000_000_000, 1_700_000_000_001, 1_699_999_999_000];
     let calls = 0;
     const next = identifiers(() => times[Math.min(2, Math.floor(calls++ / 5_000))] ?? 0);
@@ -53,7 +53,7 @@ describe("keys", () => {
     );
   });
 
-  it("order what is due by its time", () => {
+  it("order due items by time", () => {
     const id = "0197a000-0000-7000-8000-000000000000";
     fc.assert(
       fc.property(fc.nat(), fc.nat(), (time, now) => {
@@ -79,7 +79,7 @@ describe("the layout of a task", () => {
     ]);
   });
 
-  it("is taken away without a rest", () => {
+  it("leaves no keys behind when it is removed", () => {
     assert.ok(running);
     const keys = new Set<string>();
     for (const [before, next] of [

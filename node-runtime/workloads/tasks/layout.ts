@@ -1,4 +1,4 @@
-/** How a task and its claim lie in the store: their values, and the index keys that belong to each status. Pure. */
+/** Storage layout of a task and its claim: their values, and the index keys for each status. Pure. */
 import { createHash } from "node:crypto";
 import { jsonNull, jsonWith, splitJson } from "../../common/json-text.ts";
 import type { Entry, Operation } from "../../store/store.ts";
@@ -27,7 +27,7 @@ import {
 
 const root = "tasks/";
 
-/** What comes due. `completed`, `failed` and `cancelled` hold the time of finishing; they are due when retention is over. */
+/** Kinds of due entries. `completed`, `failed` and `cancelled` hold the finish time and are due when retention expires. */
 export const dueKinds = ["expiry", "retry", "deadline", "completed", "failed", "cancelled"] as const;
 
 export type DueKind = "expiry" | "retry" | "deadline" | FinalStatus;
@@ -58,7 +58,7 @@ export function typeQueueKey(type: string, priority: number, id: string): string
   return `${typeQueuePrefix(type)}${rankOf(priority)}/${id}`;
 }
 
-/** What orders a queue key among those of every queue. */
+/** Returns the suffix that orders a queue key across all queues. */
 export function queueOrder(key: string): string {
   return key.slice(-identifierLength - 1 - rankDigits);
 }
@@ -71,7 +71,7 @@ export function dueKey(kind: DueKind, time: number, id: string): string {
   return `${duePrefix(kind)}${padTime(time)}/${id}`;
 }
 
-/** Above every key that is due at `time` or before. */
+/** Returns the exclusive upper bound of the keys that are due at or before `time`. */
 export function dueEnd(kind: DueKind, time: number): string {
   return `${duePrefix(kind)}${padTime(time + 1)}`;
 }
@@ -81,7 +81,7 @@ export function timeOfDueKey(kind: DueKind, key: string): number {
   return Number(key.slice(start, start + timeDigits));
 }
 
-/** The task that a key of any index belongs to. */
+/** Returns the task id in a key of any index. */
 export function idOfKey(key: string): string {
   return key.slice(-identifierLength);
 }
@@ -101,7 +101,7 @@ export function logPrefix(nodeId: string): string {
 const rankDigits = 4;
 const timeDigits = 16;
 
-/** Ranks rise as priorities fall. The config allows priorities from -1000 to 1000. */
+/** A higher priority gives a lower rank. The config allows priorities from -1000 to 1000. */
 function rankOf(priority: number): string {
   return String(1000 - priority).padStart(rankDigits, "0");
 }
@@ -110,14 +110,13 @@ function padTime(time: number): string {
   return String(Math.max(0, Math.ceil(time))).padStart(timeDigits, "0");
 }
 
-/** A task as read, with the revisions that a change of it is fenced by. */
+/** A task as read from the store, with the revisions that fence a change to it. */
 export interface LocatedTask extends TaskState {
   readonly taskRevision: number;
   /** 0 without a claim. */
   readonly claimRevision: number;
 }
 
-/** A put or a delete of one key. */
 export type KeyChange = Extract<Operation, { operation: "put" | "delete" }>;
 
 export function readLocated(taskEntry: Entry, claimEntry: Entry | null): LocatedTask {
@@ -128,7 +127,7 @@ export function readLocated(taskEntry: Entry, claimEntry: Entry | null): Located
 
 const clientsTexts = ["payload", "result", "error"] as const;
 
-/** A task is one JSON object, in which what clients sent stands as they wrote it. */
+/** A task is stored as one JSON object that contains the client's JSON verbatim. */
 function readTask(value: string): Task {
   const { rest, texts } = splitJson(value, clientsTexts);
   const { payload = jsonNull, result = jsonNull, error = jsonNull } = texts;
@@ -154,7 +153,7 @@ export function putClaim(id: string, claim: Claim): KeyChange {
   return { operation: "put", key: claimKey(id), value: JSON.stringify(storedClaim(claim)) };
 }
 
-/** Everything that has to be written for a task to go from one state to another; null for a task that is not (any more). */
+/** Returns all writes for a task's change of state. Null means that the task does not exist. */
 export function stateChanges(before: TaskState | null, after: TaskState | null): KeyChange[] {
   const old = before === null ? new Map<string, string>() : indexEntries(before);
   const wanted = after === null ? new Map<string, string>() : indexEntries(after);

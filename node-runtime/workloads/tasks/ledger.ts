@@ -1,7 +1,7 @@
 /**
- * The ledger of one node: what its own transactions have done to the counts. Only sums over all nodes mean something
- * (one node submits, another claims), and no node writes another one's ledger in its day's work, so nodes that share a
- * store do not contend for counters. Pure.
+ * A node's ledger: the effect of its own transactions on the counts. Only sums over all nodes are meaningful, since one node
+ * submits and another claims. In normal operation no node writes another's ledger, so nodes that share a store do not
+ * contend for counters. Pure.
  */
 import type { Entry, Store } from "../../store/store.ts";
 import type { Committer } from "./committer.ts";
@@ -9,27 +9,27 @@ import { ledgerKey, ledgerPrefix, logPrefix } from "./layout.ts";
 import { type Action, actions, type TaskStatus, taskStatuses } from "./task.ts";
 
 export interface Ledger {
-  /** Tasks that came to a status less those that left it, by this node. */
+  /** Tasks that this node moved into each status, minus those that it moved out. */
   readonly counts: Readonly<Record<TaskStatus, number>>;
-  /** How often each action was done by this node, ever. */
+  /** How often this node has ever performed each action. */
   readonly totals: Readonly<Record<Action, number>>;
   readonly log: LogPosition;
 }
 
-/** Where the operations log of one node stands. */
+/** The position of one node's operations log. */
 interface LogPosition {
-  /** Records ever written: the index of the next one. */
+  /** Total records written, which is also the next index. */
   readonly written: number;
-  /** Index of the first record that is kept. */
+  /** Index of the first retained record. */
   readonly firstKept: number;
-  /** The latest revision of which records have been dropped; 0 for none. */
+  /** The latest revision whose records have been trimmed, or 0. */
   readonly trimmedThrough: number;
 }
 
-/** One record of the operations log: who did what to which task, and what became of it. */
+/** One record of the operations log: the actor, the action, the task and its status change. */
 export interface LogRecord {
   readonly at: number;
-  /** A worker, a client, or `coordinator` for what time brings about. */
+  /** A worker, a client, or `coordinator` for time-triggered actions. */
   readonly actor: string;
   readonly action: Action;
   /** Null for an action on the workload as a whole. */
@@ -62,7 +62,7 @@ export function withRecords(ledger: Ledger, records: readonly LogRecord[]): Ledg
   return { counts, totals, log: { ...ledger.log, written: ledger.log.written + records.length } };
 }
 
-/** Counts, totals and log of the whole cluster. `trimmedThrough` is the latest of all. */
+/** Sums counts, totals and log positions over the cluster. `trimmedThrough` is the maximum. */
 export function sumLedgers(ledgers: Iterable<Ledger>): Ledger {
   const counts = { ...emptyLedger.counts };
   const totals = { ...emptyLedger.totals };
@@ -77,7 +77,7 @@ export function sumLedgers(ledgers: Iterable<Ledger>): Ledger {
   return { counts, totals, log };
 }
 
-/** Records that a log keeps. */
+/** Returns the number of records that a log retains. */
 export function keptRecords(log: LogPosition): number {
   return log.written - log.firstKept;
 }
@@ -86,9 +86,9 @@ function zeros<Name extends string>(names: readonly Name[]): Record<Name, number
   return Object.fromEntries(names.map((name) => [name, 0])) as Record<Name, number>;
 }
 
-// The ledgers of all nodes. What this node knows of the others may be a second old; its own ledger is exact.
+// Reads the ledgers of all nodes. Other nodes' values may be a second old, but this node's own are exact.
 
-/** How old the figures of other nodes may be where they need not be exact. */
+/** Maximum age of other nodes' counts if exact values are not needed. */
 const maximumAge = 1_000;
 
 export class LedgerReader {
@@ -106,7 +106,7 @@ export class LedgerReader {
     this.#now = parts.now;
   }
 
-  /** Every ledger, by node, as of now, and the revision that they belong to. */
+  /** Reads every node's current ledger, and the revision of the read. */
   async all(): Promise<{ readonly ledgers: ReadonlyMap<string, StoredLedger>; readonly revision: number }> {
     const { entries, revision } = await this.#store.range({ prefix: ledgerPrefix });
     const ledgers = new Map<string, StoredLedger>();
@@ -120,18 +120,18 @@ export class LedgerReader {
     return { ledgers, revision };
   }
 
-  /** The sum over all nodes, as of now. */
+  /** Returns the current sum over all nodes. */
   async sum(): Promise<Ledger> {
     const { ledgers } = await this.all();
     return sumLedgers([...ledgers.values()].map((stored) => stored.ledger));
   }
 
-  /** Makes sure that what is known of the other nodes is not too old for {@link waiting}. */
+  /** Rereads the other nodes' ledgers if they are too old for {@link queuedCount}. */
   async refresh(): Promise<void> {
     if (Math.abs(this.#now() - this.#readAt) > maximumAge) await this.all();
   }
 
-  /** Tasks that wait, with those that this node is about to add. */
+  /** Returns the number of queued tasks, including those that this node is about to add. */
   waiting(): number {
     const { pending, scheduled } = this.#others.counts;
     return (
@@ -152,10 +152,10 @@ export interface StoredLedger {
   readonly revision: number;
 }
 
-// How the operations log lies in the store: one key for each transaction that did something, holding its records. The
-// chunks of a node form a chain: `<base>` in a chunk's key is the revision of the node's chunk before it, so chunks of a
-// node sort by time, the first chunk after any revision can be found, and the streams of all nodes merge by revision.
-// `<index>` counts the node's records before the chunk. Pure.
+// Storage layout of the operations log: one key (chunk) per transaction that has records. A node's chunks form a chain:
+// `<base>` in a chunk's key is the revision of that node's previous chunk. So a node's chunks sort by time, the first chunk
+// after any revision can be found, and the streams of all nodes merge by revision. `<index>` is the number of the node's
+// records before the chunk. Pure.
 
 const digits = 16;
 
@@ -163,7 +163,7 @@ export interface LogChunk {
   readonly nodeId: string;
   readonly key: string;
   readonly revision: number;
-  /** The node's records before this chunk. */
+  /** Number of the node's records before this chunk. */
   readonly index: number;
 }
 
@@ -171,7 +171,7 @@ export function chunkKey(nodeId: string, base: number, index: number): string {
   return `${logPrefix(nodeId)}${pad(base)}-${pad(index)}`;
 }
 
-/** The first key that a chunk based on `base` or later can have. */
+/** Returns the lowest possible key of a chunk based on `base` or later. */
 export function chunkBound(nodeId: string, base: number): string {
   return logPrefix(nodeId) + pad(base);
 }

@@ -1,9 +1,8 @@
 /**
- * Maintenance mode: no new tasks, and no new claims either, so that the running tasks come to an end
- * while others wait. Workers still heartbeat, complete, fail and release; tasks can be read, cancelled and retried.
- *
- * It is a key in the store: it outlives restarts, holds for every node, and the transactions of submissions and claims
- * compare it, so none of them is committed after the answer to `enable`.
+ * Maintenance mode blocks new tasks and new claims, so that running tasks drain while the others wait. Workers can still
+ * heartbeat, complete, fail and release, and tasks can be read, cancelled and retried. The mode is a key in the store, so it
+ * survives restarts and applies to every node. Submissions and claims compare that key in their transactions, so none
+ * commits after `enable` has responded.
  */
 import { ApiProblem } from "../../http/problem.ts";
 import type { Entry, Store } from "../../store/store.ts";
@@ -15,14 +14,14 @@ import { taskProblem } from "./problems.ts";
 export interface MaintenanceState {
   readonly since: number;
   readonly actor: string;
-  /** Why, for people. */
+  /** A human-readable explanation. */
   readonly reason: string | null;
 }
 
-/** Holds while maintenance mode is off. */
+/** A guard that passes while maintenance mode is off. */
 export const notInMaintenance: Guard = { key: maintenanceKey, target: "createRevision", revision: 0 };
 
-/** Readings that lose against another writer before a change gives up. */
+/** Attempts before a change that keeps conflicting with other writers fails. */
 const maximumTries = 4;
 
 export class Maintenance {
@@ -36,17 +35,16 @@ export class Maintenance {
     this.#now = now;
   }
 
-  /** Since when and why it is on; null: off. */
+  /** Returns the current state, or null if maintenance mode is off. */
   async read(): Promise<MaintenanceState | null> {
     return decode(await this.#store.get(maintenanceKey));
   }
 
-  /** Turns it on. Where it is on, it stays as it is. */
+  /** Enables maintenance mode. Changes nothing if it is already on. */
   enable(actor: string, reason: string | null): Promise<MaintenanceState | null> {
     return this.#change(actor, reason, (current, at) => current ?? { since: at, actor, reason });
   }
 
-  /** Turns it off. */
   disable(actor: string, reason: string | null): Promise<MaintenanceState | null> {
     return this.#change(actor, reason, () => null);
   }
@@ -77,7 +75,7 @@ export class Maintenance {
   }
 }
 
-/** The problem that a submission or a claim gets. */
+/** Creates the error for a submission or claim during maintenance. */
 export function maintenanceProblem(what: string, state: MaintenanceState | null, retryAfter: number): ApiProblem {
   const since = state === null ? "" : ` since ${new Date(state.since).toISOString()}`;
   const why = state?.reason === null || state === null ? "" : ` (${state.reason})`;

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import { jsonNull } from "../../common/json-text.ts";
 import { makeNode, openTestStore } from "./testing/nodes.ts";
 
-describe("the metrics of tasks", () => {
-  it("count what is done, show the cluster's tasks, and are given while the store is closed", async (test) => {
+describe("task metrics", () => {
+  it("count actions, report the cluster's tasks, and are served while the store is closed", async (test) => {
     const clock = { time: 1_700_000_000_000 };
     const store = await openTestStore(test);
     const now = () => clock.time;

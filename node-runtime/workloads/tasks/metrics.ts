@@ -6,7 +6,7 @@ import { keptRecords, type Ledger } from "./ledger.ts";
 import { taskStatuses, type TaskState } from "./task.ts";
 import type { Transition } from "./transitions.ts";
 
-/** What gauges show at a scrape. */
+/** Sources that the gauges read at scrape time. */
 interface TaskGauges {
   readonly ledger: () => Promise<Ledger>;
   readonly queueLimit: () => number;
@@ -40,7 +40,7 @@ export class TaskMetrics {
     this.#conflicts = metrics.counter(taskMetrics.claimConflicts);
     this.#queueSeconds = metrics.histogram(taskMetrics.queueSeconds);
     this.#runSeconds = metrics.histogram(taskMetrics.runSeconds);
-    // Series that exist from the start let a rate see their first growth.
+    // Initialize the series so that rate() sees their first increase.
     for (const reason of ["maintenance", "queue-full"]) this.#rejected.inc({ reason }, 0);
     for (const reason of ["error", "claim-expired", "deadline-exceeded"]) this.#failed.inc({ reason }, 0);
     for (const outcome of ["complete", "fail", "release", "expire", "cancel"]) this.#runSeconds.zero({ outcome });
@@ -74,7 +74,7 @@ export class TaskMetrics {
   }
 }
 
-/** Registers the gauges. While the store is down a figure keeps its last value, and the other metrics are still given. */
+/** Registers the gauges. While the store is down, they keep their last values and the other metrics are still served. */
 export function registerGauges(metrics: Metrics, sources: TaskGauges): void {
   metrics.gauge(taskMetrics.tasks, (gauge) =>
     whileReadable(async () => {

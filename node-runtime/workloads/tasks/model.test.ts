@@ -1,4 +1,4 @@
-/** Random command sequences of several workers on two nodes, partly at the same time, against what must always hold. */
+/** Checks invariants under random, partly concurrent command sequences from several workers on two nodes. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
@@ -19,7 +19,7 @@ type Command =
   | { kind: "maintenance"; node: number; on: boolean };
 
 interface Step {
-  /** Milliseconds that pass before the commands, which run at the same time. */
+  /** Milliseconds that pass before the commands, which run concurrently. */
   readonly pass: number;
   readonly commands: readonly Command[];
 }
@@ -63,12 +63,12 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { minLength: 5, maxLength: 25 },
 );
 
-/** Refusals that a client has to expect; anything else is a fault. */
+/** Rejections that a client must expect. Anything else is a bug. */
 const refusals = new Set(["conflict", "fencing-token-stale", "not-found", "maintenance", "overloaded"]);
 
 class World {
   readonly submitted = new Set<string>();
-  /** Every claim ever given out, also those that have ended since. */
+  /** Every claim ever granted, including those that have ended. */
   readonly claims: LocatedTask[] = [];
   /** By task: the tokens whose completion was accepted. */
   readonly completions = new Map<string, Set<number>>();
@@ -159,7 +159,7 @@ async function readAll(store: Store): Promise<Map<string, LocatedTask>> {
   return new Map(located);
 }
 
-/** All records, in small pages. */
+/** Reads all records in small pages. */
 async function readLog(tasks: TasksWorkload): Promise<Operation[]> {
   const operations: Operation[] = [];
   let cursor: string | undefined;
@@ -202,7 +202,7 @@ async function check(world: World, store: Store, tasks: TasksWorkload): Promise<
   replay(log, all);
 }
 
-/** Every record goes on where the one before it ended, and the last one ends where the task is now. */
+/** Checks that each record starts from the previous one's status and that the last matches the task's current status. */
 function replay(log: readonly Operation[], all: ReadonlyMap<string, LocatedTask>): void {
   const seen = new Map<string, { status: string | null; attempts: number }>();
   for (const { taskId, action, from, to } of log) {

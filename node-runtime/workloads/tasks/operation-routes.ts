@@ -1,4 +1,4 @@
-/** Maintenance mode and the operations log. */
+/** Routes for maintenance mode and the operations log. */
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -140,7 +140,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, parts: Ro
   );
 }
 
-/** The worst of the checks, and why. */
+/** Returns the worst status of the checks, with their reasons. */
 function summarize(checks: readonly HealthCheck[]): Record<string, unknown> {
   const status = (["unhealthy", "degraded"] as const).find((level) => checks.some((check) => check.status === level));
   return {

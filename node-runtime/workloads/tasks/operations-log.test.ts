@@ -26,7 +26,7 @@ async function submitMany(tasks: TasksWorkload, count: number): Promise<void> {
 }
 
 describe("the operations log", () => {
-  it("is one order over the nodes, the same forwards and backwards and in pages of any size", async (test) => {
+  it("has one order across nodes, forwards and backwards and with any page size", async (test) => {
     const store = await openTestStore(test);
     const [first, second] = ["node-1", "node-2"].map((nodeId) => makeNode(store, { nodeId }).tasks);
     assert.ok(first && second);
@@ -64,7 +64,7 @@ describe("the operations log", () => {
     );
   });
 
-  it("can be followed: the last cursor gives what has come since", async (test) => {
+  it("can be tailed: the last cursor returns the records added since", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
     const empty = await tasks.operations.read({ limit: 10, order: "ascending" });
     assert.deepEqual(empty.operations, []);
@@ -75,7 +75,7 @@ describe("the operations log", () => {
     assert.equal((await readPages(tasks, "ascending", 10, cursor ?? undefined)).operations.length, 2);
   });
 
-  it("keeps to its limit over all nodes, oldest first and without holes", async (test) => {
+  it("stays within its limit across all nodes, trimming the oldest records without gaps", async (test) => {
     const store = await openTestStore(test);
     const options = { retention: { max_operations: 1000 } };
     const [gone, here] = ["node-1", "node-2"].map((nodeId) => makeNode(store, { nodeId, tasks: options }).tasks);
@@ -96,12 +96,12 @@ describe("the operations log", () => {
     });
     const oldest = `${log.trimmedThrough + 1}.0`;
     assert.deepEqual((await readPages(here, "ascending", 300, oldest)).operations, after);
-    // The node whose records another one has dropped goes on counting right.
+    // A node keeps counting correctly after another node has trimmed its records.
     await submitMany(gone, 5);
     assert.equal((await readPages(gone, "ascending", 1000)).operations.length, after.length + 5);
   });
 
-  it("names a cursor that is none", async (test) => {
+  it("rejects an invalid cursor", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
     await assert.rejects(tasks.operations.read({ limit: 10, order: "ascending", cursor: "nonsense" }), {
       code: "invalid-request",

@@ -1,6 +1,6 @@
 /**
- * Reads the operations log: the records of all nodes in the order of their revisions. A page is a piece of one fixed
- * order without holes: what was committed while it was being read is left for the next page.
+ * Reads the operations log: the records of all nodes in revision order. A page is a gapless slice of one fixed order.
+ * Records committed during the read are left for the next page.
  */
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
@@ -20,34 +20,37 @@ import {
   sumLedgers,
 } from "./ledger.ts";
 
-/** One record and where it stands. */
+/** A record with its position in the log. */
 export interface Operation extends LogRecord {
   readonly nodeId: string;
   readonly revision: number;
-  /** Place among the records of the same revision, from 0. */
+  /** Zero-based index among the records of the same revision. */
   readonly position: number;
 }
 
 interface OperationsPage {
   readonly operations: readonly Operation[];
-  /** Where to read on. Ascending: always there, as more records may come; descending: null at the oldest one. */
+  /**
+   * Cursor of the next page. Always set when ascending, since more records may arrive. Null at the oldest record when
+   * descending.
+   */
   readonly nextCursor: string | null;
 }
 
 export interface OperationsQuery {
   readonly limit: number;
   readonly order: "ascending" | "descending";
-  /** The `nextCursor` of a page before, read in the same order; undefined to begin at the end that the order begins with. */
+  /** The `nextCursor` of a previous page in the same order, or undefined for the first page. */
   readonly cursor?: string;
 }
 
-/** Ascending: the first place wanted. Descending: the first place not wanted. */
+/** Ascending: the first position to include. Descending: the first position to exclude. */
 interface Place {
   readonly revision: number;
   readonly position: number;
 }
 
-/** Chunks that a page reads at once at most. */
+/** Maximum number of chunks read at once. */
 const chunksPerStep = 64;
 
 export class OperationsLog {
@@ -59,7 +62,7 @@ export class OperationsLog {
     this.#ledgers = ledgers;
   }
 
-  /** @throws ApiProblem `revision-compacted` where records after the cursor have been dropped */
+  /** @throws ApiProblem `revision-compacted` if records after the cursor have been trimmed */
   async read(query: OperationsQuery): Promise<OperationsPage> {
     const { ledgers, revision } = await this.#ledgers.all();
     const place = query.cursor === undefined ? undefined : readCursor(query.cursor);
@@ -77,7 +80,7 @@ export class OperationsLog {
       .filter((chunk) => chunk.revision <= revision)
       .sort((a, b) => (ascending ? a.revision - b.revision : b.revision - a.revision));
     const operations: Operation[] = [];
-    // One more than wanted tells whether there are more.
+    // Read one extra record to detect whether there are more.
     while (wanted.length > 0 && operations.length <= query.limit) {
       const step = wanted.splice(0, chunksFor(wanted, query.limit + 1 - operations.length));
       const values = await this.#values(step);
@@ -89,7 +92,7 @@ export class OperationsLog {
     return page(operations, query, revision);
   }
 
-  /** The chunks that can hold the page, and perhaps some more: each one holds a record at least. */
+  /** Lists the chunks that may contain the page, and possibly more. Each chunk has at least one record. */
   async #chunks(nodeIds: readonly string[], place: Place | undefined, query: OperationsQuery): Promise<LogChunk[]> {
     const limit = query.limit + 1;
     const found = await Promise.all(
@@ -118,7 +121,7 @@ export class OperationsLog {
     return entries.map((entry) => readChunk(nodeId, entry));
   }
 
-  /** By key, without the chunks that have been trimmed meanwhile. Those of one node lie side by side. */
+  /** Returns chunk values by key, skipping any that were trimmed in the meantime. A node's chunks are adjacent in the store. */
   async #values(chunks: readonly LogChunk[]): Promise<Map<string, string>> {
     const byNode = [...Map.groupBy(chunks, ({ nodeId }) => nodeId).values()];
     const keys = byNode.map((own) => own.map(({ key }) => key));
@@ -127,7 +130,7 @@ export class OperationsLog {
   }
 }
 
-/** How many of the first chunks hold about so many records. The indexes of a node's chunks tell what lies between them. */
+/** Returns how many leading chunks hold about `records` records, estimated from the differences between a node's indexes. */
 function chunksFor(chunks: readonly LogChunk[], records: number): number {
   const indexes = new Map<string, number>();
   let held = 0;
@@ -139,7 +142,7 @@ function chunksFor(chunks: readonly LogChunk[], records: number): number {
   return chunksPerStep;
 }
 
-/** The wanted records of one chunk. */
+/** Returns the chunk's records that are in the cursor's range. */
 function recordsOf(chunk: LogChunk, value: string, place: Place | undefined, ascending: boolean): Operation[] {
   const operations = decodeRecords(value).map((record, position): Operation => {
     return { ...record, nodeId: chunk.nodeId, revision: chunk.revision, position };
@@ -178,20 +181,20 @@ function readCursor(text: string): Place {
   return { revision: Number(match[1]), position: Number(match[2]) };
 }
 
-// Keeps the operations log within its limit: drops the oldest chunks of all nodes, also of nodes that are gone. Dropping
-// is fenced by the ledger of the node whose chunks they are, so that every record is counted off once.
+// Keeps the operations log within its limit by deleting the oldest chunks of all nodes, including removed ones. Each
+// deletion is fenced by the owning node's ledger, so that every record is subtracted exactly once.
 
-/** Chunks of one node that one run drops at most. */
+/** Maximum chunks deleted per node in one run. */
 const chunksPerRun = 1_000;
 
-/** Chunks to drop of one node: all those before the kept one. */
+/** Where to trim one node's log: all chunks before the first retained one are deleted. */
 interface Cut {
   readonly nodeId: string;
   readonly firstKept: number;
   readonly trimmedThrough: number;
 }
 
-/** Records of the log above the limit. */
+/** Returns the number of records above the limit. */
 export function excessRecords({ log }: Ledger, maximum: number): number {
   return keptRecords(log) - maximum;
 }
@@ -209,7 +212,10 @@ export class LogTrimmer {
     this.#ledgers = parts.ledgers;
   }
 
-  /** Drops until at most `maximum` records are kept. @returns whether there is more that can be dropped at once */
+  /**
+   * Trims until at most `maximum` records remain.
+   * @returns whether more can be trimmed immediately
+   */
   async trim(maximum: number): Promise<boolean> {
     const { ledgers } = await this.#ledgers.all();
     const excess = excessRecords(sumLedgers([...ledgers.values()].map((stored) => stored.ledger)), maximum);
@@ -234,7 +240,7 @@ export class LogTrimmer {
       const found = entries.map((entry) => readChunk(nodeId, entry));
       for (const [position, chunk] of found.entries()) {
         const next = found[position + 1]?.index ?? (more ? null : ledger.log.written);
-        // The count of the last chunk that was read is known by the one after it; nothing after it is dropped now.
+        // A chunk's record count comes from the next chunk, so trimming stops at the last chunk that was read.
         if (next === null) horizon = Math.min(horizon, chunk.revision);
         else if (next > chunk.index) chunks.push({ ...chunk, next });
       }
@@ -250,9 +256,9 @@ export class LogTrimmer {
     return [...cuts.values()];
   }
 
-  /** @returns false where the node has written meanwhile: it will be cut another time */
+  /** @returns false if the node has written in the meantime; its log is then trimmed in a later run */
   async #apply(cut: Cut, ledgers: ReadonlyMap<string, StoredLedger>): Promise<boolean> {
-    // A chunk is based on the revision of the one before it, so those up to `trimmedThrough` are based below it.
+    // A chunk's base is the previous chunk's revision, so all chunks up to `trimmedThrough` have a lower base.
     const drop: ChangeOperation = {
       operation: "deleteRange",
       start: logPrefix(cut.nodeId),

@@ -1,17 +1,17 @@
-/** Keeps credentials that are for some types of tasks to these: tasks of other types are not there for them. */
+/** Restricts type-scoped credentials to their task types. Tasks of other types are invisible to them. */
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { ApiProblem } from "../../http/problem.ts";
 import type { TaskReader } from "./task-reader.ts";
 
-/** The types that whoever asks may use. Empty: every type. */
+/** Returns the types that the caller may use. Empty means all types. */
 export function ownTypes({ holderLimits }: Pick<FastifyRequest, "holderLimits">): readonly string[] {
-  // Not there on an app without the node's entrance.
+  // Undefined in an app without the node's request hooks.
   return (holderLimits as FastifyRequest["holderLimits"] | undefined)?.taskTypes ?? [];
 }
 
 /**
- * The types that a request is about: those that it names, or its own.
- * @throws ApiProblem `forbidden` where it names another one
+ * Returns the requested types, or the caller's allowed types if none were requested.
+ * @throws ApiProblem `forbidden` if a requested type is not allowed
  */
 export function chosenTypes(request: FastifyRequest, named: readonly string[]): readonly string[] {
   const own = ownTypes(request);
@@ -20,7 +20,7 @@ export function chosenTypes(request: FastifyRequest, named: readonly string[]): 
   throw new ApiProblem("forbidden", `this credential is only for tasks of type ${own.join(" or ")}`);
 }
 
-/** Checks every route that names a task. The type of a task never changes, so it can be looked at beforehand. */
+/** Guards every route with a task id. A task's type never changes, so it can be checked before the handler. */
 export function keepToOwnTypes(app: FastifyInstance, reader: TaskReader): void {
   app.addHook("preHandler", (request, _reply, done) => {
     const own = ownTypes(request);

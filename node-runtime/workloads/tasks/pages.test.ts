@@ -4,7 +4,7 @@ import { jsonOf } from "../../common/json-text.ts";
 import { taskPrefix } from "./layout.ts";
 import { makeNode, openTestStore, type SeenRead, watchReads } from "./testing/nodes.ts";
 
-/** Tasks of ten priorities, a third of them running, and what is read from then on. */
+/** Creates tasks with ten priorities, a third of them running, and records all later reads. */
 async function filled(test: TestContext, count: number) {
   const store = await openTestStore(test);
   const { tasks: other } = makeNode(store, { nodeId: "node-2" });
@@ -20,7 +20,7 @@ async function filled(test: TestContext, count: number) {
 const quorumReads = (reads: readonly SeenRead[]) => reads.filter((read) => read.linearizable).length;
 
 describe("a page of tasks", () => {
-  it("asks a quorum once, first of all, and reads few tasks at a time", async (test) => {
+  it("starts with its only quorum read, and reads few tasks at a time", async (test) => {
     const { tasks, reads } = await filled(test, 300);
     for (const [query, length, mostReads] of [
       [{}, 300, 21],
@@ -45,7 +45,7 @@ describe("a page of tasks", () => {
     }
   });
 
-  it("ends after a thousand that don't match, and the next one goes on there", async (test) => {
+  it("stops after a thousand non-matching tasks, and the next page continues there", async (test) => {
     const { tasks, other } = await filled(test, 1_002);
     const { located } = await other.service.submit({ type: "rare" }, "test");
     const query = { types: ["rare"], limit: 1, order: "ascending" } as const;
@@ -57,7 +57,7 @@ describe("a page of tasks", () => {
     );
   });
 
-  it("keeps no payloads, but the error", async (test) => {
+  it("omits payloads but keeps the error", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
     const { id } = (await tasks.service.submit({ type: "build", payload: jsonOf("large") }, "test")).located.task;
     const [held] = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 0 });
@@ -66,7 +66,7 @@ describe("a page of tasks", () => {
     assert.deepEqual([listed?.task.payload, listed?.task.error?.details], ["null", "[1]"]);
   });
 
-  it("leaves out what has left its status since the index was read, and is filled up", async (test) => {
+  it("skips tasks whose status changed after the index was read, and still fills the page", async (test) => {
     const { store, other } = await filled(test, 30);
     const query = { status: "pending", limit: 5, order: "ascending" } as const;
     let claimed = false;
@@ -82,7 +82,7 @@ describe("a page of tasks", () => {
   });
 });
 
-it("a page of operations asks a quorum once, and reads the log of each node by ranges", async (test) => {
+it("a page of operations needs one quorum read, and reads each node's log by ranges", async (test) => {
   const { tasks, other, reads } = await filled(test, 3);
   for (let n = 0; n < 80; n += 1) await (n % 2 === 0 ? tasks : other).service.submit({ type: "build" }, "test");
   reads.length = 0;
@@ -91,7 +91,7 @@ it("a page of operations asks a quorum once, and reads the log of each node by r
   assert.deepEqual([operations.length, quorumReads(reads), reads.length], [75, 1, 7]);
 });
 
-it("a page of operations reads no more of the log than holds it", async (test) => {
+it("a page of operations reads only the chunks that contain it", async (test) => {
   const { tasks, reads } = await filled(test, 600);
   const { operations } = await tasks.operations.read({ limit: 50, order: "ascending" });
   const revisions = new Set(operations.map(({ revision }) => revision)).size;
@@ -100,7 +100,7 @@ it("a page of operations reads no more of the log than holds it", async (test) =
   assert.ok(chunks <= revisions + 2, `${chunks} chunks for ${revisions} revisions`);
 });
 
-it("the oldest pending task is found among all priorities with one question to a quorum", async (test) => {
+it("finds the oldest pending task across all priorities with one quorum read", async (test) => {
   const { tasks, reads } = await filled(test, 30);
   assert.equal((await tasks.reader.oldestPending())?.task.priority, 0);
   assert.equal(quorumReads(reads), 1);

@@ -1,11 +1,11 @@
-/** Tells when tasks become pending, on whichever node that happens. */
+/** Notifies when tasks become pending on any node. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import { StoreClosedError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { queuePrefix } from "./layout.ts";
 
-/** Between two watches, where the store is in trouble. */
+/** Delay before restarting a failed watch. */
 const pause = 1_000;
 
 type OnQueued = (types?: readonly string[]) => void;
@@ -17,7 +17,7 @@ export class QueueWatch {
   readonly #stop = new AbortController();
   #done: Promise<void> | null = null;
 
-  /** @param onQueued called with the type of each task that was queued; without types where some may have been missed */
+  /** @param onQueued called with the type of each queued task, or without types if some may have been missed */
   constructor(store: Store, log: Logger, onQueued: OnQueued) {
     this.#store = store;
     this.#log = log;
@@ -50,7 +50,7 @@ export class QueueWatch {
     let begun = false;
     for await (const { events } of this.#store.watch({ prefix: queuePrefix, signal })) {
       const types = events.flatMap((event) => (event.type === "put" ? [event.entry.value] : []));
-      // The first batch says that the watch has begun: what was queued before it has to be looked for.
+      // The first batch signals that the watch has started. Check for tasks that were queued before it.
       if (!begun) this.#onQueued();
       else if (types.length > 0) this.#onQueued(types);
       begun = true;

@@ -1,4 +1,4 @@
-/** What the routes of the workload have in common. */
+/** Dependencies and schemas shared by the workload's routes. */
 import type { FastifyRequest } from "fastify";
 import { z } from "zod";
 import type { HealthCheck } from "../../common/health-check.ts";
@@ -23,16 +23,16 @@ export interface RouteParts {
   now: () => number;
   /** The health checks of the workload. */
   health: () => Promise<HealthCheck[]>;
-  /** What it is doing. */
+  /** The workload's activity report. */
   activity: () => Promise<Record<string, unknown>>;
 }
 
-/** Who asks, for the operations log: by name, or by address where nobody had to say. */
+/** Identifies the caller for the operations log: by name, or by address if unauthenticated. */
 export function actorOf({ holder, ip }: Pick<FastifyRequest, "holder" | "ip">): string {
   return holder ?? `client ${ip}`;
 }
 
-/** Any JSON value; a route that takes one names it in `config.keepsText`. */
+/** Any JSON value. A route that accepts one must list it in `config.keepsText`. */
 export const json = z.custom<JsonText>(() => true).meta({ description: "Any JSON value" });
 
 export const time = z.iso.datetime({ offset: true });
@@ -46,7 +46,7 @@ export const taskParams = z.object({
   id: z.string().regex(new RegExp(identifierPattern), "must be the id of a task, a UUID of version 7"),
 });
 
-/** What lists take beside their filters. */
+/** Pagination parameters of list routes. */
 export const pageQuery = z.strictObject({
   limit: z.coerce.number().int().min(1).max(1_000).default(100),
   cursor: z.string().max(512).describe("`next_cursor` of the page before").optional(),

@@ -161,7 +161,7 @@ for (const base of ["/api/tasks", "/api/v1/tasks"]) {
   });
 }
 
-describe("refusals", () => {
+describe("rejections", () => {
   it("are problems with a status and a code", async (test) => {
     const { app } = await openApp(test, { max_queued: 2 });
     const base = "/api/v1/tasks";
@@ -232,7 +232,7 @@ describe("maintenance and operations", () => {
     ]);
   });
 
-  it("shows what runs and what was done", async (test) => {
+  it("reports running tasks and past operations", async (test) => {
     const { app, clock } = await openApp(test);
     await call(app, "POST", "/api/tasks", { type: "build" });
     const { id } = await claimOne(app);
@@ -255,7 +255,7 @@ describe("maintenance and operations", () => {
   });
 });
 
-it("maintenance-reason-lost: the operations log has why it began and why it ended", async (test) => {
+it("maintenance-reason-lost: the operations log records the reasons for enabling and disabling maintenance", async (test) => {
   const { app } = await openApp(test);
   await call(app, "POST", "/api/maintenance/enable", { reason: "a disk is failing" });
   await call(app, "POST", "/api/maintenance/disable", { reason: "it is replaced" });
@@ -281,7 +281,7 @@ describe("the Idempotency-Key header", () => {
     };
   }
 
-  it("names the same task plain, quoted and as the body field", async (test) => {
+  it("identifies the same task whether plain, quoted or sent as the body field", async (test) => {
     const submit = await submitter(test);
     const key = 'h"1';
     const first = await submit(key);

@@ -4,7 +4,7 @@ import { jsonOf } from "../../common/json-text.ts";
 import { makeNode, openTestStore, recount } from "./testing/nodes.ts";
 
 describe("submitting", () => {
-  it("gives the same task for the same idempotency key, also to callers at the same time", async (test) => {
+  it("returns the same task for the same idempotency key, even to concurrent callers", async (test) => {
     const store = await openTestStore(test);
     const nodes = ["node-1", "node-2"].map((nodeId) => makeNode(store, { nodeId }).tasks);
     const body = { type: "build", payload: jsonOf({ a: 1, b: 2 }), idempotency_key: "once" };
@@ -19,7 +19,7 @@ describe("submitting", () => {
     });
   });
 
-  it("refuses more tasks than may wait, also from many callers at the same time", async (test) => {
+  it("rejects tasks beyond the queue limit, even from many concurrent callers", async (test) => {
     const store = await openTestStore(test);
     const { tasks, metrics } = makeNode(store, { tasks: { max_queued: 10 } });
     await tasks.start();
@@ -39,7 +39,7 @@ describe("submitting", () => {
     await tasks.service.submit({ type: "build" }, "client");
   });
 
-  it("names what is wrong with a submission", async (test) => {
+  it("reports why a submission is invalid", async (test) => {
     const { tasks } = makeNode(await openTestStore(test), { tasks: { max_payload_size: "1Ki" } });
     const refused = (body: object, code: string, message: RegExp) =>
       assert.rejects(tasks.service.submit({ type: "build", ...body }, "client"), { code, message });
@@ -56,7 +56,7 @@ describe("submitting", () => {
 });
 
 describe("maintenance mode", () => {
-  it("refuses submissions and claims on every node and after a restart, and lets running tasks end", async (test) => {
+  it("rejects submissions and claims on every node and after a restart, and lets running tasks finish", async (test) => {
     const store = await openTestStore(test);
     const [here, there] = ["node-1", "node-2"].map((nodeId) => makeNode(store, { nodeId }).tasks);
     assert.ok(here && there);
@@ -90,7 +90,7 @@ describe("maintenance mode", () => {
     ]);
   });
 
-  it("lets no submission through after it was turned on", async (test) => {
+  it("commits no submission after it was enabled", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
     const before = Array.from({ length: 50 }, () => tasks.service.submit({ type: "build" }, "client"));
     const enabled = tasks.maintenance.enable("admin", null);
@@ -105,7 +105,7 @@ describe("maintenance mode", () => {
 });
 
 describe("lists", () => {
-  it("page through every status without loss, in both orders, with a type or without", async (test) => {
+  it("page through every status without loss, in both orders, with or without a type filter", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
     const ids: string[] = [];
     for (let n = 0; n < 30; n += 1) {

@@ -1,14 +1,14 @@
-/** The workload's options in the units that it works with. */
+/** The workload's options, converted to its internal units. */
 import { parseDuration, parseSize, type NodeConfig } from "@quorumkit/schema";
 
-/** The longest wait of a claim request; half of `api.request_timeout` where that is less. */
+/** Maximum wait of a claim request, unless half of `api.request_timeout` is less. */
 const longestWait = 30_000;
 
-/** Options of `tasks` in a config file; spans in milliseconds, sizes in bytes. */
+/** The `tasks` options of a config file. Durations are in milliseconds and sizes in bytes. */
 export interface TaskSettings {
   readonly heartbeatTimeout: number;
   readonly sweepInterval: number;
-  /** From submission; null for none. */
+  /** Measured from submission. Null for no deadline. */
   readonly defaultDeadline: number | null;
   /** Pending and scheduled tasks together. */
   readonly maxQueued: number;
@@ -17,7 +17,7 @@ export interface TaskSettings {
   readonly maxResultBytes: number;
   readonly maintenanceRetryAfter: number;
   readonly maxWait: number;
-  /** Claims that may wait at once. Each holds a connection, and those who submit need some too. */
+  /** Maximum concurrent waiting claims. Each holds a connection, and submitters need connections too. */
   readonly maxWaiting: number;
   /** Whether tasks are replicated to standby regions. */
   readonly hasStandbys: boolean;

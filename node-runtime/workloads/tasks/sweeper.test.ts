@@ -28,7 +28,7 @@ function tokenOf(located: LocatedTask): number {
 }
 
 describe("the sweep", () => {
-  it("ends a silent claim, and leaves one with heartbeats alone", async (test) => {
+  it("expires a claim without heartbeats and keeps one with heartbeats", async (test) => {
     const { clock, tasks } = await setUp(test);
     const silent = await submitAndClaim(tasks);
     const lively = await submitAndClaim(tasks);
@@ -81,7 +81,7 @@ describe("the sweep", () => {
     );
   });
 
-  it("leaves what runs out to others while this machine has another time", async (test) => {
+  it("leaves expirations to other nodes while this host's clock is out of sync", async (test) => {
     const clock = { time: start, outOfStep: true };
     const { tasks } = makeNode(await openTestStore(test), {
       now: () => clock.time,
@@ -96,7 +96,7 @@ describe("the sweep", () => {
     assert.equal((await tasks.reader.get(task.id)).task.status, "pending");
   });
 
-  it("ends an attempt at its timeout, heartbeats or not, and fails the task after the last one", async (test) => {
+  it("ends an attempt at its timeout regardless of heartbeats, and fails the task after the last attempt", async (test) => {
     const { clock, tasks } = await setUp(test, { retry: { max_attempts: 1 } });
     const located = await submitAndClaim(tasks, { timeout_seconds: 25 });
     clock.time += 24_000;
@@ -107,7 +107,7 @@ describe("the sweep", () => {
     assert.deepEqual([task.status, task.error?.reason], ["failed", "claim-expired"]);
   });
 
-  it("queues a failed task again when its wait is over", async (test) => {
+  it("requeues a failed task after its backoff", async (test) => {
     const { clock, tasks } = await setUp(test);
     const located = await submitAndClaim(tasks);
     const failed = await tasks.service.fail(located.task.id, tokenOf(located), {
@@ -124,7 +124,7 @@ describe("the sweep", () => {
     assert.equal((await tasks.reader.get(located.task.id)).task.status, "pending");
   });
 
-  it("fails what waits past its deadline, the default one too", async (test) => {
+  it("fails a task that is still waiting at its deadline, including the default deadline", async (test) => {
     const { clock, tasks, store } = await setUp(test, { default_deadline: "10s" });
     const { located } = await tasks.service.submit({ type: "build" }, "test");
     const patient = await tasks.service.submit({ type: "build", deadline: null }, "test");
@@ -136,7 +136,7 @@ describe("the sweep", () => {
     assert.equal((await indexKeys(store)).filter((key) => key.includes("/due/deadline/")).length, 0);
   });
 
-  it("forgets finished tasks after their retention, without a rest", async (test) => {
+  it("deletes finished tasks after their retention and leaves no keys behind", async (test) => {
     const { clock, tasks, store } = await setUp(test, { retention: { finished_tasks: "1h" } });
     const first = await tasks.service.submit({ type: "build", idempotency_key: "once" }, "test");
     await tasks.service.cancel(first.located.task.id, undefined, "test");
@@ -151,7 +151,7 @@ describe("the sweep", () => {
     assert.equal(again.created, true);
   });
 
-  it("keeps no more finished tasks than the limit, the latest ones", async (test) => {
+  it("keeps only the latest finished tasks, up to the limit", async (test) => {
     const { clock, tasks, store } = await setUp(test, { retention: { max_finished_tasks: 2 } });
     const ids: string[] = [];
     for (let n = 0; n < 5; n += 1) {
@@ -166,7 +166,7 @@ describe("the sweep", () => {
     assert.ok(await tasks.reader.find(ids[3] ?? ""));
   });
 
-  it("does each thing once when several nodes sweep at the same time", async (test) => {
+  it("processes each item once if several nodes sweep concurrently", async (test) => {
     const clock = { time: start };
     const store = await openTestStore(test);
     const now = () => clock.time;
@@ -184,7 +184,7 @@ describe("the sweep", () => {
     assert.equal(counts.pending, 100);
   });
 
-  it("runs by itself when something comes due", async (test) => {
+  it("runs automatically when an item becomes due", async (test) => {
     const { tasks } = makeNode(await openTestStore(test), {
       tasks: { retry: { delay: "10ms" }, sweep_interval: "1m" },
     });
@@ -201,7 +201,7 @@ describe("the sweep", () => {
     ["finished tasks", 5, { max_finished_tasks: 2 }, ({ counts }: Ledger) => counts.cancelled === 2],
     ["operations", 1_100, { max_operations: 1_000 }, ({ log }: Ledger) => log.firstKept > 0],
   ] as const) {
-    it(`removes too many ${what} by itself, though nothing is due`, async (test) => {
+    it(`removes excess ${what} automatically, even if nothing is due`, async (test) => {
       const { tasks } = await setUp(test, { retention });
       const submitted = await Promise.all(
         Array.from({ length: count }, () => tasks.service.submit({ type: "build" }, "test")),

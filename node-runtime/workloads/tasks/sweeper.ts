@@ -1,7 +1,7 @@
 /**
- * Does what time brings about: lost claims, due retries, passed deadlines, retention. It sleeps until the next thing is
- * due, and looks at least once in each sweep interval, so that what another node has left behind is found too. Any number
- * of nodes may sweep: every change is fenced, and what another node has done already is passed over.
+ * Handles time-triggered work: expired claims, due retries, missed deadlines and retention. It sleeps until the next item is
+ * due, but checks at least once per sweep interval to pick up work that other nodes left behind. Any number of nodes may
+ * sweep: every change is fenced, and work that another node has done is skipped.
  */
 import type { Logger } from "pino";
 import type { Store } from "../../store/store.ts";
@@ -28,10 +28,10 @@ import { fence, type TransitionWriter } from "./transition-writer.ts";
 import { due, expire, extendClaim, passDeadline, type Transition } from "./transitions.ts";
 import type { UptimeTracker } from "./uptime.ts";
 
-/** Keys of one kind that are worked on at the same time. */
+/** Keys of one kind that are processed concurrently. */
 const keysPerStep = 64;
 
-/** Between two sweeps. */
+/** Minimum time between two sweeps. */
 const shortestPause = 20;
 
 interface SweeperParts {
@@ -44,7 +44,7 @@ interface SweeperParts {
   uptime: Pick<UptimeTracker, "remainingGrace">;
   settings: () => TaskSettings;
   now: () => number;
-  /** Whether this machine has another time than the cluster, or its region is not the primary. */
+  /** Whether this host's clock is out of sync with the cluster, or its region is not the primary. */
   outOfStep: () => boolean;
   log: Logger;
 }
@@ -63,7 +63,7 @@ export class Sweeper {
     this.#parts = parts;
   }
 
-  /** When the latest sweep ended, and why it failed if it did. */
+  /** Returns when the latest sweep ended, and its error if it failed. */
   status(): { readonly lastSweep: number | null; readonly lastError: string | null } {
     return { lastSweep: this.#lastSweep, lastError: this.#lastError };
   }
@@ -81,24 +81,24 @@ export class Sweeper {
     await this.#sweeping;
   }
 
-  /** A task has been changed: what will come of it may be due before anything else. */
+  /** Wakes the sweeper earlier if a changed task is due before anything else. */
   note({ task, claim }: LocatedTask): void {
     if (this.#stopped) return;
     const times = [claim?.checkAt, task.notBefore, isFinal(task.status) ? null : task.deadline];
     for (const time of times) if (time !== null && time !== undefined && time < this.#wakeAt) this.#sleepUntil(time);
   }
 
-  /** Does everything that is due now. What another node works on at the same time is left to it. */
+  /** Processes everything that is due now. Skips items that another node is processing concurrently. */
   async sweep(): Promise<void> {
     const { trimmer, settings, outOfStep } = this.#parts;
-    // Should all others be wrong, a claim may end late. Ended early, its work would be lost.
+    // If this clock is the correct one, a claim merely expires late. Expiring it early would lose its work.
     if (outOfStep()) return;
     await this.#repeat(() => this.#workOnDue());
     await this.#repeat(() => this.#removeExcess());
     await this.#repeat(() => trimmer.trim(settings().retention.maxOperations));
   }
 
-  /** @param step says whether there is more to do that it can do */
+  /** @param step returns whether it has more work that it can do */
   async #repeat(step: () => Promise<boolean>): Promise<void> {
     while (!this.#stopping && (await step()));
   }
@@ -122,7 +122,7 @@ export class Sweeper {
     try {
       const due = await this.#sweepIfNeeded();
       this.#lastError = null;
-      // What was due before and still is, another node is working on.
+      // If an item is still due after the sweep, another node is processing it.
       if (due > begun) next = Math.min(next, due);
     } catch (error) {
       this.#lastError = error instanceof Error ? error.message : String(error);
@@ -133,7 +133,10 @@ export class Sweeper {
     if (!this.#stopped) this.#sleepUntil(Math.min(next, this.#wakeAt));
   }
 
-  /** Mostly there is nothing to do, and reads that go together cost a cluster one round. @returns when the next thing is due */
+  /**
+   * Checks first, because there is usually nothing to do and concurrent reads share one quorum round trip.
+   * @returns when the next item is due
+   */
   async #sweepIfNeeded(): Promise<number> {
     const { ledgers, settings, now } = this.#parts;
     const [due, ledger] = await Promise.all([this.#nextDue(), ledgers.sum()]);
@@ -143,12 +146,15 @@ export class Sweeper {
     return this.#nextDue();
   }
 
-  /** Finished tasks above the limit. */
+  /** Returns the number of finished tasks above the limit. */
   #excessOf({ counts }: Ledger): number {
     return counts.completed + counts.failed + counts.cancelled - this.#parts.settings().retention.maxFinishedTasks;
   }
 
-  /** Works on some of what is due. @returns whether it did any of it */
+  /**
+   * Processes one batch of due items.
+   * @returns whether any was processed
+   */
   async #workOnDue(): Promise<boolean> {
     const keys = await this.#dueKeys();
     const done = await Promise.all(keys.map(({ kind, key }) => this.#workOn(kind, key)));
@@ -178,12 +184,12 @@ export class Sweeper {
     return Math.min(...times);
   }
 
-  /** How long after the time in its key a thing is due. */
+  /** Returns how long after the time in its key an item is due. */
   #delayOf(kind: DueKind): number {
     return isFinalKind(kind) ? this.#parts.settings().retention.finishedTasks : 0;
   }
 
-  /** @returns whether the key has been dealt with by this node */
+  /** @returns whether this node processed the key */
   async #workOn(kind: DueKind, key: string): Promise<boolean> {
     const { reader, writer, uptime } = this.#parts;
     const located = await reader.find(idOfKey(key));
@@ -225,7 +231,10 @@ export class Sweeper {
     return outcome.committed;
   }
 
-  /** Removes some of the oldest finished tasks above the limit. @returns whether there are more, and some were removed */
+  /**
+   * Removes a batch of the oldest finished tasks above the limit.
+   * @returns whether some were removed and more remain
+   */
   async #removeExcess(): Promise<boolean> {
     const { ledgers, store, reader, writer } = this.#parts;
     const excess = this.#excessOf(await ledgers.sum());

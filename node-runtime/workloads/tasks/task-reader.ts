@@ -1,4 +1,4 @@
-/** Reads tasks: one by its id, or a page of an index. */
+/** Reads tasks by id, or a page at a time from an index. */
 import { jsonNull } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Entry, ReadOptions, Store } from "../../store/store.ts";
@@ -18,9 +18,9 @@ import {
 import type { TaskStatus } from "./task.ts";
 
 export interface TaskQuery {
-  /** Undefined: every task. */
+  /** Undefined means all tasks. */
   readonly status?: TaskStatus;
-  /** Empty or undefined: every type. */
+  /** Empty or undefined means all types. */
   readonly types?: readonly string[];
   readonly limit: number;
   readonly order: "ascending" | "descending";
@@ -30,17 +30,17 @@ export interface TaskQuery {
 interface TaskPage {
   /** Without payloads and results. */
   readonly tasks: readonly LocatedTask[];
-  /** Null at the end. With a filter a page may be short, or empty, and still not be the last one. */
+  /** Null on the last page. With a filter, a page may be short or empty without being the last. */
   readonly nextCursor: string | null;
 }
 
-/** Index keys that one page looks at. */
+/** Maximum index keys scanned per page. */
 const scanLimit = 1_000;
 
-/** Tasks that a page reads at once: it holds no more payloads than these, and has no more calls of etcd under way. */
+/** Tasks read at once. This bounds both the payloads in memory and the concurrent etcd calls. */
 const tasksPerStep = 32;
 
-/** Readings of a task and its claim that do not belong together before the latest is given out. */
+/** Attempts to read a task and its claim consistently before the last result is returned anyway. */
 const maximumReadings = 3;
 
 export class TaskReader {
@@ -50,7 +50,7 @@ export class TaskReader {
     this.#store = store;
   }
 
-  /** Null where there is no such task. */
+  /** Returns null if the task does not exist. */
   async find(id: string, options?: ReadOptions): Promise<LocatedTask | null> {
     for (let reading = 1; ; reading += 1) {
       const [taskEntry, claimEntry] = await Promise.all([
@@ -72,8 +72,8 @@ export class TaskReader {
   }
 
   /**
-   * Ascending order of the indexes: pending tasks as they will be claimed, scheduled by their next attempt, finished by
-   * the time of finishing, others by submission.
+   * Lists a page of tasks. In ascending order, pending tasks sort in claim order, scheduled ones by next attempt, finished
+   * ones by finish time, and others by submission.
    */
   async list(query: TaskQuery): Promise<TaskPage> {
     const prefix = indexPrefix(query);
@@ -100,13 +100,13 @@ export class TaskReader {
     }
   }
 
-  /** The tasks of neighbours in an index that are still there, each with its key. */
+  /** Yields the tasks for adjacent index keys, each with its key. Skips tasks that no longer exist. */
   async *#tasksOf(keys: readonly string[], prefix: string): AsyncGenerator<[string, LocatedTask]> {
     const store = this.#store;
     for (let first = 0; first < keys.length; first += tasksPerStep) {
       const step = keys.slice(first, first + tasksPerStep);
       const ids = step.map(idOfKey);
-      // Only in the order of ids do tasks and claims lie side by side; the other indexes hold no running task.
+      // Tasks and claims are adjacent only in id order. The other indexes contain no running tasks.
       const [tasks, claims] = await Promise.all([
         prefix === taskPrefix
           ? readBetween(store, step)
@@ -123,17 +123,17 @@ export class TaskReader {
     }
   }
 
-  /** Pages of the keys; values (the types) come along where they are small. */
+  /** Reads a page of index keys, with their values (the types) if those are small. */
   async #page(prefix: string, position: string | null, order: TaskQuery["order"], limit: number) {
     const keysOnly = isById(prefix);
     if (position === null) return this.#store.range({ prefix, limit, order, keysOnly });
-    // No id goes on after its 36 characters: the next key in either direction is the next task.
+    // Ids have exactly 36 characters, so the next key in either direction is the next task.
     const interval =
       order === "ascending" ? { start: `${position}\u0000`, end: endOf(prefix) } : { start: prefix, end: position };
     return this.#store.range({ ...interval, limit, order, keysOnly });
   }
 
-  /** The pending task that was submitted first; null without one. Looks at one task of each priority in use. */
+  /** Returns the earliest submitted pending task, or null. Reads one task for each priority in use. */
   async oldestPending(): Promise<LocatedTask | null> {
     let oldest: string | null = null;
     let start = queuePrefix;
@@ -151,22 +151,22 @@ export class TaskReader {
   }
 }
 
-/** Priorities looked at for the oldest task. */
+/** Maximum number of priorities checked for the oldest task. */
 const maximumPriorities = 64;
 
-/** A task and its claim are read one after the other; a claim may have begun or ended in between. */
+/** A task and its claim are read separately, so a claim may have started or ended in between. */
 function belongTogether({ task, claim }: LocatedTask): boolean {
   return (task.status === "running") === (claim !== null);
 }
 
-/** The details of an error are copied: a piece of a string keeps all of it in memory. */
+/** Clones the error details, because a substring keeps its entire source string in memory. */
 function withoutContents(located: LocatedTask): LocatedTask {
   const { task } = located;
   const error = task.error === null ? null : structuredClone(task.error);
   return { ...located, task: { ...task, payload: jsonNull, result: jsonNull, error } };
 }
 
-/** Whether it is the tasks or the claims themselves that serve as the index. */
+/** Returns true if the task or claim keys themselves serve as the index. */
 function isById(prefix: string): boolean {
   return prefix === taskPrefix || prefix === claimPrefix;
 }
@@ -186,12 +186,12 @@ function indexPrefix({ status, types: [type, ...others] = [] }: TaskQuery): stri
   }
 }
 
-/** The type that the index tells; undefined where only the task tells. */
+/** Returns the type stored in the index, or undefined if only the task has it. */
 function typeOf(entry: Entry, prefix: string): string | undefined {
   return isById(prefix) ? undefined : entry.value;
 }
 
-/** Above every key of a prefix that ends with a slash. */
+/** Returns the exclusive upper bound of a prefix that ends with a slash. */
 function endOf(prefix: string): string {
   return `${prefix.slice(0, -1)}0`;
 }

@@ -1,4 +1,4 @@
-/** Tasks as clients see them: submit, list, look up, cancel, retry, count. */
+/** Client routes for tasks: submit, list, get, cancel, retry, count. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";

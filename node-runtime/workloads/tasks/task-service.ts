@@ -1,4 +1,4 @@
-/** What can be done to tasks, over the store. Each method reads, decides by the pure state machine, and commits fenced. */
+/** Task operations on the store. Each method reads, applies the pure state machine, and commits with fencing. */
 import { checksumOf } from "@quorumkit/schema";
 import { compactJson, comparableJson, jsonNull, type JsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
@@ -16,15 +16,15 @@ import * as transitions from "./transitions.ts";
 import type { Submission, Transition } from "./transitions.ts";
 import { taskProblem } from "./problems.ts";
 
-// Reads what a client wants to submit, fills in the defaults, and says what is wrong with it. Pure.
+// Parses and validates a client's submission and fills in the defaults. Pure.
 
-/** The body of a submission. Its shape has been checked by the route's schema. */
+/** The body of a submission, already validated against the route's schema. */
 export interface SubmissionBody {
   readonly type: string;
   readonly payload?: JsonText;
   readonly priority?: number;
   readonly labels?: Readonly<Record<string, string>>;
-  /** RFC 3339; null for none, also where the config has a default. */
+  /** RFC 3339. Null means no deadline, even if the config has a default. */
   readonly deadline?: string | null;
   readonly timeout_seconds?: number | null;
   readonly max_attempts?: number;
@@ -56,7 +56,10 @@ function readSubmission(body: SubmissionBody, settings: TaskSettings, now: numbe
   };
 }
 
-/** A deadline that lies ahead, in milliseconds since the epoch. @throws ApiProblem `invalid-request` */
+/**
+ * Parses a future deadline into milliseconds since the epoch.
+ * @throws ApiProblem `invalid-request`
+ */
 function readDeadline(text: string | null, now: number): number | null {
   if (text === null) return null;
   const time = Date.parse(text);
@@ -68,8 +71,8 @@ function readDeadline(text: string | null, now: number): number | null {
 }
 
 /**
- * The text as it came; where only its blanks and escapes are too much, without them.
- * @throws ApiProblem `body-too-large` where it has more bytes than allowed even so
+ * Returns the JSON verbatim, or compacted if only its whitespace and escapes exceed the limit.
+ * @throws ApiProblem `body-too-large` if it is too large even when compacted
  */
 function fitted(field: string, text: JsonText, maximum: number): JsonText {
   if (text.length * 3 <= maximum || Buffer.byteLength(text) <= maximum) return text;
@@ -86,7 +89,7 @@ function defaultDeadline(settings: TaskSettings, now: number): number | null {
   return settings.defaultDeadline === null ? null : now + settings.defaultDeadline;
 }
 
-/** Of what is asked for, however it is spaced and ordered. */
+/** Returns a digest of the submission that ignores whitespace and key order. */
 function digestOf({ idempotency_key: _, payload, ...rest }: SubmissionBody): string {
   return checksumOf(payload === undefined ? rest : { ...rest, payload: comparableJson(payload) });
 }
@@ -111,10 +114,10 @@ interface ServiceParts {
   now: () => number;
 }
 
-/** Readings of a task that lose against another writer before a change gives up. */
+/** Attempts before a change that keeps conflicting with other writers fails. */
 const maximumTries = 4;
 
-/** Room for a task's own fields beside payload and result in one value of the store. */
+/** Bytes reserved in a stored value for the task's fields other than payload and result. */
 const envelopeBytes = 16 * 1024;
 
 export class TaskService {
@@ -127,9 +130,9 @@ export class TaskService {
   }
 
   /**
-   * Queues a new task. A submission with the idempotency key of an earlier one gives that task.
-   * @throws ApiProblem `invalid-request`, `body-too-large`, `queue-full`, `maintenance`; `conflict` where the idempotency
-   * key was used for something else
+   * Queues a new task, or returns the existing task with the same idempotency key.
+   * @throws ApiProblem `invalid-request`, `body-too-large`, `queue-full`, `maintenance`; `conflict` if the idempotency key
+   * was used for a different submission
    */
   async submit(
     body: SubmissionBody,
@@ -171,7 +174,7 @@ export class TaskService {
     throw changedMeanwhile(`task ${id}`);
   }
 
-  /** Ends a task with a result. Asked again with the same token, it answers the same. */
+  /** Completes a task with a result. Idempotent for the same token. */
   complete(id: string, token: number, result: JsonText): Promise<LocatedTask> {
     const { settings, now, store } = this.#parts;
     const allowed = fitted("result", result, settings().maxResultBytes);
@@ -181,7 +184,7 @@ export class TaskService {
     });
   }
 
-  /** Ends an attempt without a result: the task is tried again later, or has failed. */
+  /** Ends an attempt without a result. The task is either retried later or marked as failed. */
   fail(
     id: string,
     token: number,
@@ -195,12 +198,12 @@ export class TaskService {
     ]);
   }
 
-  /** Gives a task back to the queue; the attempt does not count. */
+  /** Returns a task to the queue. The attempt does not count. */
   release(id: string, token: number): Promise<LocatedTask> {
     return this.#change(id, (located) => [transitions.release(located, token, this.#parts.now()), workerOf(located)]);
   }
 
-  /** Queues a failed, cancelled or scheduled task at once, with all its attempts. */
+  /** Queues a failed, cancelled or scheduled task immediately and resets its attempts. */
   async retry(id: string, deadline: string | null | undefined, actor: string): Promise<LocatedTask> {
     const { now, ledgers } = this.#parts;
     const until = deadline === undefined ? undefined : readDeadline(deadline, now());
@@ -212,7 +215,7 @@ export class TaskService {
     });
   }
 
-  /** Ends a task that is not finished. Its worker learns of it by its next call. */
+  /** Cancels an unfinished task. Its worker finds out on its next call. */
   cancel(id: string, reason: string | undefined, actor: string): Promise<LocatedTask> {
     return this.#change(id, (located) => [transitions.cancel(located, reason, this.#parts.now()), actor]);
   }
@@ -229,7 +232,7 @@ export class TaskService {
     throw changedMeanwhile(`task ${id}`);
   }
 
-  /** The task that was submitted under the same idempotency key. */
+  /** Returns the task that was submitted with the same idempotency key, if any. */
   async #findSubmitted({ idempotency }: Submission): Promise<LocatedTask | null> {
     if (idempotency === null) return null;
     const entry = await this.#parts.store.get(idempotencyKey(idempotency.key));
@@ -245,7 +248,7 @@ export class TaskService {
     return located;
   }
 
-  /** Has to be called in the same turn as the commit: what waits for its commit counts. */
+  /** Must be called in the same tick as the commit, because uncommitted changes count towards the limit. */
   #checkRoom(): void {
     const { ledgers, settings, metrics } = this.#parts;
     const { maxQueued } = settings();
@@ -256,7 +259,7 @@ export class TaskService {
     });
   }
 
-  /** Throws, unless maintenance mode has been turned off meanwhile. */
+  /** Throws unless maintenance mode has been disabled in the meantime. */
   async #refuseInMaintenance(): Promise<void> {
     const { maintenance, settings, metrics } = this.#parts;
     const state = await maintenance.read();
@@ -266,10 +269,10 @@ export class TaskService {
   }
 }
 
-/** Bytes of what a worker adds to an error. */
+/** Maximum size of a worker's error details. */
 const maximumDetailBytes = 16 * 1024;
 
-/** What to do, and who does it; null for nothing, as it has been done before. */
+/** A transition and its actor. The transition is null if it has already been applied. */
 type Decision = readonly [Transition | null, string];
 
 function workerOf(located: LocatedTask): string {

@@ -1,20 +1,19 @@
-/** What a task is, and what holding one means. Times are milliseconds since the epoch, spans are milliseconds. */
+/** Types for tasks and claims. Times are milliseconds since the epoch, and durations are milliseconds. */
 import { randomUUID } from "node:crypto";
 import { jsonNull, type JsonText, jsonWith } from "../../common/json-text.ts";
 import type { LocatedTask } from "./layout.ts";
 import type { Operation } from "./operations-log.ts";
 
-/** Every status. `scheduled` waits for its next attempt; the last three are final, but a task may be retried by hand. */
+/** `scheduled` waits for the next attempt. The last three are final, although a task can be retried manually. */
 export const taskStatuses = ["pending", "running", "scheduled", "completed", "failed", "cancelled"] as const;
 
 export type TaskStatus = (typeof taskStatuses)[number];
 
-/** A status that ends a task. */
 export type FinalStatus = "completed" | "failed" | "cancelled";
 
 export const finalStatuses: readonly FinalStatus[] = ["completed", "failed", "cancelled"];
 
-/** What happens to tasks, and to the workload as a whole. Each happening is one record of the operations log. */
+/** Actions on tasks and on the workload as a whole. Each occurrence is one record in the operations log. */
 export const actions = [
   "submit",
   "claim",
@@ -35,14 +34,14 @@ export type Action = (typeof actions)[number];
 
 /** Why a task, or its latest attempt, failed. */
 export interface TaskError {
-  /** `error` is the worker's own; `claim-expired` and `deadline-exceeded` are the coordinator's. */
+  /** The worker reports `error`. The coordinator sets `claim-expired` and `deadline-exceeded`. */
   readonly reason: "error" | "claim-expired" | "deadline-exceeded";
   readonly message: string;
-  /** What the worker added. */
+  /** Details supplied by the worker. */
   readonly details: JsonText;
 }
 
-/** How a claim ended: kept in the task, so that an answer that was lost on the way can be asked for again. */
+/** How a claim ended. It is stored in the task so that a request can be repeated if its response was lost. */
 export interface EndedClaim {
   readonly token: number;
   readonly workerId: string;
@@ -50,7 +49,7 @@ export interface EndedClaim {
 }
 
 export interface Task {
-  /** UUID version 7: its order is the order of submission. */
+  /** UUID version 7, so ids sort in submission order. */
   readonly id: string;
   readonly type: string;
   readonly status: TaskStatus;
@@ -58,17 +57,17 @@ export interface Task {
   readonly priority: number;
   readonly payload: JsonText;
   readonly labels: Readonly<Record<string, string>>;
-  /** The client's name for this submission, and a digest of what it asked for; null where it gave none. */
+  /** The client's idempotency key and a digest of the submission, or null if it sent no key. */
   readonly idempotency: { readonly key: string; readonly digest: string } | null;
   readonly submittedAt: number;
   /** An unfinished task fails at this time; null for no deadline. */
   readonly deadline: number | null;
-  /** Longest time that one attempt may run, however often it is heartbeaten; null for no limit. */
+  /** Maximum duration of one attempt, regardless of heartbeats. Null for no limit. */
   readonly timeout: number | null;
   readonly maxAttempts: number;
-  /** Attempts that were begun; a release gives one back, a retry by hand all of them. */
+  /** Attempts started. A release subtracts one, and a manual retry resets the count. */
   readonly attempts: number;
-  /** Since when it waits to be claimed (or waited, before the latest claim). */
+  /** When the task last entered the queue. */
   readonly queuedAt: number;
   /** When a scheduled task becomes pending; null in every other status. */
   readonly notBefore: number | null;
@@ -76,12 +75,12 @@ export interface Task {
   readonly startedAt: number | null;
   readonly finishedAt: number | null;
   readonly result: JsonText;
-  /** Of the latest attempt that failed; null after a success. */
+  /** The error of the latest failed attempt. Null after a success. */
   readonly error: TaskError | null;
   readonly endedClaim: EndedClaim | null;
 }
 
-/** The right of one worker to run one task. */
+/** One worker's exclusive right to run one task. */
 export interface Claim {
   /**
    * The fencing token: the revision at which the claim's key was created. Every later claim of the task has a higher one.
@@ -91,13 +90,13 @@ export interface Claim {
   readonly workerId: string;
   readonly claimedAt: number;
   readonly heartbeatAt: number;
-  /** Without a heartbeat before this time the claim is lost. */
+  /** The claim expires at this time unless a heartbeat extends it. */
   readonly expiresAt: number;
-  /** When the sweep looks at the claim: at or before `expiresAt`, so that a heartbeat need not move an index key. */
+  /** When the sweep checks the claim. At or before `expiresAt`, so that a heartbeat need not move an index key. */
   readonly checkAt: number;
 }
 
-/** A task together with its claim, which a running task has and no other. */
+/** A task with its claim. A task has a claim if and only if it is running. */
 export interface TaskState {
   readonly task: Task;
   readonly claim: Claim | null;
@@ -107,9 +106,9 @@ export function isFinal(status: TaskStatus): status is FinalStatus {
   return status === "completed" || status === "failed" || status === "cancelled";
 }
 
-// Tasks and operations as the API shows them: snake_case, times as RFC 3339, spans in seconds. Pure.
+// API representation of tasks and operations: snake_case, RFC 3339 times, durations in seconds. Pure.
 
-/** A task. Lists leave payload and result out: they can be large. */
+/** Serializes a task. Lists omit payload and result, which can be large. */
 export function taskBody(located: LocatedTask, contents: boolean): JsonText {
   const { task } = located;
   const fields = {
@@ -133,13 +132,13 @@ export function taskBody(located: LocatedTask, contents: boolean): JsonText {
   return jsonWith(fields, contents ? { payload: task.payload, result: task.result, error } : { error });
 }
 
-/** The same in answers and in the store. */
+/** The format is the same in responses and in the store. */
 export function errorJson(error: TaskError | null): JsonText {
   if (error === null) return jsonNull;
   return jsonWith({ reason: error.reason, message: error.message }, { details: error.details });
 }
 
-/** The claim of a running task; null for any other. */
+/** Returns the claim of a running task, otherwise null. */
 export function claimBody({ claim }: LocatedTask): Record<string, unknown> | null {
   if (claim === null) return null;
   return {
@@ -175,14 +174,13 @@ export function showTime(time: number | null): string | null {
 
 const countersPerMillisecond = 0x1000;
 
-/** Characters of an id. */
 export const identifierLength = 36;
 
 export const identifierPattern = "^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$";
 
 /**
- * Gives ids that only ever rise, also within one millisecond and when the clock goes back: the 12 bits after the version
- * are a counter.
+ * Creates a generator of strictly increasing ids, even within one millisecond or if the clock goes back. The 12 bits after
+ * the version are a counter.
  */
 export function identifiers(now: () => number): () => string {
   let time = 0;

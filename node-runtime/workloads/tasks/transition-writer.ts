@@ -1,4 +1,4 @@
-/** Commits transitions: the task, its indexes, its claim, its record and the counts, all in one fenced transaction. */
+/** Commits transitions: the task, its indexes, its claim, its log record and the counts, all in one fenced transaction. */
 import type { CommitOutcome, Committer, Guard } from "./committer.ts";
 import { claimKey, type LocatedTask, stateChanges, taskKey } from "./layout.ts";
 import type { LogRecord } from "./ledger.ts";
@@ -10,9 +10,9 @@ type WriteOutcome =
   | Extract<CommitOutcome, { committed: false }>;
 
 interface WriteOptions {
-  /** Who does it, for the log. */
+  /** The actor for the operations log. */
   readonly actor: string;
-  /** Further conditions. */
+  /** Additional guards. */
   readonly guards?: readonly Guard[];
 }
 
@@ -26,7 +26,7 @@ export class TransitionWriter {
     committer: Committer;
     metrics: TaskMetrics;
     now: () => number;
-    /** Told of every task that was changed. */
+    /** Called for every changed task. */
     onCommit: (located: LocatedTask) => void;
   }) {
     this.#committer = parts.committer;
@@ -35,7 +35,7 @@ export class TransitionWriter {
     this.#onCommit = parts.onCommit;
   }
 
-  /** @param before the task as it was read; null where the transition makes it */
+  /** @param before the task as it was read, or null if the transition creates it */
   async write(before: LocatedTask | null, transition: Transition, options: WriteOptions): Promise<WriteOutcome> {
     const at = this.#now();
     const outcome = await this.#committer.commit({
@@ -50,7 +50,10 @@ export class TransitionWriter {
     return { committed: true, located };
   }
 
-  /** Forgets a finished task. @returns whether it was there, unchanged */
+  /**
+   * Deletes a finished task.
+   * @returns whether it still existed unchanged
+   */
   async remove(before: LocatedTask, actor: string): Promise<boolean> {
     const { task } = before;
     const record: LogRecord = {
@@ -67,7 +70,7 @@ export class TransitionWriter {
   }
 }
 
-/** The conditions under which a task is still what was read. A new task's id is its own: nothing can be there. */
+/** Returns guards that ensure a task is unchanged since it was read. A new task needs none, because its id is unique. */
 export function fence(before: LocatedTask | null): Guard[] {
   if (before === null) return [];
   const { task, claim } = before;
@@ -92,7 +95,7 @@ function recordOf(before: LocatedTask | null, transition: Transition, actor: str
   };
 }
 
-/** Characters of a reason in the log; the task holds all of it. */
+/** Maximum characters of a reason in the log. The task stores it in full. */
 const maximumReason = 200;
 
 function locatedAfter(before: LocatedTask | null, { after }: Transition, revision: number): LocatedTask {

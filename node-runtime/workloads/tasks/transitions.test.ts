@@ -46,8 +46,8 @@ function refuses(code: string, work: () => unknown): void {
 
 const failure = { message: "boom", details: jsonNull, retryable: true };
 
-describe("a task's states", () => {
-  it("goes from pending over running to completed", () => {
+describe("the task state machine", () => {
+  it("moves from pending through running to completed", () => {
     const state = running({}, 100);
     assert.equal(state.task.status, "running");
     assert.equal(state.task.attempts, 1);
@@ -60,13 +60,13 @@ describe("a task's states", () => {
     assert.equal(claim, null);
   });
 
-  it("claims only what is pending and before its deadline", () => {
+  it("claims only pending tasks before their deadline", () => {
     assert.equal(transitions.claim(running(), "worker-2", lease, 0), null);
     assert.equal(transitions.claim(pending({ deadline: 50 }), "worker-2", lease, 50), null);
     assert.ok(transitions.claim(pending({ deadline: 50 }), "worker-2", lease, 49));
   });
 
-  it("takes an ending with the same token again as done, and any other token as stale", () => {
+  it("treats a repeated ending with the same token as done, and any other token as stale", () => {
     const completed = after(transitions.complete(running(), 7, jsonOf(1), 10));
     assert.equal(transitions.complete(completed, 7, jsonOf(1), 20), null);
     refuses("fencing-token-stale", () => transitions.complete(completed, 6, jsonOf(1), 20));
@@ -79,7 +79,7 @@ describe("a task's states", () => {
     assert.equal(transitions.fail(failed, 7, failure, retry, 20), null);
   });
 
-  it("tries a failed task again with growing waits until its attempts are spent", () => {
+  it("retries a failed task with growing backoff until its attempts are exhausted", () => {
     let state = running({ maxAttempts: 4 });
     const waits: number[] = [];
     for (let token = 7; state.task.status === "running"; token += 1) {
@@ -100,13 +100,13 @@ describe("a task's states", () => {
     assert.deepEqual(state.task.error, { reason: "error", message: "boom", details: jsonNull });
   });
 
-  it("fails at once where the worker says that it is no use, or the deadline has passed", () => {
+  it("fails immediately if the error is not retryable or the deadline has passed", () => {
     const hopeless = after(transitions.fail(running(), 7, { ...failure, retryable: false }, retry, 1));
     assert.equal(hopeless.task.status, "failed");
     assert.equal(after(transitions.fail(running({ deadline: 5 }), 7, failure, retry, 5)).task.status, "failed");
   });
 
-  it("gives the attempt back on release, and keeps it on expiry", () => {
+  it("does not count the attempt on release, but counts it on expiry", () => {
     assert.equal(after(transitions.release(running(), 7, 10)).task.attempts, 0);
     const state = running();
     assert.equal(transitions.expire(state, lease - 1), null);
@@ -131,7 +131,7 @@ describe("a task's states", () => {
     assert.equal(late.task.error?.reason, "deadline-exceeded");
   });
 
-  it("fails what waits past its deadline", () => {
+  it("fails a task that is still waiting at its deadline", () => {
     assert.equal(transitions.passDeadline(pending({ deadline: 50 }), 49), null);
     assert.equal(transitions.passDeadline(running({ deadline: 50 }), 50), null);
     const { task } = after(transitions.passDeadline(pending({ deadline: 50 }), 50));
@@ -139,7 +139,7 @@ describe("a task's states", () => {
     assert.match(task.error?.message ?? "", /1970-01-01T00:00:00.050Z/);
   });
 
-  it("cancels what is not finished, and again without an effect", () => {
+  it("cancels an unfinished task, idempotently", () => {
     const cancelled = after(transitions.cancel(running(), "not needed", 10));
     assert.equal(cancelled.task.status, "cancelled");
     assert.equal(cancelled.claim, null);
@@ -150,7 +150,7 @@ describe("a task's states", () => {
     );
   });
 
-  it("retries by hand with all attempts, unless the deadline has passed", () => {
+  it("a manual retry resets the attempts, and is rejected if the deadline has passed", () => {
     const failed = after(transitions.fail(running({ maxAttempts: 1, deadline: 50 }), 7, failure, retry, 10));
     assert.equal(failed.task.status, "failed");
     const again = transitions.retry(failed, undefined, 20).after.task;

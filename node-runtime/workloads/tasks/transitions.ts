@@ -21,14 +21,14 @@ import {
 } from "./task.ts";
 import { taskProblem } from "./problems.ts";
 
-/** What an action makes of a task. `reason` goes to the operations log. */
+/** The result of an action on a task. `reason` is written to the operations log. */
 export interface Transition {
   readonly action: Action;
   readonly after: TaskState;
   readonly reason?: string;
 }
 
-/** What a client asks for, with every default filled in. */
+/** A client's submission with all defaults filled in. */
 export interface Submission {
   readonly type: string;
   readonly priority: number;
@@ -58,7 +58,7 @@ export function submit(id: string, submission: Submission, now: number): Transit
   return { action: "submit", after: { task, claim: null } };
 }
 
-/** @returns null where the task can't be claimed (any more) */
+/** @returns null if the task cannot be claimed */
 export function claim(state: TaskState, workerId: string, lease: number, now: number): Transition | null {
   const { task } = state;
   if (task.status !== "pending" || isPast(task.deadline, now)) return null;
@@ -72,7 +72,7 @@ export function claim(state: TaskState, workerId: string, lease: number, now: nu
   };
 }
 
-/** The claim, extended. No transition: the task stays as it is. */
+/** Returns the extended claim. This is not a transition, because the task is unchanged. */
 export function heartbeat(state: TaskState, token: number, lease: number, now: number): Claim {
   const held = requireClaim(state, token);
   const end = claimEnd(state.task, held.claimedAt, Number.POSITIVE_INFINITY);
@@ -85,7 +85,7 @@ export function extendClaim(task: Task, held: Claim, time: number): Claim {
   return { ...held, expiresAt: Math.max(held.expiresAt, claimEnd(task, held.claimedAt, time)) };
 }
 
-/** @returns null where this claim has completed the task before */
+/** @returns null if this claim has already completed the task */
 export function complete(state: TaskState, token: number, result: JsonText, now: number): Transition | null {
   if (endedBy(state, token, "complete")) return null;
   const held = requireClaim(state, token);
@@ -93,7 +93,7 @@ export function complete(state: TaskState, token: number, result: JsonText, now:
   return { action: "complete", after: ended(task, held, "complete") };
 }
 
-/** @returns null where this claim has failed the task before */
+/** @returns null if this claim has already failed the task */
 export function fail(
   state: TaskState,
   token: number,
@@ -112,7 +112,10 @@ export function fail(
   return { action: "fail", after: ended(next, held, "fail"), reason: failure.message };
 }
 
-/** Gives a task back; the attempt does not count. @returns null where this claim has released the task before */
+/**
+ * Returns a task to the queue. The attempt does not count.
+ * @returns null if this claim has already released the task
+ */
 export function release(state: TaskState, token: number, now: number): Transition | null {
   if (endedBy(state, token, "release")) return null;
   const held = requireClaim(state, token);
@@ -120,7 +123,10 @@ export function release(state: TaskState, token: number, now: number): Transitio
   return { action: "release", after: ended(requeued(task, now), held, "release") };
 }
 
-/** Ends a claim whose time is up. The attempt counts. @returns null where it is not up, or there is none */
+/**
+ * Ends an expired claim. The attempt counts.
+ * @returns null if there is no claim or it has not expired
+ */
 export function expire(state: TaskState, now: number): Transition | null {
   const { task, claim: held } = state;
   if (held === null || held.expiresAt > now) return null;
@@ -131,7 +137,7 @@ export function expire(state: TaskState, now: number): Transition | null {
   return { action: "expire", after: ended(next, held, "expire"), reason: next.error?.message ?? message };
 }
 
-/** Makes a scheduled task pending when its wait is over. */
+/** Moves a scheduled task to pending once its delay has passed. */
 export function due(state: TaskState, now: number): Transition | null {
   const { task } = state;
   if (task.status !== "scheduled" || task.notBefore === null || task.notBefore > now) return null;
@@ -146,7 +152,7 @@ export function passDeadline(state: TaskState, now: number): Transition | null {
   return { action: "deadline", after: { task: pastDeadline(task, now), claim: null }, reason: "deadline-exceeded" };
 }
 
-/** Queues a failed, cancelled or scheduled task again, with all its attempts. A new deadline replaces the old one. */
+/** Requeues a failed, cancelled or scheduled task and resets its attempts. A new deadline replaces the old one. */
 export function retry(state: TaskState, deadline: number | null | undefined, now: number): Transition {
   const { task } = state;
   if (task.status !== "failed" && task.status !== "cancelled" && task.status !== "scheduled") {
@@ -164,7 +170,7 @@ export function retry(state: TaskState, deadline: number | null | undefined, now
   return { action: "retry", after: { task: requeued(again, now), claim: null } };
 }
 
-/** @returns null where it is cancelled already */
+/** @returns null if the task is already cancelled */
 export function cancel(state: TaskState, reason: string | undefined, now: number): Transition | null {
   const { task, claim: held } = state;
   if (task.status === "cancelled") return null;
@@ -174,7 +180,7 @@ export function cancel(state: TaskState, reason: string | undefined, now: number
   return { action: "cancel", after, ...(reason === undefined ? {} : { reason }) };
 }
 
-/** The wait before the attempt that follows the given number of them. */
+/** Returns the backoff after the given number of attempts. */
 function retryDelay(attempts: number, retrying: RetrySettings): number {
   return Math.min(retrying.maxDelay, Math.round(retrying.delay * retrying.backoff ** Math.max(0, attempts - 1)));
 }
@@ -222,7 +228,7 @@ function statusConflict(task: Task, what: string, wanted: string): ApiProblem {
   });
 }
 
-/** The claim's end: `wanted`, but no later than the attempt's time limit and the task's deadline allow. */
+/** Returns `wanted`, capped by the attempt's time limit and the task's deadline. */
 function claimEnd(task: Task, claimedAt: number, wanted: number): number {
   const limit = task.timeout === null ? Number.POSITIVE_INFINITY : claimedAt + task.timeout;
   return Math.min(wanted, limit, task.deadline ?? Number.POSITIVE_INFINITY);

@@ -67,7 +67,7 @@ export class UptimeTracker {
     this.#uptime = this.#uptimeAt(at);
     this.#lastProbe = { at, term: term() };
     if (isRecovery) this.#recoveries.push({ at, uptime: this.#uptime });
-    // The newest recovery whose grace period is over stands for all earlier ones.
+    // The newest recovery whose grace period is over subsumes all earlier ones.
     const spent = this.#recoveries.findLastIndex(({ uptime }) => this.#uptime - uptime >= settings().heartbeatTimeout);
     this.#recoveries.splice(0, Math.max(spent, 0));
   }

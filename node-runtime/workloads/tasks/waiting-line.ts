@@ -1,15 +1,15 @@
-/** The claim requests that wait, by the queues that they wait for, and which of them have to look at their queues. */
+/** Tracks waiting claim requests by queue, and which of them must check their queues. */
 
 interface InLine {
   readonly queues: readonly string[];
 }
 
 /**
- * A queue that may hold tasks needs only one waiter who looks at it: whoever has looked rouses others for what is left,
- * and whoever leaves before looking hands that on. So nothing here takes longer for there being more who wait.
+ * A queue that may hold tasks needs only one woken waiter. After checking, that waiter wakes others for the remaining tasks;
+ * if it leaves before checking, it wakes the next. So no operation here gets slower with more waiters.
  */
 export class WaitingLine<Waiter extends InLine> {
-  /** Each in the order of coming. */
+  /** Each set is in arrival order. */
   readonly #all = new Set<Waiter>();
   readonly #byQueue = new Map<string, Set<Waiter>>();
   readonly #roused = new Set<Waiter>();
@@ -18,19 +18,19 @@ export class WaitingLine<Waiter extends InLine> {
     return this.#all;
   }
 
-  /** Those who have to look, in the order in which they were roused. */
+  /** The waiters that must check their queues, in the order in which they were woken. */
   get roused(): ReadonlySet<Waiter> {
     return this.#roused;
   }
 
-  /** A newcomer has to look. */
+  /** A new waiter starts out woken. */
   add(waiter: Waiter): void {
     this.#all.add(waiter);
     this.#roused.add(waiter);
     for (const queue of waiter.queues) this.#byQueue.set(queue, (this.#byQueue.get(queue) ?? new Set()).add(waiter));
   }
 
-  /** @returns whether it was there */
+  /** @returns whether the waiter was registered */
   remove(waiter: Waiter): boolean {
     if (!this.#all.delete(waiter)) return false;
     const wasRoused = this.#roused.delete(waiter);
@@ -47,7 +47,7 @@ export class WaitingLine<Waiter extends InLine> {
     if (this.#all.has(waiter)) this.#roused.add(waiter);
   }
 
-  /** Rouses so many of those who have waited longest for a queue. */
+  /** Wakes the `count` longest-waiting waiters of a queue. */
   rouseFirst(queue: string, count: number): void {
     let left = count;
     for (const waiter of this.#byQueue.get(queue) ?? []) {
@@ -56,7 +56,7 @@ export class WaitingLine<Waiter extends InLine> {
     }
   }
 
-  /** It is about to read its queues. Roused from now on, it has to read them once more. */
+  /** Call just before the waiter reads its queues. If it is woken after this, it must read them again. */
   looks(waiter: Waiter): void {
     this.#roused.delete(waiter);
   }

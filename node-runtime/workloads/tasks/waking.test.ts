@@ -4,9 +4,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { queuePrefix, typeQueuePrefix } from "./layout.ts";
 import { makeNode, openTestStore, watchReads } from "./testing/nodes.ts";
 
-/** A node without its watch: it learns of tasks only where a test tells it. */
+/** Sets up a node without its watch, so that it learns of tasks only when the test wakes it. */
 async function setUp(test: TestContext) {
-  // Before the store is closed.
+  // Runs before the store is closed.
   test.after(() => dispatcher.stop());
   const store = await openTestStore(test);
   const other = makeNode(store, { nodeId: "node-2" }).tasks;
@@ -25,13 +25,13 @@ async function setUp(test: TestContext) {
     dispatcher,
     other,
     looks,
-    /** Has work done between the next reading of a queue and its answer. */
+    /** Runs `work` between the next queue read and its response. */
     duringLook: (work: () => unknown) => (afterLook = work),
     submit: (type: string, priority = 5) => other.service.submit({ type, priority }, "test"),
-    /** A wait that no test outlasts. Gives the types of what it got. */
+    /** Claims with a wait that outlasts any test. Returns the types of the claimed tasks. */
     wait: async (types: string[], signal = new AbortController().signal) =>
       (await dispatcher.claim({ workerId: "w", types, limit: 1, wait: 600_000, signal })).map(({ task }) => task.type),
-    /** Resolves when all who were roused before have looked. */
+    /** Resolves when all previously woken waiters have read their queues. */
     settled: async () => {
       await dispatcher.claim({ workerId: "w", types: ["nothing"], limit: 1, wait: 0 });
       await nextTurn();
@@ -41,7 +41,7 @@ async function setUp(test: TestContext) {
 }
 
 describe("a new task", { timeout: 20_000 }, () => {
-  it("has one worker look who can take it, the one that has waited longest, however many wait", async (test) => {
+  it("wakes only the longest-waiting worker that can take it, however many are waiting", async (test) => {
     const { dispatcher, submit, wait, settled } = await setUp(test);
     const waiting = Array.from({ length: 500 }, (_, n) => wait(["shared", `own-${n}`]));
     await settled();
@@ -51,12 +51,12 @@ describe("a new task", { timeout: 20_000 }, () => {
     await submit("shared");
     dispatcher.wake(["shared"]);
     assert.deepEqual(await waiting[0], ["shared"]);
-    // The second finds that nothing is left.
+    // The second worker finds the queue empty.
     assert.deepEqual(await settled(), ["shared", "own-0", "shared", "own-1"].map(typeQueuePrefix));
     assert.equal(dispatcher.waiting, 499);
   });
 
-  it("goes to a worker of every type that came before one of its own type", async (test) => {
+  it("goes to an earlier worker for all types before a later one for its own type", async (test) => {
     const { dispatcher, submit, wait, settled } = await setUp(test);
     const [any] = [wait([]), wait(["build"])];
     assert.ok((await settled()).includes(queuePrefix));
@@ -65,7 +65,7 @@ describe("a new task", { timeout: 20_000 }, () => {
     assert.deepEqual(await any, ["build"]);
   });
 
-  it("is seen by a worker that had just read its empty queue", async (test) => {
+  it("is seen by a worker that has just read its empty queue", async (test) => {
     const { dispatcher, submit, wait, duringLook } = await setUp(test);
     duringLook(async () => {
       await submit("build");
@@ -75,7 +75,7 @@ describe("a new task", { timeout: 20_000 }, () => {
   });
 
   for (const when of ["before it looks", "while it looks"]) {
-    it(`goes to the next worker where the first one leaves ${when}`, async (test) => {
+    it(`goes to the next worker if the first one leaves ${when}`, async (test) => {
       const { dispatcher, submit, wait, settled, duringLook } = await setUp(test);
       const gone = new AbortController();
       const [first, second] = [wait(["build"], gone.signal), wait(["build"])];
@@ -91,7 +91,7 @@ describe("a new task", { timeout: 20_000 }, () => {
     });
   }
 
-  it("goes to the next worker where the first one takes a task of another type", async (test) => {
+  it("goes to the next worker if the first one takes a task of another type", async (test) => {
     const { dispatcher, submit, wait, settled } = await setUp(test);
     const waiting = [wait(["build", "deploy"]), wait(["build"])];
     await settled();
@@ -100,7 +100,7 @@ describe("a new task", { timeout: 20_000 }, () => {
     assert.deepEqual(await Promise.all(waiting), [["deploy"], ["build"]]);
   });
 
-  it("goes to the next worker where the first one's reading fails", async (test) => {
+  it("goes to the next worker if the first one's read fails", async (test) => {
     const { dispatcher, submit, wait, settled, duringLook } = await setUp(test);
     const [first, second] = [wait(["build"]), wait(["build"])];
     await settled();
@@ -111,7 +111,7 @@ describe("a new task", { timeout: 20_000 }, () => {
     assert.deepEqual(await second, ["build"]);
   });
 
-  it("leaves a worker waiting for the next one where another node was quicker", async (test) => {
+  it("leaves a worker waiting for the next task if another node claimed it first", async (test) => {
     const { dispatcher, other, submit, wait, settled, duringLook } = await setUp(test);
     const waiting = wait(["build"]);
     await settled();
@@ -133,7 +133,7 @@ describe("a new task", { timeout: 20_000 }, () => {
     assert.equal((await Promise.all(waiting)).flat().length, 150);
   });
 
-  it("is found where the watch may have missed it", async (test) => {
+  it("is found even if the watch may have missed it", async (test) => {
     const { dispatcher, submit, wait, settled } = await setUp(test);
     const waiting = [wait(["build"]), wait(["deploy"])];
     await settled();

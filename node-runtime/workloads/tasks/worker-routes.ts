@@ -1,4 +1,4 @@
-/** Tasks as workers see them: claim, heartbeat, complete, fail, release. */
+/** Worker routes for tasks: claim, heartbeat, complete, fail, release. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";

@@ -1,4 +1,4 @@
-/** A real embedded store, and workloads of several nodes on it, with a clock that a test moves. */
+/** Test helpers: a real embedded store, the workloads of several nodes on it, and a manual clock. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ export interface TestNode {
   readonly metrics: Metrics;
 }
 
-/** A node config whose `tasks` section holds the given options, in the names of files. */
+/** Creates a node config with the given `tasks` options, named as in config files. */
 function testConfig(tasks: Record<string, unknown> = {}, nodeId = "node-1", network: object = {}): NodeConfig {
   const read = readNodeConfig({ system: "coordinator", node: { id: nodeId }, tasks, network });
   if (!("value" in read) || read.value === undefined) throw new Error(JSON.stringify(read));
@@ -36,7 +36,7 @@ export async function openTestStore(test: TestContext): Promise<Store> {
   return store;
 }
 
-/** A node on a store. Its background work is not started: a test sweeps by hand, or starts it. */
+/** Creates a node on a store without starting its background work. A test sweeps manually or starts it. */
 export function makeNode(
   store: Store,
   options: {
@@ -64,24 +64,23 @@ export async function recount(store: Store): Promise<Record<TaskStatus, number>>
   return counts;
 }
 
-/** Every key that is not bookkeeping, without those of the log. */
+/** Returns all keys except those of the ledgers and the log. */
 export async function indexKeys(store: Store): Promise<string[]> {
   const { entries } = await store.range({ prefix: "tasks/", keysOnly: true });
   return entries.map(({ key }) => key).filter((key) => !key.startsWith(ledgerPrefix) && !key.startsWith("tasks/log/"));
 }
 
-/** A read that a store was asked for. */
 export interface SeenRead {
-  /** The key, or where the range begins. */
+  /** The key, or the start of the range. */
   readonly key: string;
   readonly linearizable: boolean;
-  /** Reads that were under way when it began, and itself. */
+  /** Reads in flight when this one started, including itself. */
   readonly atOnce: number;
-  /** Entries with their values that it gave. */
+  /** Number of returned entries that have a value. */
   readonly values: number;
 }
 
-/** The same store; each read is shown to `seen` after it was made and before it is answered. */
+/** Wraps a store so that `onRead` is called for each read, after it has run and before it resolves. */
 export function watchReads(store: Store, seen: (read: SeenRead) => void | Promise<void>): Store {
   let underWay = 0;
   const watched = new LateStore();
