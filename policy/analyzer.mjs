@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// What Pulumi starts for a policy pack whose PulumiPolicy.yaml says `runtime: quorumkit`. In the repository the pack is
-// TypeScript, which Node.js 24 runs itself; published it is JavaScript.
+// The program that Pulumi runs for a policy pack with `runtime: quorumkit` in PulumiPolicy.yaml. In the repository the pack
+// is TypeScript, which Node.js 24 runs natively; the published pack is JavaScript.
 import { existsSync } from "node:fs";
 import process from "node:process";
 

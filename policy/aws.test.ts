@@ -10,7 +10,7 @@ function refusing(type: string, props: Values, protect: boolean): string[] {
   return awsPolicies.filter((policy) => judge(policy, [resource]).length > 0).map(({ name }) => name);
 }
 
-test("a cluster needs both protections", () => {
+test("requires both protections on a cluster", () => {
   const cluster = (deletionProtection: boolean | undefined, protect: boolean) =>
     refusing("aws:eks/cluster:Cluster", { tags, deletionProtection }, protect);
   assert.deepEqual(cluster(true, true), []);
@@ -19,14 +19,14 @@ test("a cluster needs both protections", () => {
   }
 });
 
-test("a bucket has no forceDestroy", () => {
+test("rejects forceDestroy on a bucket", () => {
   assert.deepEqual(refusing("aws:s3/bucket:Bucket", { tags }, true), []);
   assert.deepEqual(refusing("aws:s3/bucket:Bucket", { tags, forceDestroy: true }, true), [
     "backup-bucket-is-never-emptied",
   ]);
 });
 
-test("other people's clusters and buckets are left alone", () => {
+test("ignores clusters and buckets that the kit did not create", () => {
   assert.deepEqual(refusing("aws:eks/cluster:Cluster", {}, false), []);
   assert.deepEqual(refusing("aws:s3/bucket:Bucket", { forceDestroy: true }, false), []);
 });

@@ -1,4 +1,4 @@
-/** Policies for what the components of `quorumkit/aws` make, which they know by its tags. Pure. */
+/** Policies for the resources that the `quorumkit/aws` components create, identified by their tags. Pure. */
 import { tags } from "@quorumkit/components/internal/aws/tags.ts";
 import type { Policy } from "./policy.ts";
 import { at, type Resource } from "./resource.ts";
@@ -7,7 +7,7 @@ function isOurs({ type, props }: Resource, wanted: string): boolean {
   return type === wanted && Object.entries(tags).every(([key, value]) => at(props, "tags", key) === value);
 }
 
-/** A policy sees neither the state nor the steps. It sees `protect`, with which Pulumi itself refuses a replacement. */
+/** A policy sees neither the state nor the planned steps, but it sees `protect`, with which Pulumi rejects a replacement. */
 const clustersStay: Policy = {
   name: "eks-cluster-is-never-replaced",
   description: "A cluster of EKS is protected in Pulumi and at AWS, so that no update replaces or deletes it.",

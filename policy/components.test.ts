@@ -1,4 +1,7 @@
-/** The policies against what the components register. test/engine/stack-warnings.test.ts does the same for the stack files. */
+/**
+ * Runs the policies against the resources that the components register. test/engine/stack-warnings.test.ts does the same for
+ * the stack files.
+ */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { memberPolicies } from "./kubernetes/quorum.ts";

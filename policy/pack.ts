@@ -1,4 +1,4 @@
-/** The pack itself: what `pulumi preview --policy-pack` starts. */
+/** The entry point that `pulumi preview --policy-pack` runs. */
 import { PolicyPack } from "@pulumi/policy";
 import { quorumkitPolicies } from "./pulumi.ts";
 

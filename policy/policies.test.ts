@@ -26,7 +26,7 @@ import {
 const clusterResources = await registerCluster();
 const smallestNode = { system: "coordinator", node: { id: "node-1" } };
 
-describe("the list", () => {
+describe("the policy list", () => {
   test("has every rule of a node config, with its severity", () => {
     for (const rule of nodeConfigModel.rules) {
       const policy = policies.find(({ name }) => name === rule.id);
@@ -36,7 +36,7 @@ describe("the list", () => {
     }
   });
 
-  test("has the rules of clusters that resources tell enough for", () => {
+  test("has the cluster rules that can be evaluated from resources", () => {
     const ids = judgedRules().map(({ id }) => id);
     for (const id of ["members-odd", "embedded-engine-needs-a-lone-node", "vector-copies-within-members"]) {
       assert.ok(ids.includes(id), id);
@@ -44,7 +44,7 @@ describe("the list", () => {
     assert.ok(!ids.includes("unique-regions"));
   });
 
-  test("has names of its own that Pulumi accepts", () => {
+  test("has unique names that Pulumi accepts", () => {
     const names = policies.map(({ name }) => name);
     assert.deepEqual(names, [...new Set(names)]);
     for (const name of names) assert.match(name, /^[a-z0-9-]{3,100}$/);
@@ -59,24 +59,24 @@ describe("each rule of a node config", () => {
 
   for (const { id, severity, counterexample } of ofNodes) {
     const broken = layer(smallestNode, counterexample);
-    // Nothing is warned of that a planned option would do.
+    // Planned options cause no warnings about their effect.
     if (severity === "warning" && readNodeConfig(broken).warnings.some(({ rule }) => rule === "planned")) continue;
     if (readNodeConfig(broken).warnings.some((warning) => warning.rule === id && isPresetWarning(warning))) continue;
 
-    test(`${id} is judged in a resource of the kit`, () => {
+    test(`${id} is enforced on a kit resource`, () => {
       assert.notDeepEqual(findingsOf(id, [nodeProcess(broken)]), []);
       assert.deepEqual(findingsOf(id, [nodeProcess(smallestNode)]), []);
     });
   }
 
-  test("a planned option that is set breaks no policy", () => {
+  test("setting a planned option violates no policy", () => {
     assert.deepEqual(
       findingsOf("options-in-range", [nodeProcess(layer(smallestNode, { gc: { max_pause: "1s" } }))]),
       [],
     );
   });
 
-  test("are nearly all of them", () => {
+  test("these cases cover nearly all rules", () => {
     assert.ok(
       ofNodes.length > nodeConfigModel.rules.length * 0.8,
       `${ofNodes.length} of ${nodeConfigModel.rules.length}`,
@@ -84,10 +84,10 @@ describe("each rule of a node config", () => {
   });
 });
 
-describe("a rule of clusters", () => {
+describe("a cluster rule", () => {
   const members = (count: number) => ({ nodes: ({ spec }: Manifest) => void (spec["replicas"] = count) });
 
-  test("is judged by the replicas of the members' StatefulSet", () => {
+  test("is evaluated with the replicas of the members' StatefulSet", () => {
     assert.deepEqual(findingsOf("members-odd", clusterResources()), []);
     const [finding, ...others] = findingsOf("members-odd", clusterResources(members(4)));
     assert.deepEqual(others, []);
@@ -112,22 +112,22 @@ describe("a rule of clusters", () => {
     assert.equal(findingsOf("vector-copies-within-members", [nodeProcess(node)]).length, 1);
   });
 
-  test("isn't judged where the number isn't known", () => {
+  test("is skipped if the member count is unknown", () => {
     const change = ({ spec }: Manifest) => void (spec["replicas"] = unknownValue);
     assert.deepEqual(findingsOf("members-odd", clusterResources({ nodes: change })), []);
   });
 
   const broken = clusterSpecModel.rules.find(({ id }) => id === "members-odd");
-  test("carries the words of the schema", () => {
+  test("uses the schema's description", () => {
     assert.ok(policies.find(({ name }) => name === "members-odd")?.description.startsWith(broken?.description ?? "?"));
   });
 });
 
-describe("the config of pods", () => {
+describe("a pod's config", () => {
   const id = "election-timeout-at-least-five-heartbeats";
   const bad = { consensus: { election_timeout: "1s", heartbeat_interval: "900ms" } };
 
-  test("is what their files are together, whichever has the mistake", () => {
+  test("is validated as the merge of its files, whichever file has the mistake", () => {
     for (const [object, key] of [
       ["config-cold", "node.yaml"],
       ["config", "orders-2.yaml"],
@@ -145,7 +145,7 @@ describe("the config of pods", () => {
     }
   });
 
-  test("has its later files laid over the earlier ones", () => {
+  test("lets later files override earlier ones", () => {
     const changes = {
       "config-cold": alsoHas("node.yaml", bad),
       config: (manifest: Manifest) => {
@@ -157,7 +157,7 @@ describe("the config of pods", () => {
     assert.deepEqual(findingsOf(id, clusterResources(changes)), []);
   });
 
-  test("is read for gateways that load alone makes, too", async () => {
+  test("is also read for gateways that only autoscaling creates", async () => {
     const scaled = await registerCluster({
       gateways: 2,
       autoscaling: { enabled: true, minGateways: 2, maxGateways: 4 },
@@ -172,7 +172,7 @@ describe("the config of pods", () => {
     );
   });
 
-  test("is refused where a file is no map, and where an option is unknown or out of its range", () => {
+  test("is rejected if a file is not a map, or an option is unknown or out of range", () => {
     const text = clusterResources({ "config-cold": ({ data }) => void (data["node.yaml"] = "- one\n- two\n") });
     assert.match(findingsOf("options-in-range", text)[0]?.message ?? "", /node\.yaml is no map in YAML/);
     const range = clusterResources({ "config-cold": alsoHas("node.yaml", { p2p: { max_peers: -1 } }) });
@@ -181,7 +181,7 @@ describe("the config of pods", () => {
     assert.match(findingsOf("options-in-range", [misspelled])[0]?.message ?? "", /did you mean max_size/);
   });
 
-  test("is seen in ConfigMaps that nobody of the stack reads, whoever wrote them", () => {
+  test("is validated in any ConfigMap, even if no pod of the stack reads it", () => {
     const written = objectResource({
       apiVersion: "v1",
       kind: "ConfigMap",
@@ -191,7 +191,7 @@ describe("the config of pods", () => {
     assert.deepEqual(refusedBy([written]), [id]);
   });
 
-  test("is left alone where a file of it is another stack's", () => {
+  test("is skipped if one of its files belongs to another stack", () => {
     const resources = clusterResources({ config: alsoHas("orders-1.yaml", bad) });
     assert.deepEqual(
       findingsOf(
@@ -203,8 +203,8 @@ describe("the config of pods", () => {
   });
 });
 
-describe("what isn't known", () => {
-  test("hides problems that may come from it, and no others", () => {
+describe("unknown values", () => {
+  test("suppress only the problems that they could cause", () => {
     const config = {
       ...smallestNode,
       consensus: { election_timeout: unknownValue, heartbeat_interval: "4s" },
@@ -214,7 +214,7 @@ describe("what isn't known", () => {
     assert.equal(findingsOf("options-in-range", [nodeProcess(config)]).length, 1);
   });
 
-  test("may be all secrets", () => {
+  test("may stand for all secrets", () => {
     const config = { ...smallestNode, cluster: { join_address: "http://127.0.0.1:8090" } };
     const id = "managed-members-need-a-join-token";
     assert.equal(findingsOf(id, [nodeProcess(config)]).length, 1);
@@ -222,7 +222,7 @@ describe("what isn't known", () => {
   });
 });
 
-test("no finding has a secret", () => {
+test("no finding contains a secret", () => {
   const secret = "short";
   const config = { ...smallestNode, security: { admin_token: secret, auth: { enabled: true } } };
   const messages = policies

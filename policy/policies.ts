@@ -6,7 +6,7 @@ import type { Policy } from "./policy.ts";
 import { rulePolicies } from "./rules/node-rules.ts";
 import { zonePolicies } from "./zones.ts";
 
-/** Those of the schema's rules, and those for what is around nodes. */
+/** The policies derived from the schema's rules, and those for the resources that support nodes. */
 export const policies: readonly Policy[] = [
   ...rulePolicies(),
   ...memberPolicies,

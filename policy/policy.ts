@@ -1,36 +1,36 @@
-/** What a policy is here: functions over resources. @pulumi/policy is met in pulumi.ts alone. */
+/** Defines a policy as functions over resources. Only pulumi.ts adapts policies to @pulumi/policy. */
 import type { Resource } from "./resource.ts";
 
-/** One thing that a policy found. */
+/** A policy violation. */
 export interface Finding {
-  /** What is wrong and how it is put right, in a sentence or two. Never holds a secret. */
+  /** The problem and its fix, in a sentence or two. Never contains a secret. */
   message: string;
   /** The resource to change. */
   urn: string;
 }
 
-/** What an option of a policy is set to by `--policy-pack-config`. */
+/** A policy's options, as set by `--policy-pack-config`. */
 export type PolicyOptions = Readonly<Record<string, unknown>>;
 
-/** A policy. What `each` has found, `all` doesn't repeat. */
+/** A policy. `all` does not repeat the findings of `each`. */
 export interface Policy {
-  /** Stable name, kebab-case; that of the schema's rule where it comes from one. */
+  /** A stable kebab-case name. A policy derived from a schema rule has that rule's name. */
   name: string;
-  /** One or two sentences, and where they come from. */
+  /** One or two sentences, including their source. */
   description: string;
-  /** An error stops a preview and an update, a warning is printed. */
+  /** An error stops a preview or an update; a warning is only printed. */
   severity: "error" | "warning";
   /** JSON schemas of its options. */
   options?: Readonly<
     Record<string, { type: "array"; items: { type: "string" }; default: string[]; description: string }>
   >;
-  /** Judges one resource by itself, before it is made. */
+  /** Validates a single resource before it is created. */
   each?: (resource: Resource, options: PolicyOptions) => Finding[];
-  /** Judges all resources of a stack together, when a preview or an update has them all. */
+  /** Validates all resources of a stack together, once a preview or an update has registered them. */
   all?: (resources: readonly Resource[], options: PolicyOptions) => Finding[];
 }
 
-/** Everything that a policy finds in resources. */
+/** Returns all findings of a policy for the resources. */
 export function judge(policy: Policy, resources: readonly Resource[], options: PolicyOptions = {}): Finding[] {
   return [
     ...resources.flatMap((resource) => policy.each?.(resource, options) ?? []),

@@ -5,13 +5,13 @@ import { policies } from "./policies.ts";
 import { quorumkitPolicies, readProps } from "./pulumi.ts";
 import { unknownValue } from "./resource.ts";
 
-/** What properties are wrapped in; exported without types. */
+/** The proxy that wraps properties; exported without types. */
 const { unknownCheckingProxy } = library as unknown as { unknownCheckingProxy: (props: object) => object };
 
-/** What Pulumi has in the place of a text that a preview doesn't know. */
+/** Pulumi's sentinel for a string that is unknown during a preview. */
 const unknownText = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
 
-test("errors are mandatory and warnings advisory, under the names of the policies", () => {
+test("maps errors to mandatory and warnings to advisory, keeping the policy names", () => {
   const made = quorumkitPolicies();
   assert.deepEqual(
     made.map(({ name, enforcementLevel }) => [name, enforcementLevel]),
@@ -19,7 +19,7 @@ test("errors are mandatory and warnings advisory, under the names of the policie
   );
 });
 
-test("properties are copied, and what isn't known doesn't hide the rest", () => {
+test("copies properties, and an unknown value does not hide the others", () => {
   const props = { a: unknownText, list: ["one", { b: unknownText, c: 1 }], nothing: null };
   assert.deepEqual(readProps(unknownCheckingProxy(props)), {
     a: unknownValue,
@@ -28,7 +28,7 @@ test("properties are copied, and what isn't known doesn't hide the rest", () => 
   });
 });
 
-test("a finding is reported with the resource that it is about", () => {
+test("reports a finding with its resource", () => {
   const range = quorumkitPolicies().find(({ name }) => name === "options-in-range") as library.ResourceValidationPolicy;
   assert.equal(typeof range.validateResource, "function");
   const reported: [string, string | undefined][] = [];

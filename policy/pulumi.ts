@@ -1,4 +1,4 @@
-/** The policies as @pulumi/policy has them. */
+/** Adapts the policies to @pulumi/policy. */
 import type {
   Policies,
   PolicyResource,
@@ -12,7 +12,7 @@ import { isMap } from "@quorumkit/schema";
 import { unknownValue, type Resource, type Values } from "./resource.ts";
 
 /**
- * The policies for a `PolicyPack`: a pack of your own may hold them beside others.
+ * Returns the policies for a `PolicyPack`, so that you can combine them with your own.
  *
  * ```typescript
  * new PolicyPack("platform", { policies: [...quorumkitPolicies(), ...ours] });
@@ -58,7 +58,7 @@ function resourceOf({ type, name, urn, props, parent }: PolicyResource): Resourc
   return { type, name, urn, props: readProps(props), ...(parent === undefined ? {} : { parent: parent.urn }) };
 }
 
-/** Copies what @pulumi/policy gives, which throws where a value that isn't known is touched. */
+/** Copies the properties from @pulumi/policy, whose proxy throws when an unknown value is accessed. */
 export function readProps(props: unknown): Values {
   const copied = copy(props);
   return isMap(copied) ? copied : {};
@@ -75,7 +75,7 @@ function item(value: object, key: string): unknown {
   try {
     child = (value as Record<string, unknown>)[key];
   } catch (error) {
-    // Its class is exported without types.
+    // The error's class is exported without types.
     if (error instanceof Error && "unknownTypeSentinel" in error) return unknownValue;
     throw error;
   }

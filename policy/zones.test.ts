@@ -5,7 +5,7 @@ import { judge } from "./policy.ts";
 import { unknownValue } from "./resource.ts";
 import { zonePolicies } from "./zones.ts";
 
-/** Severity and message of each finding. */
+/** Returns the severity and message of each finding. */
 function found(args: Record<string, unknown>, type = "quorumkit:kubernetes:KubernetesCluster"): string[] {
   const props = { name: "orders", system: "coordinator", preset: "production", discovered: {}, ...args };
   return zonePolicies.flatMap((policy) =>
@@ -16,23 +16,23 @@ function found(args: Record<string, unknown>, type = "quorumkit:kubernetes:Kuber
 const three = { zones: ["a", "b", "c"] };
 const lopsided = threeRegions("standby", [three, { zones: ["a", "b"] }, three]);
 
-test("regions whose members stand in three zones pass, and so does a stretched cluster", () => {
+test("accepts regions with members in three zones, and a stretched cluster", () => {
   assert.deepEqual(found(threeRegions("standby", [three, three, three])), []);
   assert.deepEqual(found(threeRegions("stretched")), []);
 });
 
-test("a region that one zone takes along is refused, with the zone and the fix", () => {
+test("rejects a region that fails with a single zone, and names the zone and the fix", () => {
   assert.deepEqual(found(lopsided), [
     "error: preset production doesn't bear the loss of zone a of east (writes: pause, up to 20 s; data: the lag, up to 5m); " +
       "want at least three members, and three zones in regions.list[].zones of each region",
   ]);
 });
 
-test("other presets are not judged", () => {
+test("ignores other presets", () => {
   assert.deepEqual(found({ ...lopsided, preset: "staging" }), []);
 });
 
-test("without a mode it is advice", () => {
+test("is advisory without a mode", () => {
   assert.match(
     found({}, "quorumkit:single-node:SingleNode").join(),
     /^warning: .* loss of the machine .* on Kubernetes/,
@@ -40,7 +40,7 @@ test("without a mode it is advice", () => {
   assert.deepEqual(found({ members: 3, placement: three }), []);
 });
 
-test("what isn't known yet hides a finding only where it decides", () => {
+test("an unknown value suppresses a finding only if the planner reads it", () => {
   const regions = { ...(lopsided["regions"] as object), secret: unknownValue };
   assert.equal(found({ ...lopsided, regions, api: { port: unknownValue } }).length, 1);
   assert.deepEqual(found({ members: 3, placement: { zones: unknownValue } }), []);

@@ -1,4 +1,4 @@
-/** What is meant for production bears the loss of a zone, by the failure planner. Pure. */
+/** Uses the failure planner to check that production clusters tolerate the loss of a zone. Pure. */
 import { type ClusterSpec, clusterSpecSchema, isMap, readClusterArgs } from "@quorumkit/schema";
 import { planLosses, unborneZones } from "@quorumkit/components/internal/plan/planner/planner.ts";
 import { subjectOf } from "@quorumkit/components/internal/plan/planner/table.ts";
@@ -13,7 +13,7 @@ const targets: Readonly<Record<string, ClusterSpec["target"]["kind"]>> = {
   "quorumkit:kubernetes:KubernetesCluster": "kubernetes",
 };
 
-/** Specs without a mode passed before there was a planner, and still do: their policy is advice. */
+/** Specs without a mode passed before the planner existed, so their policy is only advisory. */
 export const zonePolicies: readonly Policy[] = [
   {
     name: "production-regions-bear-a-zone",
@@ -42,10 +42,10 @@ function judgeZones({ type, urn, props }: Resource): Finding[] {
   return [{ urn, message }];
 }
 
-/** What the planner goes by. */
+/** The fields that the planner reads. */
 const deciding = ["name", "system", "preset", "size", "members", "placement", "regions"];
 
-/** Undefined where what decides isn't known yet, or the component refuses it itself. */
+/** Returns undefined if a planner input is still unknown, or if the component itself rejects the spec. */
 function specOf(props: Resource["props"]): ClusterSpec | undefined {
   const args = Object.fromEntries(Object.entries(props).filter(([key]) => Object.hasOwn(clusterSpecSchema.shape, key)));
   const regions = isMap(args["regions"]) ? { ...args["regions"], secret: undefined } : args["regions"];
@@ -53,7 +53,7 @@ function specOf(props: Resource["props"]): ClusterSpec | undefined {
   return readClusterArgs(withoutUnknown(args)).value;
 }
 
-/** Defaults take its place. */
+/** Drops unknown values, so that defaults apply. */
 function withoutUnknown(value: unknown): unknown {
   if (!isMap(value)) return value;
   const known = Object.entries(value).filter(([, item]) => isMap(item) || !holdsUnknown(item));

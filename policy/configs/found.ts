@@ -1,4 +1,4 @@
-/** A node config that a stack makes, wherever it lies, and what is wrong with it. Pure. */
+/** Finds the node configs that a stack creates, in any kind of resource, and validates them. Pure. */
 import {
   camelCase,
   canonicalJson,
@@ -14,41 +14,40 @@ import {
 import { at, holdsUnknown, type Resource, textAt, unknownValue, type Values } from "../resource.ts";
 import { isPresetWarning } from "./presets.ts";
 
-/** Part of a config: all of it, or a file of several that are laid over each other. */
+/** An entire config, or one of several layered files. */
 export interface ConfigPart {
-  /** The resource that has it. */
+  /** The resource that contains it. */
   urn: string;
-  /** The object, for people: `ConfigMap orders-config`; empty where the node says it. */
+  /** The object's display name, such as `ConfigMap orders-config`; empty if the node name identifies it. */
   title: string;
-  /** The file in the object; empty where there are no files. */
+  /** The file in the object; empty if the resource has no files. */
   file: string;
   values: Values;
 }
 
-/** A config of a node. */
 export interface FoundConfig {
   /** The node or the pod, for messages. */
   node: string;
-  /** What the nodes of one cluster have in common. */
+  /** A key that all nodes of one cluster share. */
   cluster: string;
-  /** Parts as they are laid over each other, the lowest first. */
+  /** The layered parts, lowest precedence first. */
   parts: readonly ConfigPart[];
-  /** What a file has (snake_case), of all parts together; what isn't known is left out. */
+  /** All parts merged, in file format (snake_case), without unknown values. */
   wire: Values;
-  /** Dotted TypeScript names of what isn't known, or isn't seen since it is a secret. */
+  /** Dotted TypeScript names of the options that are unknown, or invisible because they are secret. */
   unknown: readonly string[];
 }
 
-/** What is wrong with one, as far as that can be said. */
+/** The problems of a config, as far as they can be determined. */
 interface JudgedConfig {
-  /** With its defaults; undefined where there are errors. */
+  /** The config with its defaults; undefined if there are errors. */
   value: NodeConfig | undefined;
   problems: readonly Problem[];
 }
 
 const judged = new Map<string, JudgedConfig>();
 
-/** Judges a config by the schema. Every policy asks for its own part of the answer, so that answers are kept. */
+/** Validates a config against the schema. Results are cached, because every policy needs a part of the same result. */
 export function judgeConfig({ wire, unknown }: FoundConfig): JudgedConfig {
   const key = canonicalJson({ wire, unknown });
   const known = judged.get(key);
@@ -62,7 +61,7 @@ export function judgeConfig({ wire, unknown }: FoundConfig): JudgedConfig {
   return result;
 }
 
-/** Splits off what isn't known. An item of a list takes its list along, since the others would move up. */
+/** Separates the unknown values. An unknown list item removes the entire list, since the other items would shift. */
 export function withoutUnknown(values: Values): { wire: Values; unknown: string[] } {
   const unknown: string[] = [];
   const clean = (map: Values, path: readonly string[]): Values =>
@@ -78,7 +77,7 @@ export function withoutUnknown(values: Values): { wire: Values; unknown: string[
   return { wire: clean(values, []), unknown };
 }
 
-/** Whether a problem is about what isn't known, or may be: by the fields that its rule reads. */
+/** Returns whether a problem may depend on an unknown value, based on the fields that its rule reads. */
 function dependsOn({ path, rule }: Problem, unknown: readonly string[]): boolean {
   if (unknown.length === 0) return false;
   const reads = nodeConfigModel.rules.find(({ id }) => id === rule)?.reads ?? [dotted(path)];
@@ -89,12 +88,12 @@ function overlaps(one: string, other: string): boolean {
   return one === other || one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
 }
 
-/** `cluster.peers[1].host` as `cluster.peers`: what is known of a list is known of all of it. */
+/** Converts `cluster.peers[1].host` to `cluster.peers`: a list is known or unknown in its entirety. */
 function dotted(path: string): string {
   return path.replace(/\[.*$/, "").split(".").map(camelCase).join(".");
 }
 
-/** The part that a problem comes from: the last one that has the field; the last of all where none has. */
+/** Returns the part that caused a problem: the last one with the field, or the last part if none has it. */
 export function partOf({ parts }: FoundConfig, path: string): ConfigPart | undefined {
   const keys = path.replace(/\[.*$/, "").split(".");
   return parts.findLast(({ values }) => has(values, keys)) ?? parts.at(-1);
@@ -105,19 +104,19 @@ function has(values: unknown, [key, ...rest]: readonly string[]): boolean {
   return isMap(values) && key in values && has(values[key], rest);
 }
 
-// Node configs in the kit's own resources: NodeProcess, NodeConfigFile, NodeUnit, and what comes to carry one. Pure.
+// Node configs in the kit's own resources: NodeProcess, NodeConfigFile, NodeUnit and any other that carries one. Pure.
 
 /** Dotted TypeScript names of the options that are secret. */
 export const secretOptions: readonly string[] = listOptions(nodeConfigSchema)
   .filter(({ details }) => details.secret === true)
   .map(({ path }) => path.join(".").replace(/\.(?:\[\]|\*).*$/, ""));
 
-/** The config that a resource carries; undefined where it carries none, or it isn't known at all. */
+/** Returns a resource's config, or undefined if it has none or the config is entirely unknown. */
 export function configOfResource({ type, urn, name, parent, props }: Resource): FoundConfig | undefined {
   const { config, secretConfig } = props;
   if (!type.startsWith("quorumkit:") || !isMap(config) || !("system" in config)) return undefined;
   const { wire, unknown } = withoutUnknown(isMap(secretConfig) ? layer(config, secretConfig) : config);
-  // On Kubernetes such a resource has no secrets, and a node of several regions can't do without its own.
+  // On Kubernetes this resource has no secrets, although a multi-region node requires them.
   const apart = type.startsWith("quorumkit:kubernetes:") && "multi_region" in config;
   return {
     node: textAt(config, "node", "id") ?? name,

@@ -5,7 +5,7 @@ import { type Resource, textAt, textsAt, type Values } from "../resource.ts";
 import { type FoundConfig, secretOptions, withoutUnknown } from "./found.ts";
 import { type BadFile, podConfigsOf, readConfigText } from "./pods.ts";
 
-/** Configs in objects, and files that are none. */
+/** The configs found in the objects, and the files that are not valid configs. */
 interface KubernetesConfigs {
   configs: FoundConfig[];
   bad: BadFile[];
@@ -13,7 +13,7 @@ interface KubernetesConfigs {
 
 const kept = new WeakMap<readonly Resource[], KubernetesConfigs>();
 
-/** What pods of the stack read, and whole configs in ConfigMaps that no pod of the stack reads. */
+/** Returns the configs that the stack's pods read, and complete configs in ConfigMaps that no pod reads. */
 export function kubernetesConfigsOf(resources: readonly Resource[]): KubernetesConfigs {
   const known = kept.get(resources);
   if (known !== undefined) return known;
@@ -25,7 +25,7 @@ export function kubernetesConfigsOf(resources: readonly Resource[]): KubernetesC
   return result;
 }
 
-/** Files that say which system they are for and which node: only a config does. Its secrets are somewhere else. */
+/** Only a node config names both a system and a node id. Its secrets are stored elsewhere. */
 function wholeConfigsOf(object: KubernetesObject): FoundConfig[] {
   return Object.entries(textsAt(object.manifest, "data")).flatMap(([key, text]) => {
     const values = /\.(?:ya?ml|json)$/.test(key) ? readConfigText(text) : undefined;

@@ -1,6 +1,6 @@
 /**
- * Node configs on Kubernetes, as pods read them: the files that a container is started with (`--config`), each from the
- * volume that is mounted there. So they are found whoever made the objects, and whatever those are named. Pure.
+ * Finds node configs on Kubernetes as pods read them: the container's `--config` files, each from the volume mounted at its
+ * path. This works regardless of what created the objects or how they are named. Pure.
  */
 import { isMap, layer, listOptions, mapAt, nodeConfigSchema, readLocated } from "@quorumkit/schema";
 import {
@@ -14,24 +14,23 @@ import {
 import { listAt, textAt, textsAt, type Values } from "../resource.ts";
 import { type ConfigPart, type FoundConfig, secretOptions, withoutUnknown } from "./found.ts";
 
-/** A file that can't be read as a config. */
+/** A file that cannot be parsed as a config. */
 export interface BadFile {
   urn: string;
   message: string;
 }
 
-/** Configs of pods, and the files that are none. */
+/** The pods' configs, and the files that are not valid configs. */
 interface PodConfigs {
   configs: FoundConfig[];
   bad: BadFile[];
-  /** Objects that a pod's config comes from. */
+  /** The objects that a pod reads its config from. */
   read: ReadonlySet<KubernetesObject>;
 }
 
-/** What a path in a container leads to. */
+/** The origin of a path in a container. */
 type Source = { object: KubernetesObject; key: string } | { unseen: "secret" | "other" };
 
-/** Finds the configs of all pods among objects. */
 export function podConfigsOf(objects: readonly KubernetesObject[]): PodConfigs {
   const configs: FoundConfig[] = [];
   const bad = new Map<string, BadFile>();
@@ -55,7 +54,7 @@ export function podConfigsOf(objects: readonly KubernetesObject[]): PodConfigs {
   return { configs, bad: [...bad.values()], read };
 }
 
-/** The files that a container starts a node with; none where it starts something else. */
+/** Returns the config files that a container starts a node with; empty if it runs something else. */
 function configArguments(workload: KubernetesObject, container: Values): string[] {
   const words = [...listAt(container, "command"), ...listAt(container, "args")].filter(
     (word): word is string => typeof word === "string",
@@ -70,7 +69,7 @@ function configArguments(workload: KubernetesObject, container: Values): string[
   });
 }
 
-/** Names of the pods; undefined stands for pods that all read the same. */
+/** Returns the pod names. Undefined represents pods that all read the same files. */
 function podsOf(
   workload: KubernetesObject,
   container: Values,
@@ -85,7 +84,7 @@ function podsOf(
   const { start = 0 } = mapAt(manifest, "spec", "ordinals");
   const first = typeof start === "number" ? start : 0;
   const named = Array.from({ length: replicasOf(workload) ?? 0 }, (_, index) => `${name}-${first + index}`);
-  // Where they are scaled by load there may be as many as there are files.
+  // With autoscaling, there may be as many pods as there are files.
   const filed = varying.flatMap((file) => {
     const source = sourceOf(expand(file, container, "*"), container, template, workload, objects);
     if (!("object" in source)) return [];
@@ -98,7 +97,7 @@ function podsOf(
   return [...new Set([...named, ...filed])];
 }
 
-/** Puts the pod's name in the place of a variable that holds it, and what others hold in theirs. */
+/** Expands `$(VAR)` references to the pod's name or the variable's literal value. */
 function expand(file: string, container: Values, pod: string | undefined): string {
   return file.replace(/\$\(([A-Za-z_][A-Za-z0-9_]*)\)/g, (reference, variable: string) => {
     const entry = listAt(container, "env").find((candidate) => textAt(candidate, "name") === variable);
@@ -107,7 +106,6 @@ function expand(file: string, container: Values, pod: string | undefined): strin
   });
 }
 
-/** Where a file of a container comes from. */
 function sourceOf(
   file: string,
   container: Values,
@@ -133,7 +131,7 @@ function sourceOf(
   );
   const holds =
     object !== undefined && (key in textsAt(object.manifest, "data") || key in textsAt(object.manifest, "stringData"));
-  // A name with a star asks for all keys of that form.
+  // A name with `*` matches all keys of that form.
   return holds || (object !== undefined && key.includes("*"))
     ? { object, key }
     : { unseen: kind === "Secret" ? "secret" : "other" };
@@ -143,7 +141,7 @@ function within(directory: string | undefined, file: string): boolean {
   return directory !== undefined && (file === directory || file.startsWith(`${directory.replace(/\/+$/, "")}/`));
 }
 
-/** The object and the key that a source of a volume has for a path in it. */
+/** Returns the object and key that a volume source provides for a path in the volume. */
 function candidateOf(
   entry: unknown,
   path: string,
@@ -166,7 +164,7 @@ function candidateOf(
   return { kind: isSecret ? "Secret" : "ConfigMap", name, key };
 }
 
-/** The text of a key. */
+/** Returns the decoded content of a key. */
 export function contentOf({ manifest, kind }: KubernetesObject, key: string): string | undefined {
   const open = textsAt(manifest, kind === "Secret" ? "stringData" : "data")[key];
   if (open !== undefined || kind !== "Secret") return open;
@@ -174,7 +172,7 @@ export function contentOf({ manifest, kind }: KubernetesObject, key: string): st
   return encoded === undefined ? undefined : Buffer.from(encoded, "base64").toString("utf8");
 }
 
-/** Lays the files over each other. Without one that isn't a Secret nothing can be said. */
+/** Merges the files. Returns undefined if a file that is not from a Secret is unavailable. */
 function configOf(
   workload: KubernetesObject,
   node: string,
@@ -207,7 +205,7 @@ function configOf(
 
 const texts = new Map<string, Values | undefined>();
 
-/** The text of a config file; undefined where it is none. An empty file has no options. Every policy asks again. */
+/** Parses a config file, or returns undefined if it is invalid. An empty file has no options. Cached across policies. */
 export function readConfigText(text: string): Values | undefined {
   if (!texts.has(text)) texts.set(text, parseConfig(text));
   return texts.get(text);
@@ -223,7 +221,7 @@ const byVariable = listOptions(nodeConfigSchema).flatMap(({ path, details }) =>
   (details.env ?? []).map((variable) => ({ variable, path: path.join(".") })),
 );
 
-/** Options that variables of the container set: they win over files, and what they hold may be in a Secret. */
+/** Lists the options set by the container's environment. They override files, and their values may come from a Secret. */
 function setByEnvironment(container: Values): string[] {
   const variables = listAt(container, "env").map((entry) => textAt(entry, "name"));
   return byVariable.filter(({ variable }) => variables.includes(variable)).map(({ path }) => path);

@@ -3,7 +3,7 @@ import { canonicalJson, environmentPresets, layer, type Problem, readNodeConfig,
 
 let presetWarnings: ReadonlySet<string> | undefined;
 
-/** Whether a preset, a size or both cause this warning, with the same values. */
+/** Returns whether a preset, a size or both cause this warning, with the same values. */
 export function isPresetWarning(warning: Problem): boolean {
   presetWarnings ??= new Set(
     [{}, ...Object.values(environmentPresets)].flatMap((preset) =>

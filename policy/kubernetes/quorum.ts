@@ -1,4 +1,4 @@
-/** Policies for what happens to members: evictions, rolls, and the volumes that they leave. Pure. */
+/** Policies for members: evictions, rolling updates and volume retention. Pure. */
 import { isMap, mapAt, show } from "@quorumkit/schema";
 import { managedRollout } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
 import { selects } from "@quorumkit/components/internal/plan/label-selector.ts";
@@ -15,7 +15,7 @@ import {
   type KubernetesObject,
 } from "./object.ts";
 
-/** A PodDisruptionBudget leaves the quorum alone. */
+/** A PodDisruptionBudget must preserve the quorum. */
 const disruptionBudget: Policy = {
   name: "disruption-budget-keeps-the-quorum",
   description:
@@ -24,7 +24,7 @@ const disruptionBudget: Policy = {
   all: (resources) => {
     const objects = objectsOf(resources);
     return memberSetsOf(objects).flatMap(({ set, members }) =>
-      // A lone member has no quorum to keep.
+      // A single member has no quorum to preserve.
       members === undefined || members < 2 || hasUnknownPodLabels(set) ? [] : budgetFindings(set, members, objects),
     );
   },
@@ -52,7 +52,7 @@ function budgetFindings(set: KubernetesObject, members: number, objects: readonl
     }));
 }
 
-/** How many members a budget keeps. */
+/** Returns the number of members that a budget keeps available. */
 function staying(spec: unknown, members: number): number {
   const least = at(spec, "minAvailable");
   const most = at(spec, "maxUnavailable");
@@ -60,7 +60,7 @@ function staying(spec: unknown, members: number): number {
   return members - (most === undefined ? 1 : countOf(most, members));
 }
 
-/** A number of pods, or a share of them, which Kubernetes rounds up. */
+/** Resolves a pod count or a percentage, which Kubernetes rounds up. */
 function countOf(value: unknown, members: number): number {
   if (typeof value === "number") return value;
   const share = /^(\d+)%$/.exec(typeof value === "string" ? value : "")?.[1];
@@ -109,7 +109,7 @@ const rollingUpdate: Policy = {
 
 const deletable = "clusters_that_may_lose_their_data";
 
-/** Data of members outlives their StatefulSet. */
+/** The members' data must outlive their StatefulSet. */
 const keptVolumes: Policy = {
   name: "members-keep-their-volumes",
   description:
@@ -155,11 +155,10 @@ function volumeFindings(set: KubernetesObject, options: PolicyOptions): Finding[
   return messages.map((message) => ({ urn: resource.urn, message }));
 }
 
-/** Whether pods share a claim that was made beside the set. */
+/** Returns whether the pods share a claim that was created outside the StatefulSet. */
 function hasClaim({ manifest }: KubernetesObject): boolean {
   const volumes = listAt(manifest, "spec", "template", "spec", "volumes");
   return volumes.some((volume) => isMap(volume) && "persistentVolumeClaim" in volume);
 }
 
-/** All policies about members. */
 export const memberPolicies: readonly Policy[] = [disruptionBudget, rollingUpdate, keptVolumes];

@@ -1,7 +1,4 @@
-/**
- * Policies for the objects of a cluster: its pods are restricted, its secrets in Secrets, its network denied by default.
- * Pure.
- */
+/** Policies for a cluster's objects: restricted pod security, secrets only in Secrets, and a default-deny network. Pure. */
 import { isMap, listOptions, mapAt, nodeConfigSchema, snakeCase } from "@quorumkit/schema";
 import { selects } from "@quorumkit/components/internal/plan/label-selector.ts";
 import { contentOf, readConfigText } from "../configs/pods.ts";
@@ -18,7 +15,7 @@ import {
   titleOf,
 } from "./object.ts";
 
-/** Kinds of volumes that restricted pod security has. */
+/** The volume types that restricted pod security allows. */
 const volumeKinds = [
   "configMap",
   "csi",
@@ -30,7 +27,6 @@ const volumeKinds = [
   "secret",
 ];
 
-/** Every pod is restricted. */
 export const restrictedPods: Policy = {
   name: "pods-are-restricted",
   description:
@@ -100,7 +96,7 @@ function containerProblems(container: unknown, pod: unknown): string[] {
   return checks.filter(([holds]) => !holds).map(([, message]) => `container ${name}: ${message}`);
 }
 
-/** What isn't known yet is judged when it is. */
+/** An unknown value passes, and is checked once it is known. */
 function is(value: unknown, wanted: boolean): boolean {
   return value === wanted || value === unknownValue;
 }
@@ -109,10 +105,9 @@ function textOf(value: unknown): string | undefined {
   return typeof value === "string" ? value : undefined;
 }
 
-/** Shorter texts stand in other places by chance. */
+/** Shorter strings could occur elsewhere by chance. */
 const leastLength = 8;
 
-/** Secrets stay in Secrets. */
 export const noSecretsInConfigMaps: Policy = {
   name: "no-secrets-in-config-maps",
   description: "No ConfigMap of a cluster has a secret option, a private key, or what a Secret of the stack has.",
@@ -145,7 +140,7 @@ function isOpen(object: KubernetesObject): boolean {
   return object.kind === "ConfigMap" && isOurs(object);
 }
 
-/** Secrets that a file gives away by what it is. */
+/** Finds the secrets in a file that are recognizable by their format or option name. */
 function revealed(object: KubernetesObject, key: string): Finding[] {
   const text = contentOf(object, key) ?? "";
   const where = `${titleOf(object)}, ${key}`;
@@ -166,7 +161,7 @@ const secretPaths = listOptions(nodeConfigSchema)
   .filter(({ details }) => details.secret === true)
   .map(({ path }) => path);
 
-/** Whether something stands at a path, in any item of a list and any key of a map where the path goes through one. */
+/** Returns whether a path has a value. `[]` matches any list item and `*` any map key. */
 function isGiven(value: unknown, [name, ...rest]: readonly string[]): boolean {
   if (name === undefined) return value !== undefined && value !== null && value !== "";
   if (name === "[]") return Array.isArray(value) && value.some((item) => isGiven(item, rest));
@@ -176,7 +171,7 @@ function isGiven(value: unknown, [name, ...rest]: readonly string[]): boolean {
     : isGiven(value[snakeCase(name)], rest);
 }
 
-/** What of a Secret is secret: options in config files, and otherwise one-line texts. Certificates are public. */
+/** Lists a Secret's sensitive values: secret options in config files, otherwise single-line strings. Certificates are public. */
 function secretTexts(secret: KubernetesObject): { key: string; value: string }[] {
   const keys = new Set(["data", "stringData"].flatMap((field) => Object.keys(mapAt(secret.manifest, field))));
   return [...keys].flatMap((key) => {
@@ -199,7 +194,7 @@ function textsIn(value: unknown, [name, ...rest]: readonly string[]): string[] {
     : textsIn(below[snakeCase(name)], rest);
 }
 
-/** What no policy allows is denied. */
+/** Traffic that no network policy allows must be denied. */
 export const deniedByDefault: Policy = {
   name: "network-denied-by-default",
   description:

@@ -13,7 +13,7 @@ import {
 
 const clusterResources = await registerCluster();
 
-/** What one policy says when one object is changed; no other policy refuses it. */
+/** Returns one policy's message for the changed objects, and asserts that no other policy rejects them. */
 function refusal(name: string, changes: Record<string, Change>): string {
   const resources = clusterResources(changes);
   assert.deepEqual(refusedBy(resources), [name]);
@@ -22,7 +22,6 @@ function refusal(name: string, changes: Record<string, Change>): string {
     .join("\n");
 }
 
-/** The container of a workload. */
 function containerOf({ spec }: Manifest): Record<string, unknown> {
   const { template } = spec as { template: { spec: { containers: Record<string, unknown>[] } } };
   const [container] = template.spec.containers;
@@ -39,7 +38,7 @@ describe("disruption budget", () => {
     },
   });
 
-  test("has to keep a majority, in numbers and in shares", () => {
+  test("must keep a majority, as a number or a percentage", () => {
     assert.match(refusal(name, budget({ minAvailable: 1 })), /lets 2 of 3 members go at once; set minAvailable: 2/);
     assert.match(refusal(name, budget({ maxUnavailable: 2 })), /lets 2 of 3/);
     assert.match(refusal(name, budget({ maxUnavailable: "50%" })), /lets 2 of 3/);
@@ -48,7 +47,7 @@ describe("disruption budget", () => {
     assert.deepEqual(refusedBy(clusterResources(budget({ minAvailable: unknownValue }))), []);
   });
 
-  test("has to be there and to select the members", () => {
+  test("must exist and select the members", () => {
     const resources = clusterResources().filter((resource) => resource.name !== "nodes-disruption");
     assert.match(
       findingsOf(name, resources)[0]?.message ?? "",
@@ -76,7 +75,7 @@ describe("update strategy", () => {
     assert.match(refusal(name, rolling(2)), /maxUnavailable of StatefulSet orders is 2/);
   });
 
-  test("is that of a StatefulSet", () => {
+  test("must be that of a StatefulSet", () => {
     const deployment = clusterResources({ nodes: (manifest) => void (manifest.kind = "Deployment") });
     assert.match(findingsOf(name, deployment)[0]?.message ?? "", /make it a StatefulSet/);
   });
@@ -90,7 +89,7 @@ describe("volumes of members", () => {
     },
   });
 
-  test("stay, unless the options of the policy name the cluster", async () => {
+  test("are retained, unless the policy's options list the cluster", async () => {
     assert.match(refusal(name, retention("whenDeleted")), /whenDeleted of StatefulSet orders is Delete.*set Retain/);
     const disposable = await registerCluster({ target: { kind: "kubernetes", kubernetes: { keepData: false } } });
     const options = { clusters_that_may_lose_their_data: ["orders"] };
@@ -100,7 +99,7 @@ describe("volumes of members", () => {
     assert.equal(findingsOf(name, clusterResources(retention("whenScaled")), options).length, 1);
   });
 
-  test("are there at all", () => {
+  test("must exist", () => {
     assert.match(
       refusal(name, { nodes: ({ spec }) => void (spec["volumeClaimTemplates"] = []) }),
       /no volumeClaimTemplates/,
@@ -118,7 +117,7 @@ describe("pods", () => {
   const security = (fields: Record<string, unknown>) =>
     container((found) => void (found["securityContext"] = { ...(found["securityContext"] as object), ...fields }));
 
-  test("are restricted, whichever workload they are of", () => {
+  test("must be restricted in every workload", () => {
     const cases: [Record<string, Change>, RegExp][] = [
       [security({ privileged: true }), /privileged is true/],
       [security({ allowPrivilegeEscalation: true }), /allowPrivilegeEscalation isn't false/],
@@ -133,7 +132,7 @@ describe("pods", () => {
     for (const [changes, message] of cases) assert.match(refusal(name, changes), message);
   });
 
-  test("see nothing of the machine", () => {
+  test("must not access the host", () => {
     const pod = (fields: Record<string, unknown>): Record<string, Change> => ({
       nodes: ({ spec }) => Object.assign((spec as { template: { spec: object } }).template.spec, fields),
     });
@@ -146,7 +145,7 @@ describe("pods", () => {
     assert.match(refusal(name, list({ name: "machine", hostPath: { path: "/" } })), /volume machine is a hostPath/);
   });
 
-  test("of others are left alone", () => {
+  test("are ignored if they are not part of a cluster", () => {
     const other = {
       apiVersion: "v1",
       kind: "Pod",
@@ -160,7 +159,7 @@ describe("pods", () => {
 describe("network", () => {
   const name = "network-denied-by-default";
 
-  test("is denied by default for every pod where there are policies", () => {
+  test("is denied by default for every pod if network policies exist", () => {
     const open = ({ spec }: Manifest) => void (spec["ingress"] = [{}]);
     assert.match(
       refusal(name, { "policy-deny": open }),
@@ -170,7 +169,7 @@ describe("network", () => {
     assert.deepEqual(refusedBy(without), [name]);
   });
 
-  test("is not judged for pods that a preview doesn't know yet", () => {
+  test("is not checked for pods that are unknown during a preview", () => {
     const resources = clusterResources().map((resource) =>
       resource.name === "nodes" ? { ...resource, props: { ...resource.props, spec: unknownValue } } : resource,
     );
@@ -182,7 +181,7 @@ describe("ConfigMaps", () => {
   const name = "no-secrets-in-config-maps";
   const holding = (text: string) => ({ config: ({ data }: Manifest) => void (data["note"] = text) });
 
-  test("have no private keys and no secret options", () => {
+  test("must not contain private keys or secret options", () => {
     assert.match(refusal(name, holding("-----BEGIN EC PRIVATE KEY-----\nabc")), /config, note has a private key/);
     const option = alsoHas("node.yaml", { security: { admin_token: "T6b1uJ0aVq8Zc3Xe" } });
     const resources = clusterResources({ "config-cold": option });
@@ -191,7 +190,7 @@ describe("ConfigMaps", () => {
     assert.ok(!finding?.message.includes("T6b1uJ0aVq8Zc3Xe"));
   });
 
-  test("have nothing that a Secret has", () => {
+  test("must not contain a value from a Secret", () => {
     const token = "TPnJZ0k3v8Qy1mXc5RfW7sLbHd2aGe4u";
     for (const [field, value] of [
       ["stringData", token],

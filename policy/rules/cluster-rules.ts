@@ -1,6 +1,6 @@
 /**
- * Rules of a whole cluster, for as much of its spec as its resources tell: how many members and gateways there are, and
- * what all nodes have in their configs. Pure.
+ * Evaluates cluster-level rules on the part of a spec that resources reveal: the member and gateway counts, and the config
+ * that all nodes share. Pure.
  */
 import {
   canonicalJson,
@@ -21,7 +21,7 @@ import { at, textAt, type Resource } from "../resource.ts";
 
 type ClusterRule = (typeof clusterSpecModel.rules)[number];
 
-/** What a cluster has and a node doesn't. */
+/** Fields of a cluster spec that a node config lacks. */
 const clusterOnly = ["members", "gateways"] as const;
 
 const known: readonly string[] = [
@@ -29,26 +29,26 @@ const known: readonly string[] = [
   ...Object.keys(nodeConfigSchema.shape).filter((name) => Object.hasOwn(clusterSpecSchema.shape, name)),
 ];
 
-/** Whether resources tell all that a rule reads. */
+/** Returns whether resources reveal every field that a rule reads. */
 export function isJudgedByCluster({ reads }: ClusterRule): boolean {
   return reads.every((path) => known.includes(path.split(".")[0] ?? ""));
 }
 
 const rules = new Map(clusterSpecModel.rules.filter(isJudgedByCluster).map((rule) => [rule.id, rule]));
 
-/** Rules that nodes are judged by as well. */
+/** Rules that also apply to individual nodes. */
 const byNodes = new Set<string>(nodeConfigModel.rules.map(({ id }) => id));
 
-/** A cluster as far as it is seen. */
+/** A cluster as derived from its resources. */
 interface SeenCluster {
   members: number;
   gateways: number;
   configs: FoundConfig[];
-  /** Blamed for the numbers. */
+  /** The resource on which count violations are reported. */
   urn: string;
 }
 
-/** Where clusters break a rule. One that nodes break by themselves is left to their own policy. */
+/** Finds the clusters that violate a rule. Violations of individual nodes are left to the node-level check. */
 export function brokenByCluster(id: string, resources: readonly Resource[]): Finding[] {
   const rule = rules.get(id);
   if (rule === undefined) return [];
@@ -73,7 +73,7 @@ export function brokenByCluster(id: string, resources: readonly Resource[]): Fin
   });
 }
 
-/** What the nodes have in common; undefined where they differ in what the rule reads, or that isn't known. */
+/** Returns the nodes' shared config. Undefined if the fields that the rule reads differ or are unknown. */
 function sharedConfig({ reads }: ClusterRule, { configs }: SeenCluster): Partial<NodeConfig> | undefined {
   const fields = reads.filter((path) => !clusterOnly.some((name) => name === path));
   if (fields.length === 0) return {};
@@ -93,7 +93,7 @@ function clustersOf(resources: readonly Resource[]): SeenCluster[] {
   return [...kubernetesClustersOf(resources), ...ownClustersOf(resources)];
 }
 
-/** Clusters on Kubernetes: as many as there are StatefulSets of members. */
+/** Finds one cluster per members' StatefulSet. */
 function kubernetesClustersOf(resources: readonly Resource[]): SeenCluster[] {
   const objects = objectsOf(resources);
   const { configs } = kubernetesConfigsOf(resources);
@@ -110,7 +110,7 @@ function kubernetesClustersOf(resources: readonly Resource[]): SeenCluster[] {
   });
 }
 
-/** Clusters whose nodes are resources of the kit: those of one parent with one name, and the peers that they know. */
+/** Finds clusters whose nodes are kit resources: nodes with the same parent and cluster name, plus their listed peers. */
 function ownClustersOf(resources: readonly Resource[]): SeenCluster[] {
   const groups = new Map<string, FoundConfig[]>();
   for (const config of resources.map(configOfResource).filter((found) => found !== undefined)) {
@@ -118,7 +118,7 @@ function ownClustersOf(resources: readonly Resource[]): SeenCluster[] {
   }
   return [...groups.values()].flatMap((configs) => {
     const values = configs.map((config) => judgeConfig(config).value).filter((value) => value !== undefined);
-    // What joins another node belongs to a cluster of which this stack has a part.
+    // A node with a join address belongs to a cluster of which this stack has only a part.
     const joins = configs.some(({ wire }) => textAt(wire, "cluster", "join_address") !== undefined);
     const [first] = configs;
     if (joins || first === undefined || values.length < configs.length) return [];

@@ -1,6 +1,6 @@
 /**
- * A policy for each rule of a node config, and one for its fields. Made from the schema, so that they are never older than
- * it. Pure.
+ * One policy per node config rule, and one for field validation. They are derived from the schema, so they cannot become
+ * stale. Pure.
  */
 import { clusterSpecModel, describeProblem, isLoopback, nodeConfigModel, type Problem } from "@quorumkit/schema";
 import { configOfResource, type FoundConfig, judgeConfig, partOf } from "../configs/found.ts";
@@ -11,16 +11,15 @@ import { brokenByCluster, isJudgedByCluster } from "./cluster-rules.ts";
 
 type Rule = (typeof nodeConfigModel.rules)[number] | (typeof clusterSpecModel.rules)[number];
 
-/** Name of the policy for what zod finds in single fields. */
+/** The name of the policy for zod's errors in individual fields. */
 const fieldPolicy = "options-in-range";
 
-/** The rules that resources tell enough for, each once. */
+/** Lists the rules that can be evaluated from resources, without duplicates. */
 export function judgedRules(): Rule[] {
   const rules: Rule[] = [...nodeConfigModel.rules, ...clusterSpecModel.rules.filter(isJudgedByCluster)];
   return [...new Map(rules.map((rule) => [rule.id, rule])).values()];
 }
 
-/** The policies. */
 export function rulePolicies(): Policy[] {
   const ids = new Set<string>(nodeConfigModel.rules.map(({ id }) => id));
   const isOfField = ({ rule, severity }: Problem) => severity === "error" && !ids.has(rule);
@@ -49,12 +48,12 @@ export function rulePolicies(): Policy[] {
   ];
 }
 
-/** A node in a container listens on all of its addresses. The published ports decide who reaches it. */
+/** A node in a container listens on all its addresses, so the published ports determine who can reach it. */
 function dependsOnPorts(rule: string, { type }: Resource): boolean {
   return rule.startsWith("reachable-api-") && type === "quorumkit:host:NodeConfigFile";
 }
 
-/** Whether a component has containers, and none of them is known to publish a port beyond localhost. */
+/** Returns whether a component has containers, none of which is known to publish a port beyond localhost. */
 function isLoopbackOnly({ parent }: Resource, resources: readonly Resource[]): boolean {
   const containers = resources.filter(
     (other) => other.parent === parent && other.type === "docker:index/container:Container",
@@ -74,7 +73,7 @@ function findingsOfAll(resources: readonly Resource[], concerns: (problem: Probl
   return together(kubernetesConfigsOf(resources).configs, concerns);
 }
 
-/** The same problem of several nodes is one finding where it comes from one resource. */
+/** Merges the same problem in several nodes into one finding if it originates from one resource. */
 function together(configs: readonly FoundConfig[], concerns: (problem: Problem) => boolean): Finding[] {
   const findings = new Map<string, { urn: string; text: string; places: Set<string>; nodes: Set<string> }>();
   for (const config of configs) {

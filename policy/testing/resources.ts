@@ -1,4 +1,4 @@
-/** Resources for tests: what the components register. */
+/** Test resources, as the components register them. */
 import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
@@ -14,7 +14,7 @@ import { policies } from "../policies.ts";
 import { judge, type Finding, type PolicyOptions } from "../policy.ts";
 import { unknownValue, type Resource, type Values } from "../resource.ts";
 
-/** A resource of the kit that carries a node config. */
+/** Creates a kit resource that carries a node config. */
 export function nodeProcess(config: Record<string, unknown>, secretConfig?: unknown): Resource {
   const { id = "node" } = (config["node"] ?? {}) as { id?: string };
   const type = "quorumkit:host:NodeProcess";
@@ -26,7 +26,7 @@ export function nodeProcess(config: Record<string, unknown>, secretConfig?: unkn
   };
 }
 
-/** An object as the resource of @pulumi/kubernetes. */
+/** Wraps a manifest as a @pulumi/kubernetes resource. */
 export function objectResource(manifest: KubernetesObject, key = manifest.metadata.name): Resource {
   const { apiVersion, kind } = manifest;
   const type = `kubernetes:${apiVersion.includes("/") ? apiVersion : `core/${apiVersion}`}:${kind}`;
@@ -37,16 +37,15 @@ function urnOf(type: string, name: string): string {
   return `urn:pulumi:test::test::${type}::${name}`;
 }
 
-/** How a test changes an object. */
 export type Change = (manifest: Manifest) => void;
 
-/** A manifest of which any field can be set. */
+/** A manifest in which any field can be set. */
 export interface Manifest extends KubernetesObject {
   spec: Record<string, unknown>;
   data: Record<string, string>;
 }
 
-/** A file of an object with options on top of what the plan has there. */
+/** Returns a change that merges options into one of an object's planned files. */
 export function alsoHas(key: string, values: Values): Change {
   return ({ data }) => {
     const text = data[key];
@@ -55,7 +54,7 @@ export function alsoHas(key: string, values: Values): Change {
   };
 }
 
-/** What a program registers, as the engine passes it to policies: secrets in the clear, and unknown values marked. */
+/** Returns a program's resources as the engine passes them to policies: secrets in plaintext and unknown values marked. */
 export async function registeredResources(program: () => unknown, firstPreview: boolean): Promise<Resource[]> {
   return (await captureRegistrations(program, firstPreview)).map((request) => {
     const [type, name] = [request.getType(), request.getName()];
@@ -90,14 +89,13 @@ export async function registerCluster(
     });
 }
 
-/** What a policy finds. */
 export function findingsOf(name: string, resources: readonly Resource[], options?: PolicyOptions): Finding[] {
   const policy = policies.find((candidate) => candidate.name === name);
   assert.ok(policy, `no policy ${name}`);
   return judge(policy, resources, options);
 }
 
-/** The names of the policies that find something, errors alone. */
+/** Returns the names of the error-level policies that have findings. */
 export function refusedBy(resources: readonly Resource[]): string[] {
   return policies
     .filter((policy) => policy.severity === "error" && judge(policy, resources).length > 0)

@@ -1,4 +1,4 @@
-/** Everything that a user is warned of when a component runs with the policy pack. */
+/** Collects all warnings that a user sees when a component runs with the policy pack. */
 import type { TestContext } from "node:test";
 import { ComposeCluster, KubernetesCluster, LocalCluster, SingleNode } from "../../components/index.ts";
 import { mapAt } from "@quorumkit/schema";
@@ -13,7 +13,7 @@ const components = {
   kubernetes: KubernetesCluster,
 };
 
-/** The component's warnings and the names of the policies that object, in a first preview and in an update. */
+/** Returns the component's warnings and the names of the policies with findings, in a first preview and in an update. */
 export async function collectWarnings(t: TestContext, args: object): Promise<string[]> {
   const kind = (mapAt(args, "target")["kind"] ?? "single-node") as keyof typeof components;
   const found = new Set<string>();
