@@ -26,7 +26,7 @@ function withValue(option: string, value: unknown): NodeConfig {
   return layer(before, option.split(".").reduceRight((inner, key) => ({ [key]: inner }), value) as never) as NodeConfig;
 }
 
-/** For each option what holds for that file, and another value. */
+/** For each option, its implicit value for that file and a different value. */
 const values: Record<string, [unknown, unknown]> = {
   "node.name": ["a", "first"],
   "node.address": ["127.0.0.1", "a"],
@@ -52,11 +52,11 @@ const values: Record<string, [unknown, unknown]> = {
   "artifacts.storage.directory": ["/data/artifacts", "/artifacts"],
 };
 
-test("three-to-one: a file with every default written down is no change", () => {
+test("three-to-one: setting every default explicitly is not a change", () => {
   assert.deepEqual(listChanges(nodeConfigSchema, before, read(toWire(nodeConfigSchema, before))), []);
 });
 
-test("three-to-one: to write down what was chosen, or to take it out, is no change; any other value is one", () => {
+test("three-to-one: setting or removing an implicit value is not a change, but any other value is", () => {
   assert.deepEqual(Object.keys(values), Object.keys(chosenValues));
   for (const [option, [chosen, other]] of Object.entries(values)) {
     assert.deepEqual(listChanges(nodeConfigSchema, before, withValue(option, chosen)), [], option);
@@ -65,7 +65,7 @@ test("three-to-one: to write down what was chosen, or to take it out, is no chan
   }
 });
 
-test("what follows a changed option is no change of its own", () => {
+test("a value derived from a changed option is not a separate change", () => {
   const changes = listChanges(nodeConfigSchema, before, withValue("storage.dataDir", "/other"));
   assert.deepEqual(
     changes.map(({ path }) => path),

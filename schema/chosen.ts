@@ -1,4 +1,4 @@
-/** What a node goes by where an option without a default has no value: to write that down changes nothing. */
+/** The values that a node uses for unset options that have no static default. Setting them explicitly changes nothing. */
 import { tlsPortOf } from "./concerns/api.ts";
 import { defaultMinimumBackups } from "./concerns/backup.ts";
 import { defaultEnginePorts, engineOf } from "./concerns/consensus.ts";
@@ -8,25 +8,25 @@ import { systems } from "./presets/systems.ts";
 import { hasCredential } from "./rules/security.ts";
 import { workloads } from "./workloads/index.ts";
 
-/** Whether nodes have a use for libp2p: their workload moves models or files by it, or the config names peers or a port. */
+/** Whether the nodes need libp2p: their workload transfers models or files with it, or the config sets peers or a port. */
 export function usesP2p({ system, p2p }: Pick<NodeConfig, "system" | "p2p">): boolean {
   return (
     p2p.enabled ?? (systems[system].movesFiles || p2p.bootstrapPeers.length > 0 || p2p.discovery.port !== undefined)
   );
 }
 
-/** Whether the libp2p host runs, which takes about 50 MB: a lone node runs it only where it is told to. */
+/** Whether the libp2p host runs. It takes about 50 MB, so a single node runs it only if explicitly enabled. */
 export function p2pRuns(config: Pick<NodeConfig, "system" | "p2p" | "cluster">): boolean {
   const { p2p, cluster } = config;
   return p2p.enabled ?? (usesP2p(config) && (cluster.peers.length > 0 || cluster.joinAddress !== undefined));
 }
 
-/** Bytes at which etcd refuses writes: the smaller of the two limits holds. */
+/** Returns the size in bytes at which etcd rejects writes: the smaller of the two limits. */
 export function quotaOf({ consensus, storage }: Pick<NodeConfig, "consensus" | "storage">): number {
   return Math.min(parseSize(consensus.quota), parseSize(storage.maxSize));
 }
 
-/** The engine that a node's config means: it knows of itself, of its peers, and of the node that it joins through. */
+/** Returns the engine implied by a node's config, counting the node, its peers and the node that it joins through. */
 export function engineOfNode({ consensus, cluster }: Pick<NodeConfig, "consensus" | "cluster">): "embedded" | "etcd" {
   return engineOf(consensus, 1 + cluster.peers.length + (cluster.joinAddress === undefined ? 0 : 1));
 }
@@ -39,7 +39,7 @@ function byData({ storage }: NodeConfig, ending: string): string {
   return `${storage.dataDir.replace(/\/+$/, "")}${ending}`;
 }
 
-/** By the path of the option, in the names of TypeScript. Each is asked of a config that has no value there. */
+/** Functions that compute the implicit values, by camelCase option path. Each is called only if the option is unset. */
 export const chosenValues: Readonly<Record<string, (config: NodeConfig) => unknown>> = {
   "node.name": ({ node }) => node.id,
   "node.address": ({ api }) => api.host,

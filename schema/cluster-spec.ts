@@ -1,4 +1,4 @@
-/** The spec of a whole cluster: what a stack file holds under `quorumkit:cluster`, and what the components take as args. */
+/** The cluster spec: the value of `quorumkit:cluster` in a stack file, and the args of the components. */
 import { isMap, layer } from "./kit/maps.ts";
 import { z } from "zod";
 import { autoscaling } from "./concerns/autoscaling.ts";
@@ -71,13 +71,13 @@ export const clusterSpecSchema = section(
   },
 );
 
-/** A cluster spec with every default filled in. */
+/** A cluster spec with all defaults applied. */
 export type ClusterSpec = z.output<typeof clusterSpecSchema>;
 
-/** A cluster spec as a program writes it: what has a default may be left out. */
+/** A cluster spec as input, in which options with a default are optional. */
 export type ClusterSpecInput = z.input<typeof clusterSpecSchema>;
 
-/** Shape and rules of a cluster spec. */
+/** The schema and validation rules of a cluster spec. */
 export const clusterSpecModel: Model<ClusterSpec> = {
   schema: clusterSpecSchema,
   rules: sparingIdle(clusterSpecSchema, clusterRules),
@@ -86,21 +86,22 @@ export const clusterSpecModel: Model<ClusterSpec> = {
 };
 
 /**
- * Reads a cluster spec as written in a file (snake_case). Defaults come, in rising precedence, from the schema, from who
- * reaches the cluster, the system, the preset, the size, and the file. All problems are returned at once; there is a value only without errors.
+ * Reads a cluster spec in file format (snake_case). Values come, in increasing precedence, from the schema, the cluster's
+ * network exposure, the system, the preset, the size and the file. Returns all problems, and a value only if there are no
+ * errors.
  */
 export function readClusterSpec(input: unknown): Validation<ClusterSpec> {
   return readWire(clusterSpecModel, input, readClusterArgs);
 }
 
 /**
- * The same for what a program gives, in the names of the component args.
- * @param made the target of the component that got them, which need not say `target.kind`
+ * Like {@link readClusterSpec}, but for component args (camelCase).
+ * @param made the component's target, so that the args can omit `target.kind`
  */
 export function readClusterArgs(args: unknown, made?: TargetKind): Validation<ClusterSpec> {
   const given = fromArgs(clusterSpecSchema, args);
   const presets = fromArgs(clusterSpecSchema, presetsOf(given)) as Record<string, unknown>;
-  // By its shape alone: options may fit only together with these defaults, as api.tls_port does.
+  // Skips the rules, because some options (such as api.tls_port) are valid only together with the secure defaults.
   const open = soundPart(clusterSpecModel, isMap(given) ? layer(presets, given) : given);
   const closing = open === undefined ? undefined : unlessDoubtful(open, closingDefaults);
   const fitting =
@@ -119,7 +120,7 @@ export function readClusterArgs(args: unknown, made?: TargetKind): Validation<Cl
   return withIdleWarnings(clusterSpecSchema, validation, made ?? validation.value?.target.kind);
 }
 
-/** Whether an autoscaler decides how many gateways there are. Who names no target is taken at their word. */
+/** Whether an autoscaler controls the number of gateways. Without a target, `autoscaling.enabled` decides. */
 export function scalesGateways({
   autoscaling,
   target,
@@ -127,7 +128,7 @@ export function scalesGateways({
   return autoscaling.enabled && (target === undefined || target.kind === "kubernetes");
 }
 
-/** Args by their shape alone, and what holds for each option that they leave out; undefined where the shape is wrong. */
+/** Parses args without the rules, and also returns the defaults that apply to them. Undefined if they do not match the schema. */
 export function defaultsOf(args: object): { spec: ClusterSpec; defaults: ClusterSpec } | undefined {
   const given = fromArgs(clusterSpecSchema, args) as Record<string, unknown>;
   const presets = fromArgs(clusterSpecSchema, presetsOf(given)) as Record<string, unknown>;
@@ -137,12 +138,11 @@ export function defaultsOf(args: object): { spec: ClusterSpec; defaults: Cluster
   );
 }
 
-/** Lays what a file says over the presets that it names. Anything that isn't a map is left for validation to refuse. */
+/** Merges a file's values over the presets that it selects. Input that is not a map is left for validation to reject. */
 export function withPresets(input: unknown): unknown {
   return isMap(input) ? layer(presetsOf(input), input) : input;
 }
 
-/** The presets that a file names, laid over one another. */
 function presetsOf(input: unknown): Record<string, unknown> {
   if (!isMap(input)) return {};
   const named: { [Name in keyof ClusterSpec]?: unknown } = input;

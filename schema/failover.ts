@@ -1,24 +1,24 @@
-/** How long the loss of a region is felt, from the spec alone. Drills measure it. */
+/** Estimates the downtime after the loss of a region from the spec. Drills measure the actual value. */
 import type { ClusterSpec } from "./cluster-spec.ts";
 import { parseDuration } from "./kit/duration.ts";
 import { takeOverMilliseconds, timingOf } from "./regions.ts";
 
 /** In milliseconds. */
 export interface FailoverTimes {
-  /** Until another region takes writes. */
+  /** Until another region accepts writes. */
   takeOver: number;
-  /** Until the checks of DNS have changed their verdict; 0 without `regions.dns`. */
+  /** Until the DNS health checks change state; 0 without `regions.dns`. */
   detection: number;
-  /** Until resolvers have asked again. */
+  /** Until resolver caches have expired. */
   ttl: number;
-  /** Until clients write again. */
+  /** Until clients can write again. */
   total: number;
 }
 
-/** What is allowed for asking the copies, and for writing the record. */
+/** Time allowed for querying the standbys and writing the lease record. */
 const promotion = 2_000;
 
-/** The longest that it takes when the region of the primary, or of the leader, is lost. */
+/** Returns the worst-case failover times after the loss of the primary's or the leader's region. */
 export function failoverTimesOf(spec: Pick<ClusterSpec, "regions" | "consensus">): FailoverTimes {
   const { mode, dns, disasterRecovery } = spec.regions;
   const stretched = mode === "stretched";
@@ -31,7 +31,7 @@ export function failoverTimesOf(spec: Pick<ClusterSpec, "regions" | "consensus">
   return { takeOver, detection, ttl, total: takeOver + detection + ttl };
 }
 
-/** `18 s`, `0.6 s`. */
+/** Formats milliseconds as seconds: `18 s`, `0.6 s`. */
 export function inSeconds(milliseconds: number): string {
   return `${Math.ceil(milliseconds / 100) / 10} s`;
 }

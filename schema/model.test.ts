@@ -1,4 +1,4 @@
-/** Properties of the whole model: presets, rules, the JSON Schema, and what is generated. */
+/** Properties of the entire model: presets, rules, the JSON Schema and the generated files. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,7 +35,7 @@ describe("presets", () => {
             ...(preset === undefined ? {} : { preset }),
             ...(size === undefined ? {} : { size }),
           });
-          // Development is for one node, and these sizes are for six and more.
+          // The development preset is for a single node, and these sizes are for six or more.
           const contradictory = preset === "development" && (size === "medium" || size === "large");
           assert.deepEqual(
             errors.map(({ path, message }) => ({ path, message })),
@@ -56,7 +56,7 @@ describe("presets", () => {
 });
 
 describe("rules", () => {
-  test("have ids of their own", () => {
+  test("have unique IDs", () => {
     for (const rules of [clusterRules, nodeRules]) {
       const ids = rules.map((rule) => rule.id);
       assert.deepEqual(ids, [...new Set(ids)]);
@@ -64,18 +64,18 @@ describe("rules", () => {
   });
 
   for (const rule of clusterRules) {
-    test(`${rule.id} is broken alone by its counterexample`, () => {
+    test(`the counterexample of ${rule.id} violates only that rule`, () => {
       const { value, errors, warnings } = readClusterSpec(layer(smallestSpec, rule.counterexample));
       const found = [...errors, ...(rule.severity === "warning" ? warnings : [])]
         .filter(({ rule: id }) => id !== "other-target")
         .map(({ rule: id, severity }) => ({ id, severity }));
-      // A warning about what a planned option does waits until it does that.
+      // Warnings about a planned option are suppressed until the option is implemented.
       const waits = found[0]?.id === "planned" && value !== undefined && rule.check(value).length > 0;
       assert.deepEqual(found, [{ id: waits ? "planned" : rule.id, severity: rule.severity }]);
     });
   }
 
-  test("read fields that exist", () => {
+  test("read only existing fields", () => {
     const pathsOf = (schema: typeof clusterSpecSchema | typeof nodeConfigSchema) =>
       listOptions(schema).flatMap(({ path }) => path.map((_, index) => path.slice(0, index + 1).join(".")));
     const known = new Set([...pathsOf(clusterSpecSchema), ...pathsOf(nodeConfigSchema)]);
@@ -90,7 +90,7 @@ describe("options", () => {
     ["a cluster spec", clusterSpecSchema],
     ["a node config", nodeConfigSchema],
   ] as const) {
-    test(`of ${name} all carry a description and what a change does`, () => {
+    test(`of ${name} all have a description and an apply mode`, () => {
       const listed = new Set(listOptions(schema).map(({ path }) => wirePath(path)));
       for (const { path, details } of listOptions(schema)) {
         assert.match(details.description, /^[A-Z].*\.$/s, wirePath(path));
@@ -99,13 +99,13 @@ describe("options", () => {
     });
   }
 
-  test("that are set by one environment variable are unambiguous", () => {
+  test("do not share environment variables", () => {
     const names = listOptions(nodeConfigSchema).flatMap(({ details }) => details.env ?? []);
     assert.deepEqual(names, [...new Set(names)]);
   });
 });
 
-/** Options of the JSON Schema that nobody described: they would be missing from every page. */
+/** Returns the JSON Schema leaves that have no description. They would be missing from the reference pages. */
 function leavesWithoutDetails(
   schema: typeof clusterSpecSchema | typeof nodeConfigSchema,
   listed: ReadonlySet<string>,
@@ -143,7 +143,7 @@ describe("the JSON Schema", () => {
       );
     });
 
-    test(`accepts a broken ${name} exactly where zod does`, () => {
+    test(`agrees with zod on a corrupted ${name}`, () => {
       fc.assert(
         fc.property(arbitraryOf(schema), fc.nat(), junk, (value, place, replacement) => {
           const broken = replaceLeaf(value, place, replacement);
@@ -179,7 +179,7 @@ const junk = fc.constantFrom<unknown>(
   { x: 1 },
 );
 
-/** Replaces the leaf number `place` (counted around) of a value. */
+/** Replaces the leaf at `leafIndex`, modulo the number of leaves. */
 function replaceLeaf(value: unknown, place: number, replacement: unknown): unknown {
   const leaves: (string | number)[][] = [];
   const visit = (part: unknown, path: (string | number)[]): void => {
@@ -202,7 +202,7 @@ function replaceLeaf(value: unknown, place: number, replacement: unknown): unkno
   return copy;
 }
 
-/** A validator that knows the keywords of ours. */
+/** Returns a validator that supports our custom keywords. */
 function compile(schema: Record<string, unknown>) {
   const ajv = new Ajv({ strict: false, validateFormats: false });
   const bound = (keyword: string, holds: (value: string, limit: string) => boolean) => {
@@ -224,8 +224,8 @@ function compile(schema: Record<string, unknown>) {
   return ajv.compile(schema);
 }
 
-describe("reading and writing", () => {
-  test("a cluster spec survives being written as YAML and read again", () => {
+describe("serialization", () => {
+  test("a cluster spec survives a YAML round trip", () => {
     fc.assert(
       fc.property(arbitraryOf(clusterSpecSchema), (input) => {
         const value = clusterSpecSchema.parse(fromWire(clusterSpecSchema, withPresets(input)).value);
@@ -235,7 +235,7 @@ describe("reading and writing", () => {
     );
   });
 
-  test("a node config survives being written as JSON and read again", () => {
+  test("a node config survives a JSON round trip", () => {
     fc.assert(
       fc.property(arbitraryOf(nodeConfigSchema), (input) => {
         const value = nodeConfigSchema.parse(fromWire(nodeConfigSchema, input).value);
@@ -245,7 +245,7 @@ describe("reading and writing", () => {
     );
   });
 
-  test("the smallest spec and the smallest node config are valid", () => {
+  test("the minimal spec and the minimal node config are valid", () => {
     assert.deepEqual(readClusterSpec(smallestSpec).errors, []);
     assert.deepEqual(readNodeConfig(smallestNode).errors, []);
     assert.deepEqual(clusterSpecModel.smallest, smallestSpec);
@@ -255,13 +255,13 @@ describe("reading and writing", () => {
 
 describe("generated files", () => {
   for (const [path, text] of generatedFiles()) {
-    test(`${path} is fresh`, () => {
+    test(`${path} is up to date`, () => {
       assert.equal(readFileSync(join(import.meta.dirname, "..", path), "utf8"), text, "run `npm run generate`");
     });
   }
 });
 
-test("types are named in the words of the reference pages", () => {
+test("type names match those of the reference pages", () => {
   const types = new Map(listOptions(clusterSpecSchema).map(({ path, schema }) => [wirePath(path), typeOf(schema)]));
   assert.equal(types.get("members"), "integer");
   assert.equal(types.get("fault_tolerance.retry_delay"), "duration");

@@ -1,4 +1,4 @@
-/** The config of one node: the file that `quorumkit-node start --config` reads, made from a cluster spec or by hand. */
+/** The node config: the file that `quorumkit-node start --config` reads, generated from a cluster spec or written by hand. */
 import { z } from "zod";
 import { chosenValues } from "./chosen.ts";
 import { cluster } from "./concerns/cluster.ts";
@@ -33,12 +33,12 @@ export const nodeConfigSchema = section(
   },
 );
 
-/** A node config with every default filled in. */
+/** A node config with all defaults applied. */
 export type NodeConfig = z.output<typeof nodeConfigSchema>;
 
 declareChosen(nodeConfigSchema, chosenValues);
 
-/** Shape and rules of a node config. */
+/** The schema and validation rules of a node config. */
 export const nodeConfigModel: Model<NodeConfig> = {
   schema: nodeConfigSchema,
   rules: sparingIdle(nodeConfigSchema, nodeRules),
@@ -46,7 +46,7 @@ export const nodeConfigModel: Model<NodeConfig> = {
   readBy: "node",
 };
 
-/** Reads a node config as written in a file (snake_case), over the defaults of its system. All problems come at once. */
+/** Reads a node config in file format (snake_case) on top of its system's defaults. Returns all problems. */
 export function readNodeConfig(input: unknown): Validation<NodeConfig> {
   return readWire(nodeConfigModel, input, (config) => {
     const system = isMap(config) ? config["system"] : undefined;
@@ -58,20 +58,20 @@ export function readNodeConfig(input: unknown): Validation<NodeConfig> {
   });
 }
 
-/** The part of a system's preset that a single node knows of. */
+/** Returns the part of a system preset that applies to a node config. */
 function nodePart(preset: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const known = new Set(Object.keys(nodeConfigSchema.shape));
   return Object.fromEntries(Object.entries(preset).filter(([key]) => known.has(camelCase(key))));
 }
 
-/** Checksum of a whole config, as the node answers it: equal exactly where two configs are. */
+/** Returns the checksum of the entire config, as the node reports it. Checksums are equal exactly if the configs are. */
 export function configChecksum(config: NodeConfig): string {
   return checksumOf(toWire(nodeConfigSchema, config));
 }
 
 /**
- * Checksum of what a reload can't change: where it differs, the node has to restart. The engine is no part of it: no update
- * changes it, but the last member of a cluster has to name it.
+ * Returns a checksum of the options that cannot be reloaded. If it changes, the node must restart. The engine is excluded:
+ * no update changes it, but the last member of a cluster has to set it explicitly.
  */
 export function restartChecksum(config: NodeConfig): string {
   const compared = { ...config, consensus: { ...config.consensus, engine: undefined } };

@@ -60,7 +60,7 @@ for (const { name, spec, reach, auth, tls } of [
     tls: [false, false],
   },
 ]) {
-  test(`${name}: what others reach is closed by default`, () => {
+  test(`${name}: exposed endpoints are secure by default`, () => {
     const { value, errors, warnings } = readClusterSpec({ name: "orders", system: "coordinator", ...spec });
     assert.deepEqual([errors, warnings], [[], []]);
     assert.ok(value !== undefined);
@@ -69,13 +69,13 @@ for (const { name, spec, reach, auth, tls } of [
   });
 }
 
-test("options that need what is closed by default are taken", () => {
+test("accepts options that depend on the secure defaults", () => {
   const api = { host: "10.0.0.5", tls_port: 9443 };
   const { value, errors } = readClusterSpec({ name: "orders", system: "coordinator", api });
   assert.deepEqual([errors, value?.api.tlsPort], [[], 9443]);
 });
 
-test("openness is asked for by name, and warned of", () => {
+test("an insecure setup must be explicit and causes a warning", () => {
   const { value, warnings } = readClusterSpec({
     name: "orders",
     system: "coordinator",
@@ -93,7 +93,7 @@ test("openness is asked for by name, and warned of", () => {
   );
 });
 
-test("a node says what it leaves open", () => {
+test("a node config warns about what it leaves unprotected", () => {
   const warningsOf = (config: object) =>
     readNodeConfig({ system: "coordinator", node: { id: "node-1" }, ...config }).warnings.map(({ message }) => message);
   assert.deepEqual(warningsOf({ api: { host: "10.0.0.5" } }), [

@@ -1,16 +1,16 @@
 /**
- * Who reaches what clients use. A cluster that others than this machine reach asks for a credential and speaks TLS, unless
- * its spec says otherwise.
+ * The network exposure of the client endpoint. A cluster that other hosts can reach requires authentication and uses TLS by
+ * default.
  */
 import type { ClusterSpec } from "./cluster-spec.ts";
 import { isLoopback } from "./concerns/loopback.ts";
 
-/** `machine`: only what runs on the same machine; `kubernetes`: pods of the Kubernetes cluster; `network`: others. */
+/** `machine`: only processes on the same host; `kubernetes`: pods in the Kubernetes cluster; `network`: other hosts. */
 export type Reach = "machine" | "kubernetes" | "network";
 
 type Spec = Pick<ClusterSpec, "api" | "loadBalancer" | "target">;
 
-/** Who reaches the API of a cluster, directly or through its load balancer. */
+/** Returns who can reach a cluster's API, directly or through its load balancer. */
 export function reachOf({ api, loadBalancer, target }: Spec): Reach {
   const of = (address: string): Reach => (isLoopback(address) ? "machine" : "network");
   switch (target.kind) {
@@ -27,13 +27,13 @@ export function reachOf({ api, loadBalancer, target }: Spec): Reach {
   }
 }
 
-/** The section whose `tls` clients meet: that of the load balancer, where the target has one. */
+/** Returns the section whose `tls` settings apply to clients: the load balancer's if the target has one. */
 export function clientTlsOf({ loadBalancer, target }: Spec): "api" | "loadBalancer" {
   const balanced = (target.kind === "compose" || target.kind === "kubernetes") && loadBalancer.enabled;
   return balanced ? "loadBalancer" : "api";
 }
 
-/** The options that {@link closingDefaults} may set. */
+/** The options that {@link secureDefaults} may set. */
 export const closedByDefault = [
   "security.auth.enabled",
   "monitoring.metricsHost",
@@ -41,15 +41,13 @@ export const closedByDefault = [
   "loadBalancer.tls.enabled",
 ];
 
-/**
- * Defaults that close what others reach. An Ingress or a route ends TLS itself, and speaks HTTP to what is behind it.
- */
+/** Returns the defaults that secure an exposed cluster. An Ingress or route terminates TLS itself and uses HTTP behind it. */
 export function closingDefaults(spec: Spec): Record<string, unknown> {
   const reach = reachOf(spec);
   if (reach === "machine") return {};
   const { kind, kubernetes } = spec.target;
   const endsElsewhere = kind === "kubernetes" && kubernetes.ingress.kind !== "none";
-  // Metrics ask for nothing, and elsewhere only the cluster's own network leads to them.
+  // Metrics are unauthenticated. On other targets only the cluster's internal network reaches them.
   const besideApi = kind === "single-node" || kind === "local-cluster";
   return {
     security: { auth: { enabled: true } },

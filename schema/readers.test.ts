@@ -1,4 +1,4 @@
-/** What options say of themselves is true of the code. */
+/** Checks that option metadata matches how the code uses each option. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
@@ -20,7 +20,7 @@ function namesOf(found: readonly Option[]): string[] {
   return [...new Set(found.map(({ path, files }) => [wirePath(path), ...files].join(" ")))];
 }
 
-/** An option that can have one value alone says what is so. */
+/** An option with only one allowed value just documents a fact and needs no reader. */
 function isFixed({ schema }: Option): boolean {
   const inner = unwrap(schema);
   return inner instanceof z.ZodLiteral && inner.values.size === 1;
@@ -32,7 +32,7 @@ test("every option that is not planned is read somewhere", () => {
 });
 
 test("no planned option is read", () => {
-  // Readers of a group that several places have, such as TLS, can't be told apart.
+  // Readers of a shared group, such as TLS, cannot be attributed to one of its uses.
   const acting = new Set(options.flatMap(({ details, declaration }) => (details.planned ? [] : [declaration])));
   assert.deepEqual(
     namesOf(options.filter(({ declaration, files }) => !acting.has(declaration) && files.length > 0)),
@@ -40,14 +40,14 @@ test("no planned option is read", () => {
   );
 });
 
-test("an option that is only checked is read by a rule, and by nothing else", () => {
+test("a validation-only option is read by a rule and nothing else", () => {
   const isChecked = ({ path }: Option) =>
     clusterRules.some(({ reads }) => reads.some((read) => `${path.join(".")}.`.startsWith(`${read}.`)));
   const checked = options.filter(({ details }) => details.onlyChecked);
   assert.deepEqual(namesOf(checked.filter((option) => !isChecked(option) || option.files.length > 0)), []);
 });
 
-test("an option that one target alone reads says so, or stands under target", () => {
+test("an option that only one target reads declares that target or is under target", () => {
   const unsaid = options.filter(({ path, details, files }) => {
     const [target, ...others] = new Set(files.map((file) => /^components\/targets\/([^/]+)/.exec(file)?.[1]));
     return (

@@ -1,4 +1,4 @@
-/** What a refusal says, for every option there is. */
+/** Checks the validation error messages of every option. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "yaml";
@@ -11,7 +11,7 @@ import { nodeConfigSchema } from "./node-config.ts";
 
 const wrongValues = [undefined, null, "", "No such thing!", "a".repeat(600), -1e9, 1.5, 30, true, ["?"], { a: 1 }];
 
-/** What somebody would copy out of a refusal: its examples, its bounds or its choices. */
+/** Returns the values that a user would copy from a message: its examples, bounds or choices. */
 function offered(want: string): unknown[] {
   const found = /(?:for example|^one of) (.*)$|(?:between|at least|at most) (\S+(?: and \S+)?)$|^(true or false)$/.exec(
     want,
@@ -21,7 +21,10 @@ function offered(want: string): unknown[] {
   return parts.map((part): unknown => (part === "*" ? part : parse(part)));
 }
 
-/** An option, an item of it or a key of it: the value that has `part` in that place, and where a problem of it is. */
+/**
+ * Returns the positions in an option (itself, an item or a key), each with its problem path and a function that puts `part`
+ * there.
+ */
 function placesIn(field: z.core.$ZodType): { path: RegExp; around: (part: unknown) => unknown }[] {
   const inner = unwrap(field);
   const own = { path: /^option$/, around: (part: unknown) => part };
@@ -37,7 +40,7 @@ function placesIn(field: z.core.$ZodType): { path: RegExp; around: (part: unknow
   ];
 }
 
-test("every refusal names the option and what it got, and offers values that the option takes", () => {
+test("every error names the option and its value, and suggests only valid values", () => {
   const faults = new Set<string>();
   let examples = 0;
   for (const { path, schema: field } of [clusterSpecSchema, nodeConfigSchema].flatMap((each) => listOptions(each))) {
@@ -52,7 +55,7 @@ test("every refusal names the option and what it got, and offers values that the
         const fault = (what: string) => faults.add(`${wirePath(path)} ${what}: ${problem.want}`);
         if (!/, got |is required/.test(describeProblem(problem))) fault("doesn't say what it got");
         const values = unwrap(field) instanceof z.ZodLiteral ? [problem.want] : offered(problem.want);
-        // Somebody would use the example of a secret.
+        // Secrets have no example, because users would copy it.
         if (values.length === 0 && !isSecret(field)) fault("has no example");
         examples += values.length;
         for (const value of values) if (problemsOf(place.around(value)).length > 0) fault(`refuses ${String(value)}`);

@@ -13,11 +13,11 @@ function timing(mode: "standby" | "stretched", east: string) {
   return timingOf(value);
 }
 
-test("time limits are raised to one round trip and to ten, and never lowered", () => {
+test("raises the heartbeat to one round trip and the election timeout to ten, and never lowers them", () => {
   assert.deepEqual(timing("stretched", "70ms"), { roundTrip: 70, heartbeat: 100, election: 3_000 });
   assert.deepEqual(timing("stretched", "400ms"), { roundTrip: 400, heartbeat: 400, election: 4_000 });
 });
 
-test("witnesses begin with limits of their own", () => {
+test("witnesses have their own base timing", () => {
   assert.deepEqual(timing("standby", "70ms"), { roundTrip: 70, heartbeat: 200, election: 2_000 });
 });

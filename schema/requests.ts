@@ -1,10 +1,10 @@
-/** Limits may be written alone, as on Kubernetes: a request that nobody wrote is no more than its limit. */
+/** As on Kubernetes, limits may be set without requests. A default request never exceeds its limit. */
 import { parseSize } from "./kit/size.ts";
 import { coresOf } from "./kit/text.ts";
 
 type Amounts = Record<"cpu" | "memory", string>;
 
-/** The defaults of those requests of a section that would be beyond their limit. */
+/** Returns replacement defaults for the requests that would exceed their limit. */
 export function requestsWithin({ requests, limits }: { requests: Amounts; limits: Amounts }): {
   requests: Partial<Amounts>;
 } {

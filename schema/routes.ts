@@ -15,7 +15,7 @@ export function getRouteClasses(system: SystemName): ReadonlyMap<string, RouteCl
   return new Map([...globalRouteTables, getRouteTable(system)].flatMap(({ classes }) => Object.entries(classes)));
 }
 
-/** A regular expression for the values of the label `route` that no SLO counts. */
+/** A regular expression for the `route` label values that no SLO counts. */
 export const uncountedRoutes: string = [
   // Probes are frequent, and 503 is a regular response to them.
   "/health",
@@ -26,7 +26,7 @@ export const uncountedRoutes: string = [
   "/api/v1/regions(/.*)?",
 ].join("|");
 
-/** Returns a regular expression for the values of the label `route` that the latency SLO ignores. */
+/** Returns a regular expression for the `route` label values that the latency SLO ignores. */
 export function getUntimedRoutes(system: SystemName): string {
   return [uncountedRoutes, ...(getWorkload(system).routes?.untimed ?? [])].join("|");
 }

@@ -1,4 +1,4 @@
-/** The sections that a cluster spec and a node config have in common: what a node needs to know, said once. */
+/** The sections shared by the cluster spec and the node config. */
 import type { z } from "zod";
 import { api } from "./concerns/api.ts";
 import { backup, recovery } from "./concerns/backup.ts";
@@ -33,7 +33,7 @@ export const workloadClusterSections = withDefaults(
   workloads.flatMap(({ clusterOptions = {} }) => Object.entries(clusterOptions)),
 ) as WorkloadClusterSections;
 
-/** In the order of the reference pages. An absent section has its defaults. */
+/** In the order of the reference pages. An omitted section gets its defaults. */
 export const sharedSections = {
   api: api.prefault({}),
   p2p: p2p.prefault({}),
@@ -52,5 +52,4 @@ export const sharedSections = {
   ...(withDefaults(workloads.map(({ name, options }) => [name, options])) as WorkloadSections),
 };
 
-/** What a cluster spec and a node config have in common. */
 export type SharedConfig = z.output<z.ZodObject<typeof sharedSections>> & { system: SystemName };

@@ -1,4 +1,4 @@
-/** The HTTP API of a node. It listens on the loopback address unless the spec says otherwise. */
+/** Options for a node's HTTP API. It listens on the loopback address by default. */
 import { z } from "zod";
 import { host } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
@@ -7,16 +7,15 @@ import { size } from "../kit/size.ts";
 import { cidr, port } from "../kit/text.ts";
 import { tls } from "./tls.ts";
 
-/** The port of the HTTPS API where TLS is on and no `tls_port` is given. */
+/** The HTTPS port if TLS is on and `tls_port` is not set. */
 export const defaultTlsPort = 8443;
 
 const proxy = "a network, an IP address or a host name";
 
-/** `api` in files. */
 export const api = section(
   { title: "API", description: "Where the node's HTTP API listens, and its limits." },
   {
-    // 0.0.0.0 would hand a node without authentication to the whole network: a spec has to ask for it.
+    // Defaulting to 0.0.0.0 would expose an unauthenticated node to the network, so a spec must opt in.
     host: option(host().default("127.0.0.1"), {
       description: "Address or name that the API binds to; 0.0.0.0 for every interface.",
       apply: "rolling",
@@ -31,7 +30,7 @@ export const api = section(
       title: "API TLS",
       description:
         "HTTPS on tls_port. For a cluster without a load balancer it is on by default where others than this machine reach the API, and the kit issues the certificate where none is given.",
-      // A public API whose clients all need certificates is the exception; with a ca_file this asks for them.
+      // Public APIs rarely require client certificates. Together with a ca_file, this option requires them.
       verifyPeer: false,
     }).prefault({}),
     tlsPort: option(port().optional(), {
@@ -82,7 +81,7 @@ export const api = section(
   },
 );
 
-/** The port that HTTPS is served on; undefined while TLS is off. */
+/** Returns the HTTPS port, or undefined if TLS is off. */
 export function tlsPortOf(value: z.output<typeof api>): number | undefined {
   return value.tls.enabled ? (value.tlsPort ?? defaultTlsPort) : undefined;
 }

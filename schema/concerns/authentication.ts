@@ -1,4 +1,4 @@
-/** Who counts as known: the providers of tokens and keys. */
+/** Options for authentication: the token and API key providers. */
 import { z } from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
@@ -121,7 +121,7 @@ const revokedTokens = section(
   },
 );
 
-/** `security.auth` in files. */
+/** The `security.auth` section. */
 export const authentication = section(
   {
     title: "Authentication",

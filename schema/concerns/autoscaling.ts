@@ -1,4 +1,4 @@
-/** Autoscaling. It scales gateways, never members: these vote, and change one at a time. */
+/** Options for autoscaling. Only gateways scale, because members vote and must change one at a time. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
@@ -157,7 +157,6 @@ const vertical = section(
   },
 );
 
-/** `autoscaling` in files. */
 export const autoscaling = section(
   {
     title: "Autoscaling",

@@ -1,4 +1,4 @@
-/** Backups away from a node, and recovery on it. */
+/** Options for off-node backups and on-node recovery. */
 import { z } from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { ageRecipient } from "../kit/age-recipient.ts";
@@ -161,11 +161,10 @@ const drill = section(
   },
 );
 
-/** `backup` in files. */
 export const backup = section(
   { title: "Backup", description: "Regular copies of all data away from the node." },
   {
-    // Off unless asked for, since only the user knows a place that outlives the machine; preset production turns it on.
+    // Off by default, because only the user knows a location that outlives the host. The production preset enables it.
     enabled: option(z.boolean().default(false), {
       description: "Makes backups.",
       apply: "hot",
@@ -187,11 +186,10 @@ export const backup = section(
   },
 );
 
-/** `recovery` in files. */
 export const recovery = section(
   { title: "Recovery", description: "Checkpoints to go back to, and what a crashed node does." },
   {
-    // Off unless asked for: a hundred checkpoints take a hundred times the state's size.
+    // Off by default, because a hundred checkpoints take a hundred times the size of the state.
     enabled: option(z.boolean().default(false), {
       description: "Keeps checkpoints on the node, for recovery to a point in time.",
       apply: "hot",

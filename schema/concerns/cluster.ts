@@ -1,4 +1,4 @@
-/** What a node knows of the cluster that it belongs to. */
+/** Options that describe a node's cluster and its peers. */
 import { z } from "zod";
 import { host, httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
@@ -34,7 +34,6 @@ const peer = section(
   },
 );
 
-/** `cluster` in files. */
 export const cluster = section(
   {
     title: "Cluster membership",

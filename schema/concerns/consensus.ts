@@ -1,4 +1,4 @@
-/** Where membership, leadership and the task state live: a SQLite file on one machine, etcd past one. */
+/** Options for the engine that stores membership, leadership and task state: SQLite on one host, etcd on several. */
 import { z } from "zod";
 import { etcdUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
@@ -7,10 +7,9 @@ import { size } from "../kit/size.ts";
 import { absolutePath, port } from "../kit/text.ts";
 import { tls } from "./tls.ts";
 
-/** The ports of a managed etcd where the spec gives none. */
+/** The default ports of a managed etcd. */
 export const defaultEnginePorts = { client: 2379, peer: 2380 } as const;
 
-/** `consensus` in files. */
 export const consensus = section(
   { title: "Consensus", description: "The engine that members agree through, and its timing." },
   {
@@ -83,7 +82,7 @@ export const consensus = section(
       unit: "revisions",
       apply: "rolling",
     }),
-    // etcd takes no more than 128 operations in one transaction.
+    // etcd allows at most 128 operations per transaction.
     maxBatchSize: option(z.int().min(1).max(128).default(100), {
       description: "Client writes that share one commit at most.",
       unit: "operations",
@@ -106,7 +105,7 @@ export const consensus = section(
   },
 );
 
-/** The engine that a spec means: what it says, else etcd for an external mode or more than one node, else embedded. */
+/** Returns the configured engine. The default is etcd in external mode or with more than one node, and otherwise embedded. */
 export function engineOf(value: z.output<typeof consensus>, members: number, gateways = 0): "embedded" | "etcd" {
   return value.engine ?? (value.mode === "external" || members + gateways > 1 ? "etcd" : "embedded");
 }

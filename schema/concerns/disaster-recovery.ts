@@ -1,10 +1,10 @@
-/** What is promised when a region is lost. */
+/** Options for recovery from the loss of a region. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { cron } from "../kit/text.ts";
 
-/** `regions.disaster_recovery` of a spec, and `multi_region.disaster_recovery` of its nodes. */
+/** The `regions.disaster_recovery` section of a spec, and `multi_region.disaster_recovery` of a node config. */
 export const disasterRecovery = section(
   {
     title: "Disaster recovery",

@@ -1,4 +1,4 @@
-/** Fault tolerance. Every option of it can be changed while a node runs. */
+/** Options for fault tolerance. All of them can be hot-reloaded. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
@@ -117,7 +117,6 @@ const configAdaptation = section(
   },
 );
 
-/** `fault_tolerance` in files. */
 export const faultTolerance = section(
   { title: "Fault tolerance", description: "Retries, breaker, detection, healing and redundancy." },
   {

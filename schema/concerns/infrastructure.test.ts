@@ -29,7 +29,7 @@ const schema = z.strictObject({
   gc: gc.prefault({}),
 });
 
-/** Lays a value at a dotted path of a file. */
+/** Returns a file with the value at a dotted path. */
 function at(path: string, value: unknown): Record<string, unknown> {
   const [first = "", ...rest] = path.split(".");
   return { [first]: rest.length === 0 ? value : at(rest.join("."), value) };
@@ -50,7 +50,7 @@ describe("every option", () => {
   }
 });
 
-test("an empty file has every default", () => {
+test("an empty file gets all defaults", () => {
   const { value, errors, warnings } = validateWire({ schema, rules: [], smallest: {} }, {});
   assert.deepEqual([errors, warnings], [[], []]);
   assert.equal(value?.api.host, "127.0.0.1");
@@ -63,7 +63,7 @@ test("an empty file has every default", () => {
   assert.equal(value.backup.schedule, "0 2 * * *");
 });
 
-test("every default lies in its own range", () => {
+test("every default is within its range", () => {
   const defaults = listOptions(schema).filter(({ schema: field }) => defaultOf(field) !== undefined);
   for (const { path, schema: field } of defaults) {
     const result = z.safeParse(field, defaultOf(field));
@@ -71,7 +71,7 @@ test("every default lies in its own range", () => {
   }
 });
 
-test("bounds of durations are in order", () => {
+test("duration minimums are below their maximums", () => {
   for (const { path, schema: field } of listOptions(schema)) {
     const bounds = field instanceof z.ZodDefault ? durationBounds.get(field.def.innerType) : undefined;
     if (bounds?.min === undefined || bounds.max === undefined) continue;
@@ -79,7 +79,7 @@ test("bounds of durations are in order", () => {
   }
 });
 
-describe("ranges and forms", () => {
+describe("ranges and formats", () => {
   const cases: [path: string, value: unknown, message?: string][] = [
     ["api.port", 0, "port must be between 1 and 65535, got 0"],
     ["api.port", 8089],
@@ -160,7 +160,7 @@ test("secrets are marked", () => {
   );
 });
 
-describe("what is derived", () => {
+describe("derived values", () => {
   test("the engine", () => {
     const parse = (value: Record<string, unknown>) => consensus.parse(value);
     assert.equal(engineOf(parse({}), 1), "embedded");
@@ -174,7 +174,7 @@ describe("what is derived", () => {
     assert.equal(tlsPortOf(api.parse({ tls: { enabled: true } })), defaultTlsPort);
     assert.equal(tlsPortOf(api.parse({ tls: { enabled: true }, tlsPort: 9443 })), 9443);
   });
-  test("the copies that a write waits for", () => {
+  test("the number of replicas that a write waits for", () => {
     assert.deepEqual(
       [1, 3, 5].map((members) => minReplicasOf(replication.parse({}), members)),
       [1, 2, 2],

@@ -1,4 +1,4 @@
-/** A cluster on Kubernetes: what is particular to the place. Nothing here reaches a node's own config. */
+/** Options specific to the Kubernetes target. None of them is part of a node config. */
 import { z } from "zod";
 import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
@@ -7,17 +7,20 @@ import { absolutePath, cidr, dnsLabel, labelValue, objectName, port } from "../k
 import { keepData, startTimeout } from "./target-waiting.ts";
 
 /**
- * A name beside a node's own in the certificates of all nodes that have one domain. By it their etcd knows them at any
- * address, and nobody else who has a certificate of the same authority.
+ * Returns a shared name that is in the certificates of all nodes of one domain. etcd uses it to recognize peers at any
+ * address, and to reject other holders of a certificate from the same CA.
  */
 export function commonHostOf(address: string): string {
   return address.replace(/^[^.]*/, "quorumkit");
 }
 
-/** The least time between the order to stop a pod and the stop of its node: requests still come for some seconds. */
+/**
+ * The minimum delay between a pod's termination request and the node's stop, because requests keep arriving for a few
+ * seconds.
+ */
 export const leastStopSeconds = 5;
 
-/** What a node may take to stop once it has drained: the limits of its phases (node-runtime/node/node-phases.ts). */
+/** How long a node may take to stop after draining: the timeouts of its phases (node-runtime/node/node-phases.ts). */
 export const stopPhasesSeconds = 145;
 
 const labelKey = () =>
@@ -208,7 +211,7 @@ const monitoring = section(
   },
 );
 
-/** `target.kubernetes` in files. */
+/** The `target.kubernetes` section. */
 export const kubernetes = section(
   { title: "Kubernetes", description: "A cluster with everything around it on Kubernetes 1.31 or later." },
   {

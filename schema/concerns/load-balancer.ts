@@ -1,4 +1,4 @@
-/** The load balancer in front of the nodes, and balancing between regions. */
+/** Options for the load balancer and for balancing between regions. */
 import { z } from "zod";
 import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
@@ -38,7 +38,7 @@ const healthCheck = section(
     description: "Which nodes get requests. The balancer's own /health asks a node, it isn't always 200.",
   },
   {
-    // In 5 s and more a leader has long changed.
+    // An interval of 5 s or more would detect a leader change far too late.
     interval: option(duration({ min: "50ms", max: "10m" }).default("500ms"), {
       description: "How often every node is asked whether it is ready, and whether it leads.",
       apply: hot,
@@ -239,7 +239,7 @@ const geographic = section(
   },
 );
 
-/** `load_balancer` in files. Writes and admin calls go to whichever node leads, never to a fixed one. */
+/** Writes and admin calls go to the current leader, never to a fixed node. */
 export const loadBalancer = section(
   { title: "Load balancer", description: "What stands in front of the nodes.", onlyOn: serviceTargets },
   {

@@ -1,4 +1,4 @@
-/** Metrics, logs and traces of a node, and how they are collected. */
+/** Options for a node's metrics, logs and traces, and for their collection. */
 import { z } from "zod";
 import { host, httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
@@ -9,7 +9,7 @@ import { absolutePath, port } from "../kit/text.ts";
 const tracing = section(
   { title: "Tracing", description: "Traces of requests over OTLP.", planned: true },
   {
-    // Off unless asked for: without a collector at the endpoint every export fails.
+    // Off by default, because every export fails without a collector at the endpoint.
     enabled: option(z.boolean().default(false), {
       description: "Sends traces.",
       apply: "rolling",
@@ -26,7 +26,6 @@ const tracing = section(
   },
 );
 
-/** `monitoring` in files. */
 export const monitoring = section(
   { title: "Monitoring", description: "Metrics, logs, traces and alerts." },
   {

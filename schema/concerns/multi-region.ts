@@ -1,4 +1,4 @@
-/** What a node knows of the other regions of its cluster. The plan writes it from `regions` of a spec. */
+/** Node options that describe the cluster's other regions. The plan derives them from the spec's `regions`. */
 import { z } from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
@@ -19,7 +19,6 @@ const region = section(
   },
 );
 
-/** `multi_region` in files. */
 export const multiRegion = section(
   { title: "Several regions", description: "What a node knows of the other regions. Written by the plan." },
   {

@@ -1,4 +1,4 @@
-/** Connections of a node: those it accepts, and those it opens to nodes and backends. */
+/** Options for a node's inbound connections and its outbound connections to nodes and backends. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
@@ -27,7 +27,6 @@ const connectionPool = section(
   },
 );
 
-/** `network` in files. */
 export const network = section(
   {
     title: "Network",
@@ -64,7 +63,7 @@ export const network = section(
       apply: "rolling",
       planned: true,
     }),
-    // Room for as many watches and waiting claims as are allowed by default, and a thousand more.
+    // Covers the default limits of watches and waiting claims, plus a thousand.
     maxConcurrentConnections: option(z.int().min(10).max(1_000_000).default(4_000), {
       description:
         "Connections that the API keeps at once; claims that wait may hold half of them. Beyond them probes and admin routes are still answered, and other requests get 503.",

@@ -1,4 +1,4 @@
-/** The node itself: who it is, which of the two roles it has, and where it stands. */
+/** Options for a node's identity, role and location. */
 import { z } from "zod";
 import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
@@ -13,7 +13,7 @@ export const placeName = () =>
       "a letter or digit, then up to 62 letters (A to Z), digits, spaces and . _ -",
     );
 
-/** Labels in the form of Kubernetes: names and values of at most 63 characters. */
+/** Kubernetes-style labels, with names and values of at most 63 characters. */
 export const nodeLabels = () =>
   z.record(
     z
@@ -25,7 +25,7 @@ export const nodeLabels = () =>
     labelValue(),
   );
 
-/** `node` in files. Leading is no role: leaders are elected. What a node does for artifacts is `artifacts.role`. */
+/** Leader is not a role, because leaders are elected. A node's role for artifacts is `artifacts.role`. */
 export const node = section(
   { title: "Node", description: "Identity and place of the node." },
   {

@@ -1,4 +1,4 @@
-/** What watches a cluster: Prometheus, alerts, Alertmanager, Grafana and exporters. Nothing here reaches a node's config. */
+/** Options for Prometheus, alerts, Alertmanager, Grafana and the exporters. None of them is part of a node config. */
 import { z } from "zod";
 import { host, httpUrl, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
@@ -33,7 +33,7 @@ const prometheus = section(
   },
 );
 
-/** From which value on an alert fires. Names are those of the alerts. */
+/** Thresholds are named after their alerts. */
 const thresholds = section(
   { title: "Thresholds", description: "From which value on alerts fire." },
   {
@@ -214,7 +214,6 @@ const exporter = (title: string, description: string, defaultImage: string) =>
     },
   );
 
-/** `observability` in files. */
 export const observability = section(
   {
     title: "Observability",

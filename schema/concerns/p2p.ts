@@ -1,11 +1,14 @@
-/** The libp2p host: discovery, join requests, gossip and block transfer. Never membership or durable state. */
+/**
+ * Options for the libp2p host: discovery, join requests, gossip and block transfer. It never handles membership or durable
+ * state.
+ */
 import { z } from "zod";
 import { portPattern } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath, multiaddr, port } from "../kit/text.ts";
 import { tls } from "./tls.ts";
 
-/** A listen address: an IP address of the host and a TCP port. UDP is served by nothing and so is refused. */
+/** A local IP address and a TCP port. UDP is not supported. */
 const listenMultiaddr = () =>
   z
     .string()
@@ -51,7 +54,6 @@ const discovery = section(
   },
 );
 
-/** `p2p` in files. */
 export const p2p = section(
   { title: "P2P", description: "Traffic between nodes outside of consensus." },
   {
@@ -98,7 +100,7 @@ export const p2p = section(
   },
 );
 
-/** The TCP port in a listen address. */
+/** Returns the TCP port of a listen address. */
 export function listenPort(listenAddr: string): number {
   return Number(listenAddr.slice(listenAddr.lastIndexOf("/") + 1));
 }

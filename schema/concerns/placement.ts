@@ -1,9 +1,8 @@
-/** Where the nodes of a cluster stand. Each node's own config names its place under `node`. */
+/** Options for the location of a cluster's nodes. A node config has its own location under `node`. */
 import { z } from "zod";
 import { option, section } from "../kit/option.ts";
 import { nodeLabels, placeName } from "./node.ts";
 
-/** `placement` in files. */
 export const placement = section(
   {
     title: "Placement",

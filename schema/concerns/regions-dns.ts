@@ -1,4 +1,4 @@
-/** The one name under which clients find the region that is to answer them. */
+/** Options for the shared DNS name that routes clients to a region. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
@@ -13,7 +13,7 @@ const domainName = () =>
       "a domain name in lower case, without a dot at its end",
     );
 
-/** `regions.dns` in files. */
+/** The `regions.dns` section. */
 export const regionsDns = section(
   {
     title: "Shared name of the regions",

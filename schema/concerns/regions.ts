@@ -1,4 +1,4 @@
-/** Regions and clouds that a cluster is deployed to, and what holds when one is lost. */
+/** Options for the regions and clouds of a cluster, and for the loss of a region. */
 import { z } from "zod";
 import { host, httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
@@ -198,7 +198,6 @@ const connectivity = section(
   },
 );
 
-/** `regions` in files. */
 export const regions = section(
   { title: "Regions", description: "The places that a multi-region cluster is deployed to." },
   {

@@ -1,5 +1,5 @@
 /**
- * Copies of workload data (models, vectors, artifacts). The cluster's state is replicated by its engine, always
+ * Options for replicating workload data (models, vectors, artifacts). The engine always replicates the cluster's state
  * synchronously.
  */
 import { z } from "zod";
@@ -26,7 +26,6 @@ const crossRegion = section(
   },
 );
 
-/** `replication` in files. */
 export const replication = section(
   { title: "Replication", description: "Copies of workload data.", planned: true },
   {

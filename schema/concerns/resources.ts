@@ -1,4 +1,4 @@
-/** What a node may use of its machine. */
+/** Options for a node's CPU, memory and disk usage. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
@@ -46,7 +46,7 @@ const limits = section(
 const cpu = section(
   { title: "CPU", description: "Placement on cores.", planned: true },
   {
-    // 1 would halve a machine of two cores.
+    // A default of 1 would take half of a two-core host.
     reserved: option(z.int().min(0).max(256).default(0), {
       description: "Cores of the machine that are left to other processes.",
       unit: "cores",
@@ -72,7 +72,7 @@ const cpu = section(
 const memory = section(
   { title: "Memory", description: "How memory is taken.", planned: true },
   {
-    // hugepages and preferred fail on machines that were not set up for them.
+    // `hugepages` and `preferred` fail on hosts that are not configured for them.
     allocation: option(z.enum(["default", "hugepages"]).default("default"), {
       description: "Page size; hugepages have to be set aside on the machine first.",
       apply: "rolling",
@@ -103,7 +103,6 @@ const disk = section(
   },
 );
 
-/** `resources` in files. */
 export const resources = section(
   { title: "Resources", description: "Cores, memory and disk of a node." },
   {
@@ -115,7 +114,6 @@ export const resources = section(
   },
 );
 
-/** `gc` in files. */
 export const gc = section(
   {
     title: "Garbage collection",

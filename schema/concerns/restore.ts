@@ -1,12 +1,12 @@
-/** Bootstrapping a new cluster from a backup. */
+/** Options for bootstrapping a new cluster from a backup. */
 import { z } from "zod";
 import { option, section } from "../kit/option.ts";
 import { time, timeOrLatest } from "../kit/text.ts";
 
-/** Starts the readiness reason of a member whose restore has failed. The provider stops waiting when it sees it. */
+/** Prefix of the readiness reason of a member whose restore has failed. The provider stops waiting when it sees it. */
 export const restoreFailure = "restore failed: ";
 
-/** What health and readiness report if the backup location holds another timeline. Previews repeat it. */
+/** The message that health, readiness and previews report if the backup location holds another timeline. */
 export const backupConflict =
   "backups are stopped because the backup location holds another timeline: restore it (restore.from), or start a new history (an unused backup.storage.prefix)";
 
@@ -17,7 +17,6 @@ const location = z
     "s3://bucket/prefix or an absolute path",
   );
 
-/** `restore` in files. */
 export const restore = section(
   {
     title: "Restore",

@@ -1,4 +1,4 @@
-/** Security of the API: who gets in, what they may do, what is written down, and which TLS is spoken. */
+/** Options for API security: authentication, authorization, audit logging and TLS policy. */
 import { z } from "zod";
 import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
@@ -268,7 +268,6 @@ const tls = section(
   },
 );
 
-/** `security` in files. */
 export const security = section(
   { title: "Security", description: "Credentials, permissions, audit and TLS policy." },
   {

@@ -1,4 +1,4 @@
-/** Where a node keeps its data, how much, and how its database writes. An acknowledged write survives a power cut in any case. */
+/** Options for a node's data directories, size limits and database. Acknowledged writes survive a power failure regardless. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
@@ -31,7 +31,7 @@ const database = section(
       description: "Journal of the database. Group commit needs the write-ahead log.",
       apply: "restart",
     }),
-    // NORMAL may lose acknowledged writes; it can be read so that a rule can say so.
+    // NORMAL can lose acknowledged writes. It is parsed only so that a rule can reject it with that reason.
     synchronous: option(z.enum(["FULL", "EXTRA", "NORMAL"]).default("FULL"), {
       description: "When the database waits for the disk. NORMAL is rejected: it can lose acknowledged writes.",
       apply: "rolling",
@@ -40,7 +40,6 @@ const database = section(
   },
 );
 
-/** `storage` in files. */
 export const storage = section(
   { title: "Storage", description: "Directories, limits and retention of a node." },
   {
@@ -61,7 +60,7 @@ export const storage = section(
       apply: "rolling",
       planned: true,
     }),
-    // Fits the volume's default size.
+    // Fits into the default volume size.
     maxSize: option(size({ min: "100MB", max: "1000TB" }).default("50GB"), {
       description:
         "Limit of a node's database, without its write-ahead log: history goes first, then writes that add are refused. On etcd the smaller of this and consensus.quota holds, from a member's next start on. Also the limit of one blob that is uploaded for a model.",

@@ -1,22 +1,21 @@
-/** Options that every target has: how long `pulumi up` waits, and what a destroy leaves. */
+/** Options shared by all targets: how long `pulumi up` waits, and what a destroy keeps. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, type TargetKind } from "../kit/option.ts";
 
-/** How long a start may take. `what` ends the sentence "How long `pulumi up` waits until …". */
+/** `subject` completes the sentence "How long `pulumi up` waits until … is ready". */
 export const startTimeout = (byDefault: string, what: string) =>
   option(duration({ min: "5s", max: "15m" }).default(byDefault), {
     description: `How long \`pulumi up\` waits until ${what} is ready.`,
     apply: "hot",
   });
 
-/** How long a stop may take. */
 export const stopTimeout = () =>
   option(duration({ min: "1s", max: "10m" }).default("30s"), {
     description: "How long a node may take to stop before it is killed.",
     apply: "hot",
   });
 
-/** Whether data outlives the cluster. `what` ends the sentence "Keeps … on destroy". */
+/** `subject` completes the sentence "Keeps … on destroy". */
 export const keepData = (what: string, decides: readonly TargetKind[] = []) =>
   option(z.boolean().default(true), { description: `Keeps ${what} on destroy.`, apply: "hot", decides });

@@ -1,4 +1,4 @@
-/** Where a cluster runs, and what is particular to that place. Nothing here reaches the node's own config. */
+/** Options for the deployment targets. None of them is part of a node config. */
 import { z } from "zod";
 import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
@@ -160,7 +160,7 @@ const compose = section(
     startTimeout: startTimeout("90s", "a node, and then the whole cluster,"),
     stopTimeout: stopTimeout(),
     keepData: keepData("the volumes of the nodes", ["compose"]),
-    // More than an engine itself may have open is refused, and engines in containers have as few as 20,000.
+    // Docker rejects a limit above its own, and engines that run in a container may have only 20,000.
     openFiles: option(z.int().min(1_024).max(1_048_576).default(16_384), {
       description: "Files that a node may have open (ulimit nofile).",
       unit: "files",
@@ -169,7 +169,6 @@ const compose = section(
   },
 );
 
-/** `target` in files. */
 export const target = section(
   { title: "Target", description: "Where the cluster runs.", decides: ["kubernetes"] },
   {

@@ -1,19 +1,18 @@
-/** TLS as one reusable group: the API, the traffic between nodes and external consensus endpoints all have it. */
+/** A reusable TLS section, used for the API, node-to-node traffic and external etcd endpoints. */
 import { z } from "zod";
 import { option, type OptionDetails, section, type SectionDetails } from "../kit/option.ts";
 import { absolutePath } from "../kit/text.ts";
 
-/** What differs between the places that have a TLS group. */
 interface TlsPlace extends SectionDetails {
-  /** Whether the other side has to show a certificate. */
+  /** The default for whether the peer must present a certificate. */
   verifyPeer: boolean;
-  /** Where the node is only the client, and takes the files alone. */
+  /** Set if the node is only a client and uses only the file options. */
   filesAlone?: true;
-  /** Of `enabled`. */
+  /** The `decides` metadata of `enabled`. */
   enabledDecides?: OptionDetails["decides"];
 }
 
-/** A TLS group. Files are paths on the node's host; whoever runs the node must be able to read them. */
+/** Files are paths on the node's host and must be readable by the user that runs the node. */
 export function tls(place: TlsPlace) {
   const until = (holds: string) => (place.filesAlone ? { planned: holds } : {});
   return section(

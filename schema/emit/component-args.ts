@@ -1,5 +1,5 @@
 /**
- * The named args interfaces of the components, written as TypeScript. Inference from zod would erase every field in a
+ * Generates the components' args as named TypeScript interfaces. Types inferred from zod would lose all fields in a Pulumi
  * package schema.
  */
 import { z } from "zod";
@@ -17,9 +17,10 @@ import {
 } from "../kit/walk.ts";
 import { firstRelease } from "./json-schema.ts";
 
-/** The text of `components/generated/args.ts`. */
+/** Returns the content of `components/generated/args.ts`. */
 export function componentArgs(cluster: z.ZodObject): string {
-  // What decides on every target which resources exist must be known before anything runs: no `Input`, nor its section.
+  // Options that determine the resources on every target must be known up front, so they and their sections are not
+  // `Input`s.
   const plainRoots = new Set(
     listOptions(cluster)
       .filter(({ details }) => targetKinds.every((kind) => details.decides?.includes(kind)))
@@ -72,12 +73,12 @@ function typeText(field: z.core.$ZodType, path: readonly string[], plain: boolea
   return input("string");
 }
 
-/** A branch of a union has no name of its own, so its fields are written out. */
+/** A union branch has no named interface, so its fields are inlined. */
 function branchText(branch: z.core.$ZodType, path: readonly string[], plain: boolean): string {
   const inner = unwrap(branch);
   if (!(inner instanceof z.ZodObject)) return typeText(branch, path, plain);
   const fields = Object.entries(shapeOf(inner)).map(
-    // The discriminator stays plain, or TypeScript could not tell the branches apart.
+    // The discriminator is not an `Input`, or TypeScript could not narrow the union.
     ([name, field]) =>
       `${name}${isRequired(field) ? "" : "?"}: ${typeText(field, [...path, name], plain || unwrap(field) instanceof z.ZodLiteral)}`,
   );

@@ -1,4 +1,4 @@
-/** JSON Schema of the model, in the names of files, for editors and for anything that isn't TypeScript. */
+/** Generates the model's JSON Schema with snake_case names, for editors and non-TypeScript tools. */
 import { z } from "zod";
 import { durationBounds, durationPattern } from "../kit/duration.ts";
 import { describeOption } from "../kit/limits.ts";
@@ -6,10 +6,9 @@ import { snakeCase } from "../kit/naming.ts";
 import { sizeBounds, sizePattern } from "../kit/size.ts";
 import { optionDetails, sectionDetails } from "../kit/walk.ts";
 
-/** A JSON Schema, or a part of one. */
 type JsonSchema = Record<string, unknown>;
 
-/** Keywords of ours: bounds that JSON Schema can't express, and what a change does. Editors ignore what they don't know. */
+/** Custom keywords for bounds that JSON Schema cannot express, and for option metadata. Editors ignore unknown keywords. */
 export const keywords = {
   minimumDuration: "x-minimum-duration",
   maximumDuration: "x-maximum-duration",
@@ -22,7 +21,7 @@ export const keywords = {
   since: "x-since",
 } as const;
 
-/** The JSON Schema (draft 7, which editors understand) of what a file may hold. */
+/** Returns the JSON Schema for a file. Uses draft 7, which editors support. */
 export function jsonSchemaOf(schema: z.ZodType): JsonSchema {
   const generated = z.toJSONSchema(schema, {
     target: "draft-7",
@@ -65,10 +64,10 @@ function annotations(schema: z.core.$ZodType): JsonSchema {
   return result;
 }
 
-/** The release in which everything without a `since` of its own came. */
+/** The default for `since`. */
 export const firstRelease = "0.1.0";
 
-/** Renames property names to snake_case, and takes out the empty defaults of sections. */
+/** Converts property names to snake_case and removes the empty defaults of sections. */
 function inFileNames(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(inFileNames);
   if (typeof value !== "object" || value === null) return value;
@@ -92,7 +91,7 @@ function isEmptyMap(value: unknown): boolean {
   return typeof value === "object" && value !== null && !Array.isArray(value) && Object.keys(value).length === 0;
 }
 
-/** The JSON Schema of a `Pulumi.<stack>.yaml`: the cluster under its config key, secrets also in Pulumi's encrypted form. */
+/** Returns the JSON Schema of a `Pulumi.<stack>.yaml`: the cluster under its config key, with secrets optionally encrypted. */
 export function stackFileSchema(cluster: JsonSchema): JsonSchema {
   const { $schema, required, ...clusterSchema } = cluster;
   return {
@@ -122,7 +121,7 @@ export function stackFileSchema(cluster: JsonSchema): JsonSchema {
   };
 }
 
-/** Lets every secret be given as `{secure: …}`, which `pulumi config set --secret --path` writes. */
+/** Allows every secret to be `{secure: …}`, as written by `pulumi config set --secret --path`. */
 function allowEncrypted(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(allowEncrypted);
   if (typeof value !== "object" || value === null) return value;

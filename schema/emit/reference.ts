@@ -1,4 +1,4 @@
-/** The reference pages under docs/reference: one for each section of the model, and those of rules, presets and variables. */
+/** Generates docs/reference: one page per section of the model, and the pages for rules, presets and environment variables. */
 import { z } from "zod";
 import { describeOption } from "../kit/limits.ts";
 import { snakeCase, wirePath } from "../kit/naming.ts";
@@ -17,7 +17,7 @@ import { firstRelease } from "./json-schema.ts";
 
 const notice = "<!-- Generated from schema/ by `npm run generate`. Edit the schema, not this page. -->\n\n";
 
-/** One page: a table of every option under `schema`, whose path in files starts with `path`. */
+/** Returns a page with a table of all options in `schema`, which is located at `path`. */
 export function sectionPage(schema: z.core.$ZodType, path: readonly string[]): string {
   const inner = unwrap(schema);
   const details = inner instanceof z.ZodObject ? sectionDetails.get(inner) : undefined;
@@ -25,7 +25,7 @@ export function sectionPage(schema: z.core.$ZodType, path: readonly string[]): s
   return `${notice}${heading}${optionTable(listOptions(schema, path))}`;
 }
 
-/** A table of options. Apply says what a change does: see the index page. */
+/** The index page explains the Apply column. */
 function optionTable(options: readonly OptionNode[]): string {
   const rows = options.map((option) =>
     [
@@ -41,7 +41,7 @@ function optionTable(options: readonly OptionNode[]): string {
   return table(["Option", "Type", "Default", "Range", "Apply", "Meaning", "Since"], rows);
 }
 
-/** The option's path in files; `[]` and `*` stand for list positions and map keys. */
+/** Returns the option's snake_case path. `[]` stands for a list index and `*` for a map key. */
 function optionName(option: OptionNode): string {
   return wirePath(option.path).replaceAll(".[]", "[]");
 }
@@ -59,13 +59,13 @@ function rangeText(option: OptionNode): string {
   return range.min === undefined ? `at most ${range.max ?? ""}` : `at least ${range.min}`;
 }
 
-/** The page of the rules between fields. */
+/** Returns the page of cross-field rules. */
 export function rulesPage(rules: readonly Pick<Rule<never>, "id" | "severity" | "description">[]): string {
   const rows = rules.map((rule) => [`\`${rule.id}\``, rule.severity, rule.description].map(escapeCell));
   return `${notice}# Rules\n\nAn error refuses the spec; a warning is printed and the plan goes on. A rule about a planned option refuses only where that option is set, and warns of nothing.\n\n${table(["Rule", "Severity", "Meaning"], rows)}`;
 }
 
-/** The page of environment variables that a node reads over its config file. */
+/** Returns the page of environment variables that override a node's config file. */
 export function environmentPage(options: readonly OptionNode[]): string {
   const rows = options.flatMap((option) =>
     (option.details.env ?? []).map((name) =>
@@ -78,7 +78,7 @@ export function environmentPage(options: readonly OptionNode[]): string {
   return `${notice}# Environment variables\n\nA variable takes precedence over the config file. For the admin token and the join token this includes the other form: \`QUORUMKIT_ADMIN_TOKEN\` overrides \`security.admin_token_file\`, with a warning if the tokens differ.\n\n${table(["Variable", "Option", "Type", "Meaning"], rows)}`;
 }
 
-/** The page of presets: what each one sets over the defaults. */
+/** Returns the page that lists the values of each preset. */
 export function presetsPage(
   groups: readonly { title: string; presets: readonly (readonly [string, unknown])[] }[],
 ): string {
@@ -91,7 +91,6 @@ export function presetsPage(
   return `${notice}# Presets\n\nLater layers win: schema defaults, system, preset, size, then the stack file.\n\n${body.join("\n")}`;
 }
 
-/** The index of the reference pages. */
 export function indexPage(pages: readonly (readonly [file: string, title: string])[]): string {
   const list = pages.map(([file, title]) => `- [${title}](${file})`).join("\n");
   return `${notice}# Reference\n\nWhat a change to an option does to a running node (column Apply):\n\n- **hot**: taken over by a reload, nothing restarts;\n- **rolling**: nodes restart one at a time, the leader last;\n- **restart**: all nodes stop first;\n- **migrate**: data has to be moved; \`pulumi up\` refuses it and names the procedure.\n\nAn option that is marked **Planned** is checked, and nothing acts on it yet. Where it differs from its default, previews, \`quorumkit validate\` and nodes warn of it. Previews warn too where an option is set that only another target acts on.\n\n${list}\n`;

@@ -1,4 +1,4 @@
-/** Walks a config file along a format's table: every key is mapped, dropped with a reason, or an error. */
+/** Applies a format's mapping table to a config file. Every key is mapped, dropped with a reason, or reported as an error. */
 import { isMap } from "../kit/maps.ts";
 import { clusterSpecSchema } from "../cluster-spec.ts";
 import { camelCase } from "../kit/naming.ts";
@@ -15,21 +15,20 @@ interface Tree {
 
 interface Place {
   draft: Draft;
-  /** Real keys and positions. */
+  /** The actual keys and indexes. */
   path: readonly (string | number)[];
-  /** Positions that a `[]` in `to` takes, outermost first. */
+  /** The indexes that replace each `[]` in `to`, outermost first. */
   positions: readonly number[];
 }
 
-/** Texts that stand for something else in the guides: `NODE_1_IP`, `PEER_ID`, `$2b$12$...`. */
+/** Placeholders used in the guides: `NODE_1_IP`, `PEER_ID`, `$2b$12$...`. */
 const placeholder = /(?:^|[^A-Za-z0-9])[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)*_(?:IP|ID)(?:$|[^A-Za-z0-9])|\.\.\.$/;
 
-/** Applies the table of a format to the source of a draft. */
 export function applyTable(format: Format, draft: Draft): void {
   walk(treeOf(format.entries), draft.source, { draft, path: [], positions: [] });
 }
 
-/** How many values of a file a format knows. */
+/** Counts the values in a file that a format recognizes. */
 export function countKnown(format: Format, source: unknown): number {
   return count(treeOf(format.entries), source);
 }
@@ -164,7 +163,7 @@ function schemaName(part: string | number): string | number {
   return typeof part === "number" ? part : camelCase(part);
 }
 
-/** Providers are a union, whose branch isn't known before their type is set: their secrets are told by name. */
+/** Providers are a union whose branch is unknown until their type is set, so their secrets are detected by name. */
 function isSecretName(to: string): boolean {
   return /(?:^|[._])secret$/.test(to);
 }

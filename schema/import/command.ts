@@ -17,7 +17,7 @@ interface CommandBuilder<Option> {
   action(run: (request: ImportOptions & { config: string; json: boolean }) => Promise<void>): this;
 }
 
-/** What differs between the two programs. */
+/** The program-specific operations. */
 interface ImportHost {
   parseCount: (text: string) => number;
   readFile: (file: string) => string | Promise<string>;
@@ -25,7 +25,7 @@ interface ImportHost {
   note: (colour: "red" | "yellow" | "dim", word: string, text: string) => void;
   /** Prints the result to standard output. */
   print: (text: string) => void;
-  /** Makes the command fail with exit code 78. */
+  /** Fails the command with exit code 78. */
   fail: (message: string, document: ImportReport["document"], json: boolean) => void;
 }
 

@@ -1,7 +1,4 @@
-/**
- * Changes of form between the guides' config files and the spec: bare numbers get their unit, words become those of the
- * options.
- */
+/** Converts values from the guides' config files to the spec's formats: adds units to numbers and maps enum values. */
 import type { Conversion } from "./types.ts";
 
 const isCount = (value: unknown): value is number => typeof value === "number" && Number.isInteger(value) && value >= 0;
@@ -24,19 +21,18 @@ export const mebibytes = number("a whole number of MiB", (value) => `${value}Mi`
 /** `512` -> `512MB`. */
 export const megabytes = number("a whole number of MB", (value) => `${value}MB`);
 
-/** `10485760` -> `10Mi`; a number of bytes that is no multiple of 1024 stays one. */
+/** `10485760` -> `10Mi`. A number that is not a multiple of 1024 stays in bytes. */
 export const bytes = number("a whole number of bytes", (value) => {
   if (value % 2 ** 20 === 0) return `${value / 2 ** 20}Mi`;
   return value % 2 ** 10 === 0 ? `${value / 2 ** 10}Ki` : `${value}B`;
 });
 
-/** `8` -> `"8"`: a CPU quantity is a text. */
+/** `8` -> `"8"`, because a CPU quantity is a string. */
 export const cpuQuantity: Conversion = {
   wants: "a number of cores",
   convert: (value) => (typeof value === "number" ? String(value) : typeof value === "string" ? value : undefined),
 };
 
-/** One word for another. */
 export function words(table: Readonly<Record<string, unknown>>): Conversion {
   return {
     wants: `one of ${Object.keys(table).join(", ")}`,
@@ -44,7 +40,7 @@ export function words(table: Readonly<Record<string, unknown>>): Conversion {
   };
 }
 
-/** The level names of Python and of the other guides. */
+/** Maps the log levels of Python and the other guides. */
 export const logLevel: Conversion = {
   wants: "one of DEBUG, INFO, WARNING, ERROR, CRITICAL",
   convert: (value) =>
@@ -60,7 +56,6 @@ export const logLevel: Conversion = {
       : undefined,
 };
 
-/** `true` stands for one value, `false` for another. */
 export function whether(whenTrue: unknown, whenFalse: unknown): Conversion {
   return {
     wants: "true or false",
@@ -68,19 +63,19 @@ export function whether(whenTrue: unknown, whenFalse: unknown): Conversion {
   };
 }
 
-/** One value that becomes a list of it. */
+/** Wraps a string in a list. */
 export const listed: Conversion = {
   wants: "a text",
   convert: (value) => (typeof value === "string" ? [value] : undefined),
 };
 
-/** A list becomes its length. */
+/** Converts a list to its length. */
 export const length: Conversion = {
   wants: "a list",
   convert: (value) => (Array.isArray(value) ? value.length : undefined),
 };
 
-/** `-1` -> `1`: the direction is said elsewhere. */
+/** `-1` -> `1`. The direction is a separate option. */
 export const magnitude: Conversion = {
   wants: "a whole number",
   convert: (value) => (typeof value === "number" && Number.isInteger(value) ? Math.abs(value) : undefined),
@@ -106,7 +101,7 @@ export const addressPort: Conversion = {
   convert: (value) => splitAddress(value)?.port,
 };
 
-/** `/ip4/node-1/tcp/4001` -> `/dns4/node-1/tcp/4001`: a name is no IP address. */
+/** `/ip4/node-1/tcp/4001` -> `/dns4/node-1/tcp/4001`, because a hostname is not an IP address. */
 export const multiaddrs: Conversion = {
   wants: "a list of multiaddrs",
   convert: (value) =>

@@ -1,4 +1,4 @@
-/** The config files of the Coordinator: guide 003's node config, recovery config and tuning blocks, in JSON. */
+/** Imports the Coordinator's JSON config files: the node config, recovery config and tuning blocks of guide 003. */
 import { valueAt } from "../kit/problems.ts";
 import { parseSize } from "../kit/size.ts";
 import { bytes, logLevel, mebibytes, megabytes, milliseconds, seconds, sqliteFile } from "./conversions.ts";
@@ -12,7 +12,7 @@ const inSeconds = {
   reason: "the guide names no unit; seconds, written as a duration",
   ruling: unit,
 };
-/** What a node is given where the spec says nothing (resources.requests.memory). */
+/** The default of resources.requests.memory. */
 const defaultMemoryRequest = "2Gi";
 
 export const coordinator: Format = {
@@ -100,7 +100,7 @@ function finishMembers(piece: Workpiece): void {
   }
 }
 
-/** The nodes of a recovery config are all members of the cluster. */
+/** All nodes in a recovery config are members. */
 function finishNodes(piece: Workpiece): void {
   const nodes = valueAt(piece.source, ["nodes"]);
   if (!Array.isArray(nodes) || nodes.length === 0) return;
@@ -110,7 +110,7 @@ function finishNodes(piece: Workpiece): void {
   takeCommon(piece, nodes, { path: ["data_dir"], to: "storage.data_dir", ruling: "import.node-data-directories" });
 }
 
-/** A node can't be promised more memory than it may take. */
+/** The memory request must not exceed the limit. */
 function finishMemory(piece: Workpiece): void {
   const limit = piece.get("resources.limits.memory");
   if (typeof limit !== "string" || parseSize(limit) >= parseSize(defaultMemoryRequest)) return;

@@ -1,4 +1,4 @@
-/** A spec in the making: set by paths, with a record of where every value came from. */
+/** A spec under construction. Values are set by path, and the origin of each is recorded. */
 import { show, valueAt } from "../kit/problems.ts";
 import type { ImportNote, ImportProblem, Mapping, Workpiece } from "./types.ts";
 
@@ -11,7 +11,6 @@ export function parsePath(path: string): (string | number)[] {
     .map((part) => (/^\[\d+\]$/.test(part) ? Number(part.slice(1, -1)) : part));
 }
 
-/** The workpiece of an import. */
 export class Draft implements Workpiece {
   readonly source: unknown;
   readonly spec: Record<string, unknown> = {};
@@ -61,7 +60,7 @@ export class Draft implements Workpiece {
     return undefined;
   }
 
-  /** Adds a note, once; that a value changed its form says more than that it changed its name. */
+  /** Adds a note unless it is a duplicate. A `converted` note replaces a `renamed` one. */
   note(note: ImportNote): void {
     const place = this.notes.findIndex((other) => samePlace(other, note));
     if (place === -1) this.notes.push(note);

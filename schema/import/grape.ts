@@ -1,4 +1,4 @@
-/** The config files of the Grape vector database: guide 004's node files, TLS, roles, API keys and tuning, in YAML. */
+/** Imports the Grape vector database's YAML config files: the node, TLS, role, API key and tuning files of guide 004. */
 import { addressHost, addressPort, mebibytes, milliseconds, seconds, whether } from "./conversions.ts";
 import { addressReason, countPeers, identityReason } from "./nodes.ts";
 import { dropped, handled, option, options, type Format, type Workpiece } from "./types.ts";
@@ -129,7 +129,7 @@ function finishQuantization(piece: Workpiece): void {
   });
 }
 
-/** Building in parallel is what more than one thread does. */
+/** Parallel construction is expressed by having more than one thread. */
 function finishConstruction(piece: Workpiece): void {
   const from = "index.enable_parallel_construction";
   const parallel = piece.readSwitch(from);

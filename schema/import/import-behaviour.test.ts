@@ -10,7 +10,7 @@ const bcrypt = "$2b$12$abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0";
 const errorsOf = ({ problems }: Imported) =>
   problems.filter(({ severity }) => severity === "error").map(({ path, rule, message }) => ({ path, rule, message }));
 
-test("a duplicate key is refused with its place", () => {
+test("rejects a duplicate key with its location", () => {
   const imported = importConfig("api:\n  port: 8080\n  port: 8081\n");
   assert.equal(imported.spec, undefined);
   const [problem] = imported.problems;
@@ -18,7 +18,7 @@ test("a duplicate key is refused with its place", () => {
   assert.match(problem.message, /^line 3, column 3: /);
 });
 
-test("a text that is no config is refused", () => {
+test("rejects text that is not a config", () => {
   for (const [text, message] of [
     ["", /is empty/],
     ["just words", /holds no section/],
@@ -35,7 +35,7 @@ test("a text that is no config is refused", () => {
   }
 });
 
-test("an unknown key is an error that names the nearest key and hides the value", () => {
+test("rejects an unknown key, suggests the nearest one and hides the value", () => {
   const imported = importConfig("api:\n  prt: hunter2\nconsensus:\n  algorithm: raft\n");
   assert.equal(imported.spec, undefined);
   assert.deepEqual(errorsOf(imported), [
@@ -44,7 +44,7 @@ test("an unknown key is an error that names the nearest key and hides the value"
   assert.doesNotMatch(JSON.stringify(imported), /hunter2/);
 });
 
-test("unknown keys of lists and nested sections are found", () => {
+test("finds unknown keys in lists and nested sections", () => {
   const text = "cluster:\n  enabled: true\n  peers:\n    - {id: a, adress: 'b:1'}\n    - {id: c, address: 'd:1'}\n";
   assert.deepEqual(
     errorsOf(importConfig(text)).map(({ path }) => path),
@@ -57,7 +57,7 @@ test("unknown keys of lists and nested sections are found", () => {
   );
 });
 
-test("keys that several formats have need the format by name", () => {
+test("requires an explicit format if the keys fit several formats", () => {
   const text = "monitoring:\n  log_level: warn\n";
   assert.equal(importConfig(text).problems[0]?.rule, "unknown-format");
   assert.deepEqual(importConfig(text, { format: "grape", name: "search" }).spec, {
@@ -67,7 +67,7 @@ test("keys that several formats have need the format by name", () => {
   });
 });
 
-test("a value of the wrong type is refused at its place in the file", () => {
+test("reports a value of the wrong type at its path in the file", () => {
   const imported = importConfig(
     '{"node_id": "a", "heartbeat_interval": "50ms", "port": "x", "enable_redundancy": "yes"}',
   );
@@ -82,7 +82,7 @@ test("a value of the wrong type is refused at its place in the file", () => {
   );
 });
 
-test("a value that the spec refuses is a problem at its place in the file", () => {
+test("reports a spec validation error at its path in the file", () => {
   const imported = importConfig("self_healing:\n  healing_interval: 5s\n");
   const [problem] = imported.problems;
   assert.equal(problem?.message, "healing_interval must be between 10s and 30m0s, got 5s");
@@ -113,7 +113,7 @@ test("bootstrap peers count as members unless the file has a cluster size", () =
   assert.ok(sized.notes.some(({ ruling }) => ruling === "ollamamax.multiaddr_hostname"));
 });
 
-test("the number of members is taken from the caller only where the file has none", () => {
+test("uses the caller's member count only if the file has none", () => {
   const file =
     '{"node_id": "a", "peers": [{"id": "b", "host": "b", "port": 8080}, {"id": "c", "host": "c", "port": 8080}]}';
   assert.equal(importConfig(file, { members: 3 }).spec?.["members"], 3);
@@ -123,7 +123,7 @@ test("the number of members is taken from the caller only where the file has non
   );
 });
 
-test("a cluster that is off has one member, and its host becomes that of the API", () => {
+test("imports a disabled cluster as one member whose host is the API host", () => {
   const coordinator = importConfig(
     '{"node_id": "a", "host": "10.0.0.5", "enable_redundancy": false, "peers": [{"id": "b", "host": "b", "port": 8080}]}',
   );
@@ -143,7 +143,7 @@ test("an election timeout below five heartbeats is rejected with its ruling", ()
   );
 });
 
-test("users, API keys and providers with secrets of one's own import, and no note shows a secret", () => {
+test("imports users, API keys and providers with unpublished secrets, and no note reveals a secret", () => {
   const secret = "correct-horse-battery-staple-0123456789";
   const jwt = importConfig(
     JSON.stringify({
@@ -175,7 +175,7 @@ test("users, API keys and providers with secrets of one's own import, and no not
     assert.doesNotMatch(JSON.stringify([notes, problems]), /correct-horse/);
 });
 
-test("switches of the index become one option", () => {
+test("merges the index flags into one option", () => {
   const index = (text: string) => importConfig(`index:\n  type: hnsw\n${text}`).spec?.["vectors"];
   assert.deepEqual(index("  enable_product_quantization: true\n"), {
     index: { type: "hnsw", quantization: "product" },
@@ -186,7 +186,7 @@ test("switches of the index become one option", () => {
   });
 });
 
-test("MAIF nodes of equal size give resources, caches become gateways", () => {
+test("imports the resources of equally sized MAIF nodes, and caches as gateways", () => {
   const node = (id: string, role: string) => ({
     id,
     host: `10.0.1.${id}`,
@@ -207,7 +207,7 @@ test("MAIF nodes of equal size give resources, caches become gateways", () => {
   });
 });
 
-test("no text makes an import throw", () => {
+test("never throws for any input", () => {
   const words = ["api", "node", "peers", "nodes", "cluster", "auto_scaler", "port", "__proto__", "constructor", "tls"];
   const value = fc.letrec((tie) => ({
     any: fc.oneof(

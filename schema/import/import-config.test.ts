@@ -26,7 +26,7 @@ function readRulings(): string[] {
   return [...page.matchAll(/^- `([a-z]+\.[a-z0-9_-]+)` \([\d:, -]+\): \S/gm)].map(([, id]) => id ?? "");
 }
 
-/** The config in a fixture: what stands in its ConfigMap, or its only document. */
+/** Returns a fixture's config: the content of its ConfigMap, or its only document. */
 function configIn(text: string): unknown {
   const documents = parseAllDocuments(text);
   assert.ok(Array.isArray(documents));
@@ -44,7 +44,7 @@ function leavesOf(value: unknown, path: readonly (string | number)[] = []): stri
   return items.flatMap(([name, item]) => leavesOf(item, [...path, name]));
 }
 
-/** True where a path of the file, or a pattern of it, is the leaf or holds it. */
+/** Whether a path or path pattern matches the leaf or one of its ancestors. */
 function covers(pattern: string, leaf: string): boolean {
   const parts = parsePath(pattern);
   const real = parsePath(leaf);
@@ -64,7 +64,7 @@ function lostLeaves(config: unknown, { mappings, notes, problems }: Imported): s
   return leavesOf(config).filter((leaf) => !handled.some((from) => from !== "" && covers(from, `${fragment}${leaf}`)));
 }
 
-/** What no note calls converted stands in the spec as it stood in the file. */
+/** Asserts that values without a `converted` note are the same in the spec as in the file. */
 function assertUnchanged(config: unknown, { spec, mappings, notes }: Imported): void {
   const converted = notes.filter(({ kind }) => kind === "converted").map(({ from }) => from);
   for (const { from, to } of mappings) {
@@ -101,7 +101,7 @@ for (const [name, { options, values, without }] of Object.entries(accepted)) {
     );
   });
 
-  test(`${name} comes back equal when its spec is written and read`, () => {
+  test(`the spec of ${name} survives a YAML round trip`, () => {
     const { spec } = importConfig(read(name), options ?? {});
     const [document] = parseAllDocuments(stringify(spec));
     const copy = document?.toJS() as unknown;
@@ -115,7 +115,7 @@ for (const [name, { options, values, without }] of Object.entries(accepted)) {
 }
 
 for (const [name, reasons] of Object.entries(rejected)) {
-  test(`${name} is rejected with the reason of a ruling`, () => {
+  test(`${name} is rejected with a ruling`, () => {
     const text = read(name);
     const imported = importConfig(text);
     assert.equal(imported.spec, undefined);
@@ -126,7 +126,7 @@ for (const [name, reasons] of Object.entries(rejected)) {
   });
 }
 
-test("every ruling that an import names stands in docs/guide-rulings.md", () => {
+test("every ruling that an import cites exists in docs/guide-rulings.md", () => {
   const outcomes = names.map((name) => importConfig(read(name), accepted[name]?.options ?? {}));
   const named = [
     ...outcomes.flatMap(({ notes, problems }) => [...notes, ...problems].map(({ ruling }) => ruling)),
@@ -139,7 +139,7 @@ test("every ruling that an import names stands in docs/guide-rulings.md", () => 
   );
 });
 
-test("what is dropped has a ruling and a reason", () => {
+test("every dropped key has a ruling and a reason", () => {
   for (const { entries } of Object.values(formats)) {
     for (const { action, from, ruling, reason } of entries) {
       if (action === "dropped") assert.ok(ruling !== undefined && reason !== undefined, from);
@@ -153,7 +153,7 @@ test("what is dropped has a ruling and a reason", () => {
   }
 });
 
-test("every table maps onto options that exist", () => {
+test("every table maps to existing options", () => {
   for (const format of Object.values(formats)) {
     for (const { from, to } of format.entries) {
       if (to === undefined) continue;
@@ -166,7 +166,7 @@ test("every table maps onto options that exist", () => {
   }
 });
 
-test("docs/guide-rulings.md has one line for every finding, and no id twice", () => {
+test("docs/guide-rulings.md has one entry for every finding and no duplicate IDs", () => {
   const list = JSON.parse(readFileSync(new URL("finding-ids.json", import.meta.url), "utf8")) as string[];
   assert.equal(list.length, 115);
   assert.equal(new Set(rulings).size, rulings.length);

@@ -1,4 +1,4 @@
-/** Turns a config file of the guides into a cluster spec. */
+/** Converts a config file from the guides to a cluster spec. */
 import { readClusterSpec } from "../cluster-spec.ts";
 import type { Problem } from "../kit/problems.ts";
 import { applyTable, countKnown } from "./apply-table.ts";
@@ -11,23 +11,22 @@ import { readFile, type FileContent } from "./read-file.ts";
 import { rulingOfRule } from "./rulings.ts";
 import type { Format, Imported, ImportFormat, ImportProblem } from "./types.ts";
 
-/** The formats, by name. */
 export const formats: Readonly<Record<ImportFormat, Format>> = { ollamamax, coordinator, grape, maif };
 
-/** What an import is told beside the file. */
+/** Options for an import. */
 export interface ImportOptions {
-  /** The format of the file; `auto`, the default, recognises it by its keys. */
+  /** The file's format. The default, `auto`, detects it from the keys. */
   format?: ImportFormat | "auto";
-  /** Name of the cluster, where the file has none; the name of the system otherwise. */
+  /** The cluster name if the file has none. Defaults to the system name. */
   name?: string;
-  /** Number of members, where the file doesn't say; one otherwise. */
+  /** The number of members if the file does not specify it. Defaults to one. */
   members?: number;
 }
 
 /**
- * Reads a config file, YAML or JSON, and maps every key of it onto a cluster spec. Keys that no format has, values that
- * the spec refuses, and what the rulings reject are errors; what is renamed or dropped is noted. The spec holds what
- * the file says, over the defaults of its system.
+ * Parses a YAML or JSON config file and maps every key to a cluster spec. Unknown keys, invalid values and anything that the
+ * rulings reject are errors; renamed and dropped keys produce notes. The spec contains the file's values, which apply on top
+ * of its system's defaults.
  */
 export function importConfig(text: string, given: ImportOptions = {}): Imported {
   const content = readFile(text);
@@ -53,7 +52,7 @@ function refuse(problems: ImportProblem[], { notes }: FileContent): Imported {
   return { format: undefined, spec: undefined, problems, notes, mappings: [] };
 }
 
-/** The format that knows the most values of a file; a problem where none or several do. */
+/** Returns the format that recognizes the most values, or a problem if none does or several tie. */
 function recognise(config: Record<string, unknown>, wanted: ImportFormat | "auto"): Format | ImportProblem {
   if (wanted !== "auto") return formats[wanted];
   const scored = Object.values(formats).map((format) => ({
@@ -94,7 +93,7 @@ function completeName(draft: Draft, name: string): void {
   draft.note({ kind: "added", from: "", to: "name", reason, ruling: "import.cluster-name" });
 }
 
-/** The problems of the spec, at the places of the file; without those of values that are errors already. */
+/** Validates the spec and maps problems back to paths in the file. Skips values that already have an error. */
 function validate(draft: Draft): ImportProblem[] {
   const { errors, warnings } = readClusterSpec(draft.spec);
   const refused = new Set(draft.problems.map(({ path }) => path));
@@ -116,7 +115,7 @@ function isBelow(path: string, parent: string): boolean {
   return path.startsWith(`${parent}.`) || path.startsWith(`${parent}[`);
 }
 
-/** Name, system and members first, as people write a spec. */
+/** Puts name, system and members first, as in a handwritten spec. */
 function inOrder({ name, system, members, gateways, ...rest }: Record<string, unknown>): Record<string, unknown> {
   return {
     name,

@@ -1,8 +1,8 @@
-/** What takes more than one key of guide 002's classes (maif-sdk.ts) to decide. */
+/** Mappings that depend on several keys of guide 002's classes (maif-sdk.ts). */
 import { valueAt } from "../kit/problems.ts";
 import type { Workpiece } from "./types.ts";
 
-/** Completes the spec after the tables. */
+/** Runs after the mapping tables. */
 export function finishSdk(piece: Workpiece): void {
   if (valueAt(piece.source, ["auto_scaler"]) !== undefined) {
     piece.set("autoscaling.enabled", true);
@@ -26,7 +26,7 @@ export function finishSdk(piece: Workpiece): void {
   finishPrimaryRegion(piece);
 }
 
-/** There is one place for backups; the first one is taken. */
+/** A spec has one backup location, so the first is used. */
 function finishBackupLocations(piece: Workpiece): void {
   const locations = valueAt(piece.source, ["disaster_recovery_manager", "backup_locations"]);
   if (!Array.isArray(locations) || locations.length === 0) return;
@@ -87,7 +87,7 @@ function finishCloudSize(piece: Workpiece): void {
   piece.note({ kind: "converted", from, to: "regions.list[].members", reason: "the same for every region" });
 }
 
-/** `aws_us_east_1` is provider aws in its region us-east-1. */
+/** `aws_us_east_1` means provider aws and region us-east-1. */
 function finishLocations(piece: Workpiece): void {
   const clusters = valueAt(piece.source, ["hybrid_cloud_manager", "clusters"]);
   if (typeof clusters !== "object" || clusters === null) return;
@@ -115,7 +115,7 @@ function finishLocations(piece: Workpiece): void {
   });
 }
 
-/** A spec says which region is the primary; the classes that list equal regions don't. */
+/** A spec needs a primary region, but classes that list equal regions do not name one. */
 function finishPrimaryRegion(piece: Workpiece): void {
   const count = regionCount(piece);
   const roles = Array.from({ length: count }, (_, index) => piece.get(`regions.list[${index}].role`));

@@ -1,6 +1,6 @@
 /**
- * The classes of guide 002's Python SDK as sections of a file: `LoadBalancer(strategy=…)` is `load_balancer: {strategy: …}`,
- * and what its configure and register calls take stands beside that under the name of what is configured.
+ * Maps the classes of guide 002's Python SDK as file sections: `LoadBalancer(strategy=…)` is `load_balancer: {strategy: …}`.
+ * Arguments of its configure and register calls are in the same section, under the name of what they configure.
  */
 import { cpuQuantity, length, magnitude, whether, words } from "./conversions.ts";
 import { dropped, handled, key, option, options, type Entry } from "./types.ts";
@@ -196,7 +196,7 @@ const monitor: Entry[] = [
   ),
 ];
 
-/** The tables of all classes. */
+/** The mapping tables of all classes. */
 export const sdkEntries: readonly Entry[] = [
   ...balancing,
   ...scaling,

@@ -1,4 +1,7 @@
-/** The config files of MAIF: guide 002's cluster.yaml, its cluster_config, and its Python classes as sections (maif-sdk.ts). */
+/**
+ * Imports MAIF's config files: guide 002's cluster.yaml, its cluster_config, and its Python classes as sections
+ * (maif-sdk.ts).
+ */
 import { valueAt } from "../kit/problems.ts";
 import { words } from "./conversions.ts";
 import { finishSdk } from "./maif-sdk-finish.ts";

@@ -1,24 +1,24 @@
-/** What the formats have in common: files of single nodes, and lists of nodes, become one spec of a cluster. */
+/** Helpers shared by the formats, which turn per-node files and node lists into one cluster spec. */
 import { valueAt } from "../kit/problems.ts";
 import type { Workpiece } from "./types.ts";
 
-/** Why ids and names of nodes are dropped. */
+/** Why node IDs and names are dropped. */
 export const identityReason = "one spec describes the whole cluster; nodes are named after it, one by one";
 
-/** Why addresses of nodes are dropped. */
+/** Why node addresses are dropped. */
 export const addressReason = "nodes are placed by the target of the spec and find each other";
 
-/** Which value every node has under a path of names, and what it becomes. */
+/** A per-node value at `path` and the option that it maps to. */
 interface CommonValue {
   path: readonly string[];
   to: string;
-  /** Explains the note where the nodes differ. */
+  /** The ruling for the note if the nodes differ. */
   ruling: string;
-  /** Changes the form of the value. */
+  /** Converts the value. */
   write?: (value: unknown) => unknown;
 }
 
-/** Takes over from the list `nodes` what is the same on every node; the spec has no values for single nodes. */
+/** Imports a value only if it is the same on all `nodes`, because a spec has no per-node values. */
 export function takeCommon(
   piece: Workpiece,
   nodes: readonly unknown[],
@@ -37,7 +37,7 @@ export function takeCommon(
   }
 }
 
-/** Takes the list of the other nodes as the number of members, this one included; one where the switch is off. */
+/** Sets `members` to the number of peers plus this node, or to 1 if `enabled` is false. */
 export function countPeers(piece: Workpiece, path: readonly string[], on: boolean | undefined): { alone: boolean } {
   const peers = valueAt(piece.source, path);
   const from = path.join(".");

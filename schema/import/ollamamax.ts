@@ -1,4 +1,4 @@
-/** The config files of OllamaMax: guide 000's node files and blocks, guide 001's fault tolerance. */
+/** Imports OllamaMax config files: the node files and blocks of guide 000, and the fault tolerance settings of guide 001. */
 import { faultTolerance } from "../concerns/fault-tolerance.ts";
 import { wirePath } from "../kit/naming.ts";
 import { valueAt } from "../kit/problems.ts";
@@ -9,13 +9,13 @@ import { dropped, option, options, type Entry, type Format } from "./types.ts";
 
 const home = "inference.fault_tolerance";
 
-/** Guide 001 is the section `fault_tolerance`, key by key. */
+/** Guide 001 maps one-to-one to the `fault_tolerance` section. */
 const faultToleranceEntries: Entry[] = listOptions(faultTolerance).map(({ path }) => ({
   ...option(`${home}.${wirePath(path)}`, `fault_tolerance.${wirePath(path)}`),
   group: { from: home, to: "fault_tolerance" },
 }));
 
-/** Sections of guide 001 that it also prints on their own. */
+/** Sections that guide 001 also shows as standalone files. */
 const fragments = [
   "predictive_detection",
   "self_healing",

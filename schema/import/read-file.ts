@@ -1,20 +1,19 @@
-/** Reads the text of a config file: YAML or JSON, on its own or inside a Kubernetes ConfigMap. */
+/** Parses a config file: YAML or JSON, either standalone or inside a Kubernetes ConfigMap. */
 import { isMap } from "../kit/maps.ts";
 import { valueAt } from "../kit/problems.ts";
 import { duplicateKey, readDocuments } from "../kit/read-yaml.ts";
 import type { ImportNote, ImportProblem } from "./types.ts";
 
-/** What a text holds. */
 export interface FileContent {
-  /** The config; undefined where there are problems. */
+  /** Undefined if there are problems. */
   config: Record<string, unknown> | undefined;
-  /** Replicas of a StatefulSet beside the ConfigMap. */
+  /** The replica count of a StatefulSet in the same manifest. */
   replicas?: unknown;
   problems: ImportProblem[];
   notes: ImportNote[];
 }
 
-/** Files of a deployment that hold no node config, by the keys that give them away. */
+/** Deployment files that contain no node config, with the keys that identify them. */
 const deploymentFiles: readonly { kind: string; keys: readonly string[] }[] = [
   { kind: "a Docker Compose file", keys: ["services"] },
   { kind: "a Prometheus config", keys: ["scrape_configs"] },
@@ -24,7 +23,7 @@ const deploymentFiles: readonly { kind: string; keys: readonly string[] }[] = [
   { kind: "a set of Kubernetes probes", keys: ["readinessProbe"] },
 ];
 
-/** Reads a text. Duplicate keys are errors. */
+/** Duplicate keys are errors. */
 export function readFile(text: string): FileContent {
   const { documents, syntaxErrors } = readDocuments(text);
   const problems = syntaxErrors.map(({ line, column, message }): ImportProblem => ({
@@ -48,7 +47,7 @@ function readValues(values: readonly unknown[]): FileContent {
   return deployment === undefined ? { config: first, problems: [], notes: [] } : refuseDeployment(deployment.kind);
 }
 
-/** A ConfigMap holds the config as a text under the name of a file. */
+/** A ConfigMap contains the config as a string under a file name. */
 function readManifest(objects: readonly unknown[]): FileContent {
   const files = objects.filter((object) => valueAt(object, ["kind"]) === "ConfigMap").flatMap(configFiles);
   const [file, another] = files;

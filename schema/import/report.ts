@@ -1,25 +1,25 @@
-/** What an import says to people and programs. Pure. */
+/** Formats the result of an import for users and programs. Pure. */
 import { describeProblem } from "../kit/problems.ts";
 import { writeYaml } from "../kit/write-yaml.ts";
 import { importConfig, type ImportOptions } from "./import-config.ts";
 import type { ImportNote, ImportProblem } from "./types.ts";
 
-/** A line for people: `word` says what it is about. */
+/** A line of output for users. `word` is its category. */
 export interface ImportLine {
   word: "error" | "warning" | ImportNote["kind"];
   text: string;
 }
 
-/** An import as commands print it. */
+/** The result of an import as the CLIs print it. */
 export interface ImportReport {
   lines: ImportLine[];
-  /** The stack file; undefined where the config was rejected. */
+  /** The stack file, or undefined if the config was rejected. */
   stack: string | undefined;
-  /** The same for programs. */
+  /** The result for JSON output. */
   document: Readonly<Record<string, unknown>>;
 }
 
-/** Imports the text of a config file. `file` is its name, for people. */
+/** Imports the content of a config file. `file` is its name, used in messages. */
 export function reportImport(file: string, text: string, options: ImportOptions): ImportReport {
   const { format, spec, notes, problems: found } = importConfig(text, options);
   const problems = found.map((problem) => ({ ...problem, text: describeImportProblem(problem) }));

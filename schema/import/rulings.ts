@@ -1,6 +1,5 @@
-/** Which line of docs/guide-rulings.md explains a problem that the rules of a spec find in an imported file. */
+/** Maps validation rules to the entries of docs/guide-rulings.md that explain their problems in imported files. */
 
-/** By the id of the rule. */
 export const rulingOfRule: Readonly<Record<string, string>> = {
   "members-odd": "coordinator.even_cluster_on_add",
   "election-timeout-at-least-five-heartbeats": "import.election-timeout",

@@ -1,113 +1,109 @@
-/** What an import of an existing config file is made of: the tables that the formats are written as, and what comes out. */
+/** Types for config imports: the formats' mapping tables and the results. */
 import type { Problem } from "../kit/problems.ts";
 
-/** The formats that are read: the config files of the four guides, named like the systems. */
+/** The supported formats: the config files of the four guides, named after their systems. */
 export const importFormats = ["ollamamax", "coordinator", "grape", "maif"] as const;
 
 /** The name of a format. */
 export type ImportFormat = (typeof importFormats)[number];
 
-/** Something that a reader of the new spec should know about the old file. */
+/** Describes a difference between the original file and the resulting spec. */
 export interface ImportNote {
   /**
-   * `renamed`: the same value under another name; `converted`: the same meaning in another form; `dropped`: not taken
-   * over; `added`: not in the file; `secret`: a secret that the file held in plain text.
+   * `renamed`: the same value under a different name; `converted`: the same meaning in a different form; `dropped`: not
+   * imported; `added`: not in the file; `secret`: a secret that the file contained in plain text.
    */
   kind: "renamed" | "converted" | "dropped" | "added" | "secret";
-  /** Path in the file, `[]` for any item of a list and `*` for any key of a map; empty for what the file doesn't have. */
+  /** Path in the file, with `[]` for any list item and `*` for any map key. Empty if the file has no such value. */
   from: string;
-  /** Path in the spec; absent for what was dropped. */
+  /** Path in the spec. Absent for dropped values. */
   to?: string;
-  /** Why, in a sentence. */
+  /** The reason, as a sentence. */
   reason: string;
-  /** The line of docs/guide-rulings.md that it goes back to; every `dropped` has one. */
+  /** The related entry in docs/guide-rulings.md. Every `dropped` note has one. */
   ruling?: string;
 }
 
-/** A problem of the file. `path` is that of the file where it can be told, otherwise that of the spec. */
+/** A problem in the file. `path` refers to the file if possible, and otherwise to the spec. */
 export interface ImportProblem extends Problem {
-  /** Path in the spec, where the problem was found there. */
+  /** Path in the spec, if spec validation found the problem. */
   option?: string;
-  /** The line of docs/guide-rulings.md that gives the reason. */
+  /** The entry in docs/guide-rulings.md that gives the reason. */
   ruling?: string;
 }
 
-/** Where one value of the file went. */
+/** Records which option a value of the file was mapped to. */
 export interface Mapping {
-  /** Path in the file, with list positions. */
+  /** Path in the file, with list indexes. */
   from: string;
-  /** Path in the spec, with list positions. */
+  /** Path in the spec, with list indexes. */
   to: string;
 }
 
-/** The outcome of an import. */
+/** The result of an import. */
 export interface Imported {
-  /** The format that the file has; undefined where it was not recognised. */
+  /** The file's format, or undefined if it was not recognized. */
   format: ImportFormat | undefined;
-  /**
-   * A cluster spec as in a stack file (snake_case), with what the file says and nothing else; undefined where there are
-   * errors.
-   */
+  /** The cluster spec in stack file format (snake_case), with only the file's values. Undefined if there are errors. */
   spec: Record<string, unknown> | undefined;
   problems: ImportProblem[];
   notes: ImportNote[];
   mappings: Mapping[];
 }
 
-/** A change of form. Gives undefined for a value that it can't read. */
+/** Converts a value. Returns undefined for invalid input. */
 export interface Conversion {
-  /** What it reads, for the error about anything else. */
+  /** Describes the expected input, for the error message. */
   wants: string;
   convert: (value: unknown) => unknown;
 }
 
-/** One line of a format's table. Several lines may read the same key. */
+/** An entry in a format's mapping table. Several entries may read the same key. */
 export interface Entry {
-  /** Path in the file; `[]` stands for every item of a list, `*` for every key of a map. */
+  /** Path in the file. `[]` matches every list item and `*` every map key. */
   from: string;
   /**
-   * - `option`: the value becomes that of the option `to`; every `[]` of it takes the position of a `[]` or `*` of `from`;
+   * - `option`: the value is assigned to the option `to`, in which each `[]` takes the index of a `[]` or `*` in `from`;
    * - `key`: the same for the key of a map item;
-   * - `dropped`: there is a note with the reason;
-   * - `handled`: the format's `finish` sees to it.
+   * - `dropped`: a note with the reason is added;
+   * - `handled`: the format's `finish` handles it.
    */
   action: "option" | "key" | "dropped" | "handled";
   to?: string;
   conversion?: Conversion;
-  /** Explains the note; for an option only where the value changed its form. */
+  /** The reason for the note. For an option, it is used only if the value was converted. */
   reason?: string;
   ruling?: string;
-  /** Entries with the same value share one note about their new place, which says that the first became the second. */
+  /** Entries with the same group share a single note that `from` was renamed to `to`. */
   group?: { from: string; to: string };
 }
 
-/** The parts of an import that a format's `finish` may use. */
+/** The operations available to a format's `finish`. */
 export interface Workpiece {
-  /** The file, as read. */
+  /** The parsed file. */
   readonly source: unknown;
-  /** Sets an option, and records where its value came from (paths in the file; none where it was added). */
+  /** Sets an option and records the source paths in the file. An added value has none. */
   set: (to: string, value: unknown, from?: readonly string[]) => void;
-  /** The value of an option so far. */
+  /** Returns the current value of an option. */
   get: (to: string) => unknown;
-  /** Takes an option back, with its notes, and the sections that are empty then. */
+  /** Removes an option, its notes, and any sections that become empty. */
   unset: (to: string) => void;
-  /** The switch at a path of the file; undefined where there is none, or something else, which is then a problem. */
+  /** Returns the boolean at a path in the file, or undefined if it is absent. Any other type is reported as a problem. */
   readSwitch: (path: string) => boolean | undefined;
   note: (note: ImportNote) => void;
   problem: (problem: Omit<ImportProblem, "severity">) => void;
 }
 
-/** A config format. */
 export interface Format {
   name: ImportFormat;
   entries: readonly Entry[];
-  /** Moves a fragment to where it stands in a whole file; given back as it is where it is none. */
+  /** Nests a fragment at its position in a complete file. Other input is returned unchanged. */
   unfold?: (source: Record<string, unknown>) => { source: Record<string, unknown>; note?: ImportNote };
-  /** What takes more than one key to decide. */
+  /** Applies mappings that depend on several keys. */
   finish?: (piece: Workpiece) => void;
 }
 
-/** An option of the same or another name. */
+/** Maps a key to an option, by default of the same name. */
 export function option(
   from: string,
   to: string = from,
@@ -116,22 +112,22 @@ export function option(
   return { from, action: "option", to, ...more };
 }
 
-/** Several options of one section, under the same names. */
+/** Maps several keys of a section to options with the same names. */
 export function options(section: string, names: readonly string[], toSection: string = section): Entry[] {
   return names.map((name) => option(`${section}.${name}`, `${toSection}.${name}`));
 }
 
-/** An option that takes the key of a map item. */
+/** Maps the key of a map item to an option. */
 export function key(from: string, to: string): Entry {
   return { from, action: "key", to };
 }
 
-/** A key that is not taken over. */
+/** Declares a key that is not imported. */
 export function dropped(from: string, ruling: string, reason: string): Entry {
   return { from, action: "dropped", ruling, reason };
 }
 
-/** Keys that the format's `finish` sees to. */
+/** Declares keys that the format's `finish` handles. */
 export function handled(...paths: readonly string[]): Entry[] {
   return paths.map((from) => ({ from, action: "handled" }));
 }

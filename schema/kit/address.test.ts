@@ -32,7 +32,7 @@ test("an http or https URL is a host with an optional port and path", () => {
   );
 });
 
-test("a refused URL is told what is wrong with it, and its password and query aren't shown", () => {
+test("explains why a URL is rejected and hides its password and query", () => {
   const reasons = {
     "collector:4318": ', for example https://service.example.com, got "collector:4318"',
     "http://ada:pass@a":
@@ -54,7 +54,7 @@ test("a refused URL is told what is wrong with it, and its password and query ar
   }
 });
 
-test("address-with-query: what is called as it stands may have a query, and a secret one a password", () => {
+test("address-with-query: URLs that are called as is may have a query, and secret ones a password", () => {
   const jwt = { type: "jwt", algorithm: "RS256", jwks_url: "https://login.example.com/keys?appid=1234" };
   const receivers = [{ name: "on-call", url: "https://ada:p%40ss@alerts.example.com?token=6f9c&to[]=a/b" }];
   const { errors } = readClusterSpec({
@@ -71,7 +71,7 @@ test("address-with-query: what is called as it stands may have a query, and a se
   );
 });
 
-test("host-with-underscore: every kind of address may have one", () => {
+test("host-with-underscore: every kind of address accepts an underscore", () => {
   assert.equal(
     tracingTo("http://otel_collector:4318").value?.monitoring.tracing.endpoint,
     "http://otel_collector:4318",
@@ -85,7 +85,7 @@ test("host-with-underscore: every kind of address may have one", () => {
   assertTakes(registryHost(), ["hf.co", "model_registry:5000", "10.0.0.1:5000"], ["https://hf.co", "hf.co/owner"]);
 });
 
-test("image-with-space: every option that names an image takes what an engine takes, and nothing else", () => {
+test("image-with-space: every image option accepts exactly what a container engine accepts", () => {
   const digest = `sha256:${"0a".repeat(32)}`;
   assertTakes(
     imageName(),

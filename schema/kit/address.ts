@@ -1,13 +1,13 @@
-/** Hosts and addresses of services. The message of each says the form that is wanted. */
+/** Schemas for hosts and service addresses. Each error message describes the expected format. */
 import { z } from "zod";
 
-/** DNS has no underscore in host names, but resolvers and TLS take it, and services of compose files are often called so. */
+/** Underscores are not valid in hostnames, but resolvers and TLS accept them, and Compose service names often have them. */
 const label = String.raw`\w(?:[\w-]*\w)?`;
 const name = String.raw`${label}(?:\.${label})*`;
 const ipv6 = "(?:[0-9A-Fa-f]{0,4}:){2,8}[0-9A-Fa-f.]*";
 const hostBeforePort = String.raw`(?:${name}\.?|\[${ipv6}\])`;
 
-/** A number from 1 to 65535, as part of a pattern. */
+/** A regular expression fragment for 1 to 65535. */
 export const portPattern = String.raw`(?:[1-9]\d{0,3}|[1-5]\d{4}|6[0-4]\d{3}|65[0-4]\d{2}|655[0-2]\d|6553[0-5])`;
 
 const whole = (pattern: string) => new RegExp(`^(?:${pattern})$`);
@@ -15,14 +15,14 @@ const whole = (pattern: string) => new RegExp(`^(?:${pattern})$`);
 /** A host name or an IP address, without a port. */
 export const hostPattern = whole(`${name}|${ipv6}`);
 
-/** `host:port`, an IPv6 address in brackets. */
+/** `host:port`, with an IPv6 address in brackets. */
 export const hostAndPortPattern = whole(`${hostBeforePort}:${portPattern}`);
 
 /** A host name or an IP address, without a port. */
 export const host = (wanted = "a host name or an IP address, without scheme, port or brackets") =>
   z.string().max(253).regex(hostPattern, wanted);
 
-/** Where a registry is, as the names of what it holds begin. */
+/** A registry host, as it prefixes the names of the registry's contents. */
 export const registryHost = () =>
   z
     .string()
@@ -32,11 +32,10 @@ export const registryHost = () =>
       "a host name or an IP address, with or without a port, for example hf.co or registry.example.com:5000",
     );
 
-/** What an URL may have beside scheme and host. */
 interface UrlForm {
-  /** It is called as it stands, so it may have a query. Any other is the base of paths that are added to it. */
+  /** Allows a query string, for URLs that are called as is. Other URLs are bases to which paths are appended. */
   query?: boolean;
-  /** Only for secret options, which are never shown. */
+  /** Allows credentials in the URL. Only for secret options, which are never displayed. */
   password?: boolean;
 }
 
@@ -50,7 +49,7 @@ export function httpUrl(form: UrlForm = {}) {
   });
 }
 
-/** What an URL that was refused has to be like. */
+/** Describes the requirement that a rejected URL violates. */
 function flawOf(text: string, form: UrlForm): string {
   const authority = /^https?:\/\/([^/?#]*)/.exec(text)?.[1];
   if (authority === undefined) return "";
@@ -63,7 +62,7 @@ function flawOf(text: string, form: UrlForm): string {
   return " in which spaces and other special characters are percent-encoded";
 }
 
-/** Where an etcd takes clients. */
+/** An etcd client URL. */
 export const etcdUrl = () =>
   z
     .string()
@@ -75,7 +74,7 @@ export const etcdUrl = () =>
 const imageHost = String.raw`[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)+|localhost|\[${ipv6}\]|[A-Za-z0-9-]+(?=:)`;
 const imagePart = "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*";
 
-/** The name of a container image, by the grammar of OCI's distribution: registry, repository, tag and digest. */
+/** A container image reference in the OCI distribution grammar: registry, repository, tag and digest. */
 export const imageName = () =>
   z
     .string()

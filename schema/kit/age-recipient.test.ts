@@ -4,7 +4,7 @@ import { ageRecipient } from "./age-recipient.ts";
 
 const key = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
 
-test("a public key of age is taken, and one that was mistyped is not", () => {
+test("accepts an age public key and rejects a mistyped one", () => {
   assert.equal(ageRecipient().parse(key), key);
   for (const [wrong, sentence] of [
     [key.replace("z7h", "z8h"), /checksum, which doesn't fit/],

@@ -1,9 +1,9 @@
-/** Public keys of age. */
+/** The schema for age public keys. */
 import { z } from "zod";
 
 const wanted = "a public key as age-keygen prints it: age1 and 58 more characters";
 
-/** The public key (X25519) of a pair that `age-keygen` made. Its own checksum tells a slip of the pen. */
+/** An X25519 public key from `age-keygen`. Its checksum detects typos. */
 export const ageRecipient = () =>
   z
     .string()
@@ -13,7 +13,7 @@ export const ageRecipient = () =>
 const letters = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
 const generator = [0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3];
 
-/** `age`, the part before the last 1, as BIP 173 adds it up. */
+/** The human-readable part `age`, expanded for the checksum as in BIP 173. */
 const name = [3, 3, 3, 0, 1, 7, 5];
 
 function hasChecksum(key: string): boolean {

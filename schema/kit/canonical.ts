@@ -1,7 +1,7 @@
-/** One byte-exact form of a value, and checksums over it: what decides whether two configs are the same. */
+/** Canonical serialization and checksums, used to compare configs. */
 import { createHash } from "node:crypto";
 
-/** JSON with the keys of every map sorted, so that equal values have equal texts. */
+/** Returns JSON with sorted keys, so that equal values serialize identically. */
 export function canonicalJson(value: unknown): string {
   return JSON.stringify(value, (_, item: unknown) =>
     typeof item === "object" && item !== null && !Array.isArray(item)
@@ -10,7 +10,7 @@ export function canonicalJson(value: unknown): string {
   );
 }
 
-/** SHA-256 of the canonical form, in hexadecimal. */
+/** Returns the SHA-256 of the canonical JSON, in hexadecimal. */
 export function checksumOf(value: unknown): string {
   return createHash("sha256").update(canonicalJson(value)).digest("hex");
 }

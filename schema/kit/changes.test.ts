@@ -6,7 +6,7 @@ import { listChanges, strongestApply, withoutHotOptions, withoutSecrets } from "
 
 const before = exampleSchema.parse({ name: "a", keys: [{ name: "k", secretText: "first-secret" }] });
 
-test("lists each changed option with what it does, secrets hidden", () => {
+test("lists each changed option with its apply mode and hides secrets", () => {
   const after = exampleSchema.parse({
     name: "a",
     retryAttempts: 4,
@@ -20,14 +20,14 @@ test("lists each changed option with what it does, secrets hidden", () => {
   ]);
 });
 
-test("the most disturbing change decides", () => {
+test("the most disruptive change determines the apply mode", () => {
   const renamed = exampleSchema.parse({ ...before, name: "b", logLevel: "debug" });
   assert.equal(strongestApply(listChanges(exampleSchema, before, renamed)), "migrate");
   assert.equal(strongestApply(listChanges(exampleSchema, before, { ...before, logLevel: "debug" })), "hot");
   assert.equal(strongestApply([]), undefined);
 });
 
-test("only options that need a restart are left without the hot ones", () => {
+test("withoutHotOptions keeps only the options that need a restart", () => {
   const hotChanged = exampleSchema.parse({ ...before, logLevel: "debug", healing: { healingInterval: "2m" } });
   const coldChanged = exampleSchema.parse({ ...before, retryAttempts: 4 });
   const sum = (value: unknown) => checksumOf(withoutHotOptions(exampleSchema, value));
@@ -35,6 +35,6 @@ test("only options that need a restart are left without the hot ones", () => {
   assert.notEqual(sum(coldChanged), sum(before));
 });
 
-test("secrets are replaced wherever they are", () => {
+test("hides secrets at any depth", () => {
   assert.deepEqual(withoutSecrets(exampleSchema, before), { ...before, keys: [{ name: "k", secretText: "(hidden)" }] });
 });

@@ -1,4 +1,4 @@
-/** What changed between two configs, and what that does to a running node. */
+/** Diffs two configs and determines how each change is applied to a running node. */
 import { z } from "zod";
 import { canonicalJson } from "./canonical.ts";
 import { wirePath } from "./naming.ts";
@@ -6,29 +6,29 @@ import { applyOrder, type Apply } from "./option.ts";
 import { hidden, isSecret } from "./problems.ts";
 import { findDetails, listOptions, unionBranch, unwrap, shapeOf } from "./walk.ts";
 
-/** One option whose value differs. */
+/** A changed option. */
 export interface Change {
-  /** Names as in files. */
+  /** The option's snake_case path. */
   path: string;
   apply: Apply;
-  /** Values as text, `(hidden)` for secrets and `(none)` where there is none. */
+  /** The formatted values: `(hidden)` for secrets and `(none)` if unset. */
   before: string;
   after: string;
 }
 
-/** What is chosen for options that have no value, by their paths. */
+/** Functions that compute the values of unset options, by path. */
 type Chosen<Value> = Readonly<Record<string, (whole: Value) => unknown>>;
 
 const chosenBySchema = new WeakMap<z.core.$ZodType, Chosen<never>>();
 
-/** Tells {@link listChanges} what is chosen for options of a schema. */
+/** Registers a schema's implicit values for {@link listChanges}. */
 export function declareChosen<Schema extends z.ZodType>(schema: Schema, chosen: Chosen<z.output<Schema>>): void {
   chosenBySchema.set(schema, chosen);
 }
 
 /**
- * Compares two values of a schema option by option, in the order of the model. To give an option the value that was chosen
- * for it, or to leave that out again, is no change.
+ * Compares two values of a schema option by option, in model order. Setting an option to its implicit value, or removing
+ * that setting, is not a change.
  */
 export function listChanges(schema: z.core.$ZodType, before: unknown, after: unknown): Change[] {
   const unchanged = Object.entries(chosenBySchema.get(schema) ?? {}).flatMap(([option, choose]) => {
@@ -39,7 +39,7 @@ export function listChanges(schema: z.core.$ZodType, before: unknown, after: unk
   return compare(schema, [], before, after).filter(({ path }) => !unchanged.includes(path));
 }
 
-/** The most disturbing of the changes; undefined where nothing changed. */
+/** Returns the most disruptive apply mode of the changes, or undefined if there are none. */
 export function strongestApply(changes: readonly Change[]): Apply | undefined {
   return applyOrder.findLast((apply) => changes.some((change) => change.apply === apply));
 }
@@ -76,7 +76,7 @@ function texts(before: unknown, after: unknown, secret: boolean): { before: stri
   return { before: text(before), after: text(after) };
 }
 
-/** A copy without the options that can be changed by a reload: what is left decides whether a node must restart. */
+/** Returns a copy without the hot-reloadable options. The remainder determines whether a node must restart. */
 export function withoutHotOptions(schema: z.core.$ZodType, value: unknown): unknown {
   const details = findDetails(schema);
   if (details !== undefined) return details.apply === "hot" ? undefined : value;
@@ -92,7 +92,7 @@ export function withoutHotOptions(schema: z.core.$ZodType, value: unknown): unkn
   );
 }
 
-/** A copy with every secret replaced by `(hidden)`. */
+/** Returns a copy with every secret replaced by `(hidden)`. */
 export function withoutSecrets(schema: z.core.$ZodType, value: unknown): unknown {
   const details = findDetails(schema);
   if (details?.secret === true) return value === undefined || value === "" ? value : hidden;

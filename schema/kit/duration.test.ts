@@ -20,7 +20,7 @@ describe("durations", () => {
   }
 
   for (const text of ["", "5", "5 s", "-5s", "s", "5sec", "1h-3m", "5S", "1e3s"]) {
-    test(`${JSON.stringify(text)} is refused`, () => {
+    test(`rejects ${JSON.stringify(text)}`, () => {
       assert.throws(() => parseDuration(text), RangeError);
     });
   }
@@ -33,12 +33,12 @@ describe("durations", () => {
     [90_500, "1m30.5s"],
   ];
   for (const [milliseconds, text] of writings) {
-    test(`${milliseconds} ms is written ${text}, as Go does`, () => {
+    test(`formats ${milliseconds} ms as ${text}, like Go`, () => {
       assert.equal(formatDuration(milliseconds), text);
     });
   }
 
-  test("what is written reads back to the same whole number of milliseconds", () => {
+  test("whole milliseconds survive a round trip", () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 100 * 3_600_000 }), (milliseconds) => {
         assert.equal(Math.round(parseDuration(formatDuration(milliseconds))), milliseconds);

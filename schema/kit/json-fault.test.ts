@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { describeJsonFault, findJsonFault } from "./json-fault.ts";
 
-test("reads whatever is JSON to its end", () => {
+test("consumes all valid JSON", () => {
   fc.assert(
     fc.property(fc.json(), (text) => {
       assert.deepEqual(findJsonFault(text), { position: text.length, expected: "the end" });
@@ -11,7 +11,7 @@ test("reads whatever is JSON to its end", () => {
   );
 });
 
-test("names the place where a text can't go on to be JSON", () => {
+test("finds the position of the first syntax error", () => {
   const faults: [string, number, string][] = [
     ["", 0, "value"],
     ["hello", 0, "value"],
@@ -31,7 +31,7 @@ test("names the place where a text can't go on to be JSON", () => {
   }
 });
 
-test("tells line and column, and nothing of the text", () => {
+test("reports line and column without quoting the input", () => {
   assert.equal(describeJsonFault('{\n  "password": hunter2\n}'), "at line 2, column 15 value is expected");
   assert.equal(describeJsonFault('["😀"'), "at line 1, column 6 , or ] is expected, but it ends");
 });

@@ -1,17 +1,20 @@
-/** Finds where a text stops to be JSON. The messages of V8 name a place only for some faults, and quote the text. */
+/** Locates the first syntax error in JSON. V8's messages include a position only for some errors, and they quote the input. */
 
 const token =
   /[\t\n\r ]+|"[ !#-[\]-\uffff]*(?:\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})[ !#-[\]-\uffff]*)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|[[\]{},:]/y;
 
 type Expected = "value" | "value or ]" | "key" | "key or }" | ":" | ", or ]" | ", or }" | "the end";
 
-/** What stood where, counted in characters from 0, and what should have. */
+/** The zero-based character position of an error, and what was expected there. */
 interface JsonFault {
   position: number;
   expected: string;
 }
 
-/** `at line 1, column 6 : is expected`. @param text what `JSON.parse` refused */
+/**
+ * Returns a message such as `at line 1, column 6 : is expected`.
+ * @param text the input that `JSON.parse` rejected
+ */
 export function describeJsonFault(text: string): string {
   const { position, expected } = findJsonFault(text);
   const lines = text.slice(0, position).split("\n");

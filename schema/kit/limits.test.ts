@@ -21,7 +21,7 @@ test("a planned option that is set gets one warning, in a spec and in a node con
   }
 });
 
-test("a planned section gets one for all its options, also in the items of a list, and shows no value", () => {
+test("a planned section gets one warning for all its options, including list items, without values", () => {
   const s3 = { access_key_id: "the-key", secret_access_key: "the-secret" };
   const list = ["east", "west"].map((name) => ({
     name,
@@ -38,12 +38,12 @@ test("a planned section gets one for all its options, also in the items of a lis
   );
 });
 
-test("defaults that are written down are not warned of", () => {
+test("does not warn about explicit defaults", () => {
   assert.deepEqual(readClusterSpec(toWire(clusterSpecSchema, spec({ preset: "production" }).value)).warnings, []);
   assert.deepEqual(readNodeConfig(toWire(nodeConfigSchema, node({}).value)).warnings, []);
 });
 
-test("an option of one target is warned of on the others", () => {
+test("warns about a target-specific option on other targets", () => {
   const autoscaling = { enabled: true };
   assert.deepEqual(
     spec({ autoscaling, target: { kind: "compose" } }).warnings.map(({ message }) => message),
@@ -54,7 +54,7 @@ test("an option of one target is warned of on the others", () => {
   assert.deepEqual(readClusterArgs(args, "kubernetes").warnings, []);
 });
 
-test("options of services are warned of where there are none, and rules that read them hold there", () => {
+test("warns about service options on targets without services, and still applies their rules", () => {
   const observability = { grafana: { port: 3333 } };
   assert.deepEqual(
     spec({ observability }).warnings.map(({ message }) => message),
@@ -66,7 +66,7 @@ test("options of services are warned of where there are none, and rules that rea
   assert.notDeepEqual(spec(open).warnings, []);
 });
 
-test("the default of an option that nothing acts on refuses nothing, and warns of nothing", () => {
+test("the default of an inactive option causes no error or warning", () => {
   const { errors, warnings } = spec({
     storage: { data_dir: "/tmp/quorumkit/data", max_size: "100GB" },
     resources: { requests: { memory: "128Mi" }, limits: { memory: "256Mi" } },
@@ -74,7 +74,7 @@ test("the default of an option that nothing acts on refuses nothing, and warns o
   assert.deepEqual([...errors, ...warnings], []);
 });
 
-test("a change of a planned option restarts no node, and is no migration", () => {
+test("changing a planned option needs no restart or migration", () => {
   const before = node({}).value;
   const after = node({ vectors: { dimension: 768 }, storage: { temp_dir: "/var/tmp/a" } }).value;
   assert.ok(before && after);
@@ -85,7 +85,7 @@ test("a change of a planned option restarts no node, and is no migration", () =>
   assert.equal(restartChecksum(after), restartChecksum(before));
 });
 
-test("the reference, the args and the editor's schema mark an option of a planned section", () => {
+test("the reference, the args and the JSON Schema mark the options of a planned section", () => {
   const files = generatedFiles();
   const text = "Share of requests that are traced.";
   assert.ok(files.get("docs/reference/monitoring.md")?.includes(`**Planned, no effect yet:** ${text}`));

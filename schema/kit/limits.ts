@@ -1,4 +1,7 @@
-/** What follows where an option is planned, or not every target acts on it: a mark, a warning, and nothing else. */
+/**
+ * Handles inactive options, which are planned or unused on the current target. They get a doc note and a warning, and have
+ * no other effect.
+ */
 import { z } from "zod";
 import type { Rule } from "../rules/rule.ts";
 import { canonicalJson } from "./canonical.ts";
@@ -20,7 +23,7 @@ import {
 
 type Described = Limits & Pick<OptionDetails, "description" | "onlyChecked">;
 
-/** The description of an option or section with its mark, which `stress` may set off. */
+/** Returns the description of an option or section with its status note, which `emphasize` may format. */
 export function describeOption(
   { description, planned, onlyOn, onlyChecked }: Described,
   stress = (mark: string) => mark,
@@ -33,15 +36,15 @@ export function describeOption(
 }
 
 /**
- * Adds a warning for each option, or whole section, that is set and that nothing acts on. Set is what differs from the
- * default: the config that a plan gives a node spells out every option.
+ * Adds a warning for each inactive option or section that is set. "Set" means different from the default, because planned
+ * node configs list every option.
  */
 export function withIdleWarnings<Value>(
   schema: z.ZodType<Value>,
   validation: Validation<Value>,
   target?: TargetKind,
 ): Validation<Value> {
-  // By declaration, so that the items of a list are told of together.
+  // Grouped by declaration, so that all items of a list share one warning.
   const idle = new Map<z.core.$ZodType, string[]>();
   const visit = (setting: Setting): void => {
     const field = setting.schema;
@@ -54,8 +57,8 @@ export function withIdleWarnings<Value>(
 }
 
 /**
- * The rules as they are run. One that reads options that nothing acts on holds only where one of these is set, so that
- * their defaults refuse nothing. It is silent where it would warn of what a planned option does: that is nothing.
+ * Wraps rules that read inactive options so that they run only if such an option is set; its default must never cause a
+ * rejection. Warning rules about planned options are disabled, because those options have no effect.
  */
 export function sparingIdle<Value>(schema: z.ZodType<Value>, rules: readonly Rule<Value>[]): Rule<Value>[] {
   return rules.map((rule) => {
@@ -65,7 +68,7 @@ export function sparingIdle<Value>(schema: z.ZodType<Value>, rules: readonly Rul
       if (field === undefined) return [];
       const [first = {}, ...others]: Limits[] = listOptions(field).map(({ details }) => details);
       const planned = [first, ...others].every((each) => each.planned !== undefined);
-      // Rules about services look at the target themselves, and those that keep a cluster closed hold on every one.
+      // Rules about services check the target themselves, and security rules apply on every target.
       const isOfOne = typeof first.onlyOn === "string" && others.every((each) => each.onlyOn === first.onlyOn);
       const onlyOn = isOfOne ? first.onlyOn : undefined;
       return planned || onlyOn !== undefined ? [{ path, field, planned, onlyOn }] : [];
@@ -85,7 +88,7 @@ export function sparingIdle<Value>(schema: z.ZodType<Value>, rules: readonly Rul
   });
 }
 
-/** A copy without the planned options and sections that have their defaults, which whoever reads it fills in again. */
+/** Returns a copy without the planned options and sections that are at their defaults. Parsing restores them. */
 export function withoutPlannedDefaults(schema: z.core.$ZodType, value: unknown): unknown {
   if (!isMap(value) || !(unwrap(schema) instanceof z.ZodObject)) return value;
   return Object.fromEntries(
@@ -107,7 +110,7 @@ function limitsOf(schema: z.core.$ZodType): Limits {
   return findDetails(schema) ?? sectionDetails.get(unwrap(schema)) ?? {};
 }
 
-/** The options that differ from their defaults, as in files. */
+/** Returns the snake_case paths of the options that differ from their defaults. */
 function setIn(setting: Setting): string[] {
   const { path, schema, value } = setting;
   if (value === undefined) return [];

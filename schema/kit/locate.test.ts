@@ -5,7 +5,7 @@ import { readLocated } from "./locate.ts";
 const text = "config:\n  quorumkit:cluster:\n    name: a\n    regions:\n      - name: x\n      - name: y\n";
 const prefix = ["config", "quorumkit:cluster"];
 
-test("finds keys, list items, and the parent of what is missing", () => {
+test("locates keys, list items, and the parent of a missing key", () => {
   const document = readLocated(text, prefix);
   assert.deepEqual(document.syntaxErrors, []);
   assert.deepEqual(document.locate("name"), { line: 3, column: 5 });
@@ -13,13 +13,13 @@ test("finds keys, list items, and the parent of what is missing", () => {
   assert.deepEqual(document.locate("system"), { line: 2, column: 3 });
 });
 
-test("refuses duplicate keys and broken texts with their place", () => {
+test("rejects duplicate keys and syntax errors with their location", () => {
   const duplicate = readLocated("a: 1\na: 2\n");
   assert.equal(duplicate.value, undefined);
   assert.deepEqual(duplicate.syntaxErrors, [{ message: "Map keys must be unique", line: 2, column: 1 }]);
 });
 
-test("follows aliases and merge keys to where a value is written", () => {
+test("follows aliases and merge keys to a value's definition", () => {
   const { value, locate } = readLocated("a: &a\n  x: 1\nb:\n  <<: *a\n  y: 2\nc: *a\n");
   assert.deepEqual(value, { a: { x: 1 }, b: { x: 1, y: 2 }, c: { x: 1 } });
   assert.deepEqual(
@@ -28,7 +28,7 @@ test("follows aliases and merge keys to where a value is written", () => {
   );
 });
 
-test("a second document is refused, a line of dashes at the end isn't", () => {
+test("rejects a second document but accepts a trailing document marker", () => {
   assert.equal(readLocated("a: 1\n---\nb: 2\n").syntaxErrors[0]?.line, 2);
   assert.deepEqual(readLocated("a: 1\n---\n").value, { a: 1 });
 });

@@ -1,28 +1,28 @@
-/** Finds where in a YAML (or JSON) text a problem is, so that an error can say file, line and column. */
+/** Maps paths to positions in a YAML or JSON text, so that errors can include file, line and column. */
 import { Document, isAlias, isMap, isNode, isScalar, isSeq, type Pair } from "yaml";
 import { type Dialect, type Location, readDocuments, type SyntaxProblem } from "./read-yaml.ts";
 
-/** A YAML text that was read once and can be asked for places. */
+/** A parsed YAML document that can locate paths. */
 export interface LocatedDocument {
-  /** The value; undefined where the text has syntax errors. */
+  /** The parsed value, or undefined if there are syntax errors. */
   value: unknown;
-  /** The same with its comments, for those who change it. */
+  /** The syntax tree including comments, for editing the document. */
   tree: Document;
-  /** Syntax errors, duplicate keys among them, each with its place and without the content. */
+  /** Syntax errors, including duplicate keys. Each has a location and never quotes the content. */
   syntaxErrors: readonly SyntaxProblem[];
   /**
-   * The place of a path such as `fault_tolerance.retry_attempts` or `regions.list[2].name`; of its nearest parent where it
-   * is missing. `from` leads to the value that it starts at.
+   * Returns the location of a path such as `fault_tolerance.retry_attempts` or `regions.list[2].name`, or of its nearest
+   * existing parent. The path is relative to `from`.
    */
   locate: (path: string, from?: readonly string[]) => Location;
 }
 
-/** Reads a text of one document. `prefix` leads from its root to the value that paths start from. */
+/** Parses a single document. Paths are relative to `prefix`. */
 export function readLocated(text: string, prefix: readonly string[] = [], dialect?: Dialect): LocatedDocument {
   const { documents, syntaxErrors: found, placeOf } = readDocuments(text, dialect);
   const [{ tree, value } = { tree: new Document(), value: null }, ...more] = documents;
   const syntaxErrors = [...found];
-  // A `---` at the end begins one that is empty.
+  // A trailing `---` starts an empty document.
   const second = more.find((document) => document.value !== null);
   if (second !== undefined) {
     syntaxErrors.push({ message: "a second document begins here; want one", ...placeOf(second.tree.range?.[0] ?? 0) });
@@ -54,7 +54,7 @@ function offsetOf(tree: Document, path: readonly string[]): number {
   return offset;
 }
 
-/** A key of a map: its own, or one that it has by a merge key. */
+/** Finds a key in a map, including keys inherited through a merge key. */
 function pairIn(tree: Document, map: unknown, name: string): Pair | undefined {
   if (!isMap(map)) return undefined;
   const own = map.items.find(({ key }) => isScalar(key) && String(key.value) === name);

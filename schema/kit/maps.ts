@@ -1,17 +1,17 @@
-/** Maps as files and specs have them. */
+/** Helpers for the nested maps of files and specs. */
 
-/** Whether a value is a map: an object that is no list. */
+/** Whether a value is an object but not an array. */
 export function isMap(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** The map at a path of keys; an empty one where there is none, or something else. */
+/** Returns the map at a path, or an empty map if the value there is missing or not a map. */
 export function mapAt(value: unknown, ...path: readonly string[]): Record<string, unknown> {
   const found = path.reduce((map: unknown, key) => (isMap(map) ? map[key] : undefined), value);
   return isMap(found) ? found : {};
 }
 
-/** A copy without what stands at a path. */
+/** Returns a copy without the value at a path. */
 export function without(value: unknown, [first, ...rest]: readonly PropertyKey[]): unknown {
   if (Array.isArray(value)) return value.map((item: unknown, at) => (at === first ? without(item, rest) : item));
   if (!isMap(value)) return value;
@@ -23,7 +23,7 @@ export function without(value: unknown, [first, ...rest]: readonly PropertyKey[]
   );
 }
 
-/** Lays maps over one another, later ones on top: maps in them are merged key by key, everything else is replaced. */
+/** Deep-merges maps; later ones take precedence. Values that are not maps are replaced. */
 export function layer(...layers: readonly Readonly<Record<string, unknown>>[]): Record<string, unknown> {
   const result: Record<string, unknown> = {};
   for (const values of layers) {

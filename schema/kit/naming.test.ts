@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { exampleSchema } from "../testing/example-model.ts";
 import { camelCase, fromWire, snakeCase, toWire, wirePath } from "./naming.ts";
 
-test("names change between TypeScript and files", () => {
+test("converts between camelCase and snake_case", () => {
   for (const [camel, snake] of [
     ["healingInterval", "healing_interval"],
     ["hnswEfSearch", "hnsw_ef_search"],
@@ -15,7 +15,7 @@ test("names change between TypeScript and files", () => {
   assert.equal(wirePath(["keys", 2, "secretText"]), "keys[2].secret_text");
 });
 
-test("keys of free-form maps stay as they are", () => {
+test("leaves the keys of free-form maps unchanged", () => {
   const file = { name: "a", labels: { someKey: "x", other_key: "y" }, keys: [{ secret_text: "12345678" }] };
   const value = { name: "a", labels: { someKey: "x", other_key: "y" }, keys: [{ secretText: "12345678" }] };
   assert.deepEqual(fromWire(exampleSchema, file), { value, misspelled: [] });

@@ -1,6 +1,6 @@
 /**
- * The one place where names change: TypeScript is camelCase, files and HTTP bodies are snake_case. The schema leads the
- * way, so that the keys of free-form maps (labels, headers) stay as they were written.
+ * Converts between camelCase (TypeScript) and snake_case (files and HTTP bodies). The conversion follows the schema, so the
+ * keys of free-form maps (labels, headers) are unchanged.
  */
 import { z } from "zod";
 import { unionBranch, unwrap, shapeOf } from "./walk.ts";
@@ -15,7 +15,7 @@ export function camelCase(name: string): string {
   return name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-/** A path as users see it: `faultTolerance.selfHealing` -> `fault_tolerance.self_healing`; list positions in brackets. */
+/** Formats a path for users: `faultTolerance.selfHealing` -> `fault_tolerance.self_healing`, with list indexes in brackets. */
 export function wirePath(path: readonly (string | number)[]): string {
   return formatPath(path.map((part) => (typeof part === "string" ? snakeCase(part) : part)));
 }
@@ -25,17 +25,14 @@ export function formatPath(path: readonly (string | number)[]): string {
   return path.map((key, index) => (typeof key === "number" ? `[${key}]` : index === 0 ? key : `.${key}`)).join("");
 }
 
-/** A value in the names of the schema, and the keys of the file that were left out since they are spelled the TypeScript way. */
+/** A value with camelCase keys, and the keys that were omitted because the file had them in camelCase. */
 interface Renamed {
   value: unknown;
-  /** Paths of left-out keys, as they were written. */
+  /** Paths of the omitted keys, as written. */
   misspelled: (string | number)[][];
 }
 
-/**
- * Reads a value as written in a file into the names of the schema. Unknown keys are left as they are, for the schema to
- * refuse.
- */
+/** Converts a value from file format to camelCase. Unknown keys are unchanged, so that the schema rejects them. */
 export function fromWire(schema: z.core.$ZodType, value: unknown): Renamed {
   const misspelled: (string | number)[][] = [];
   const rename: Renaming = (shape, key, path) => {
@@ -48,7 +45,7 @@ export function fromWire(schema: z.core.$ZodType, value: unknown): Renamed {
   return { value: renameKeys(schema, value, [], rename), misspelled };
 }
 
-/** Reads what a program gives into the names of the schema; it may have read a file, and have those of files. */
+/** Converts a program's args to camelCase. They may be snake_case if the program read them from a file. */
 export function fromArgs(schema: z.core.$ZodType, value: unknown): unknown {
   return renameKeys(schema, value, [], (shape, key) => {
     const name = camelCase(key);
@@ -56,12 +53,12 @@ export function fromArgs(schema: z.core.$ZodType, value: unknown): unknown {
   });
 }
 
-/** Writes a value of the schema the way files have it. */
+/** Converts a value to file format (snake_case). */
 export function toWire(schema: z.core.$ZodType, value: unknown): unknown {
   return renameKeys(schema, value, [], (shape, key) => (Object.hasOwn(shape, key) ? snakeCase(key) : key));
 }
 
-/** Says what a key of a section becomes; undefined leaves it out, as it does keys without a value. */
+/** Returns the new name of a section's key, or undefined to omit it. Keys without a value are also omitted. */
 type Renaming = (shape: z.core.$ZodShape, key: string, path: readonly (string | number)[]) => string | undefined;
 
 function renameKeys(

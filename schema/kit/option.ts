@@ -1,89 +1,91 @@
 /**
- * How an option is declared. Every leaf of the model is a zod schema wrapped by {@link option}, which records what a
- * user must know about it: what it means, where the fact comes from, and what a change to it does to a running node.
+ * Declares options. Every leaf of the model is a zod schema wrapped by {@link option}, which records its user-facing
+ * metadata, such as its description and how a change is applied to a running node.
  */
 import { z } from "zod";
 import { listOptions, optionDetails, sectionDetails } from "./walk.ts";
 
 /**
- * What a change to an option does to a running cluster:
- * - `hot`: the node takes it over by a reload, nothing restarts;
+ * How a change to an option is applied to a running cluster:
+ * - `hot`: the node reloads it and nothing restarts;
  * - `rolling`: nodes restart one at a time, the leader last;
- * - `restart`: every node has to be stopped first (the members must agree on the value);
- * - `migrate`: data has to be moved; `pulumi up` refuses it and names the procedure.
+ * - `restart`: all nodes must stop first, because the members must agree on the value;
+ * - `migrate`: data must be migrated; `pulumi up` rejects the change and names the procedure.
  */
 export type Apply = "hot" | "rolling" | "restart" | "migrate";
 
-/** The kinds of change in order of how much they disturb; later ones include earlier ones. */
+/** The apply modes in order of increasing disruption. Each includes the earlier ones. */
 export const applyOrder: readonly Apply[] = ["hot", "rolling", "restart", "migrate"];
 
 /** The values of `target.kind`. */
 export const targetKinds = ["single-node", "local-cluster", "compose", "kubernetes"] as const;
 export type TargetKind = (typeof targetKinds)[number];
 
-/** The targets that make services around the nodes. */
+/** The targets that create supporting services. */
 export const serviceTargets = ["compose", "kubernetes"] as const;
 
-/** What an option and a section can both say. */
+/** Metadata shared by options and sections. */
 interface Details extends Limits {
   /**
-   * Where it decides which resources there are, so that a program has to give a plain value: on these targets, and in the
-   * `global` stack of regions.
+   * The targets (or the `global` stack of a multi-region cluster) on which the value determines which resources exist. There
+   * it must be a plain value, not an Output.
    */
   decides?: readonly (TargetKind | "global")[];
 }
 
-/** Where an option does less than its description says. What a section says holds for every option in it. */
+/** Restricts where an option has an effect. A section's restrictions apply to all its options. */
 export interface Limits {
   /**
-   * Nothing acts on it yet; a text says what holds until then. It is checked, marked and warned of, and a change to it
-   * disturbs no node, whatever `apply` says.
+   * Not implemented yet; a string describes the current behavior. The option is validated, marked and warned about, and
+   * changing it disrupts no node, regardless of `apply`.
    */
   planned?: true | string;
-  /** The one target that acts on it, or those that make services. */
+  /** The single target that uses the option, or the targets that create services. */
   onlyOn?: TargetKind | typeof serviceTargets;
 }
 
-/** What is recorded of an option beside its type, default and range, which are read from its zod schema. */
+/** An option's metadata. Its type, default and range come from its zod schema. */
 export interface OptionDetails extends Details {
   /** One or two sentences for the reference pages and for editors. */
   description: string;
-  /** Unit of a bare number, for example `milliseconds`, `MiB`, `requests per second`. Durations and sizes carry theirs. */
+  /**
+   * Unit of a plain number, for example `milliseconds`, `MiB` or `requests per second`. Durations and sizes include their
+   * unit.
+   */
   unit?: string;
-  /** What a change to it does. */
+  /** How a change is applied. */
   apply: Apply;
-  /** True where the value must never be shown: logs, previews, status page and errors print `(hidden)`. */
+  /** The value must never be displayed: logs, previews, the status page and errors print `(hidden)`. */
   secret?: boolean;
-  /** True where it says something for rules to check, and nothing is ever made of it. */
+  /** The value is used only by validation rules. */
   onlyChecked?: true;
-  /** It names a file that has to be there, for a node or the service of its section to read. */
+  /** The value is the path of a file that must exist, because a node or the section's service reads it. */
   reads?: "file";
-  /** It names something that a node writes, beside its data directory and its backups, which targets place themselves. */
+  /** The value is a path that a node writes. Not used for the data directory and backups, which targets handle themselves. */
   writes?: "file" | "file-if-missing" | "directory";
-  /** The environment variables that set it on a node, first one wins. */
+  /** The environment variables that set it on a node. The first one wins. */
   env?: readonly string[];
   /** The release that introduced it. */
   since?: string;
-  /** A value for the reference pages where no default exists. */
+  /** An example for the reference pages if there is no default. */
   example?: unknown;
 }
 
-/** What is recorded of a group of options. */
+/** A section's metadata. */
 export interface SectionDetails extends Details {
-  /** Heading of the group in the reference pages. */
+  /** The heading in the reference pages. */
   title: string;
-  /** What the group is for. */
   description: string;
 }
 
-/** Declares an option. The details belong to the outermost schema, defaults included. */
+/** Declares an option. The metadata is attached to the outermost schema, including its default. */
 export function option<Schema extends z.ZodType>(schema: Schema, details: OptionDetails): Schema {
   optionDetails.add(schema, details);
   handDown(schema, details);
   return schema;
 }
 
-/** Declares a group of options. Unknown keys in it are errors. */
+/** Declares a section of options. Unknown keys are errors. */
 export function section<Shape extends z.core.$ZodLooseShape>(details: SectionDetails, shape: Shape) {
   const schema = z.strictObject(shape);
   sectionDetails.add(schema, details);

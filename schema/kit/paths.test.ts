@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { nodeConfigSchema } from "../node-config.ts";
 import { listPaths } from "./paths.ts";
 
-test("files that are read are found in lists too, and not in a group that is off", () => {
+test("finds read files in lists, but not in disabled sections", () => {
   const config = {
     api: { tls: { enabled: false, certFile: "/a.crt" } },
     p2p: { tls: { enabled: true, certFile: "/b.crt" } },
@@ -16,7 +16,7 @@ test("files that are read are found in lists too, and not in a group that is off
   ]);
 });
 
-test("nothing is written where a planned option says", () => {
+test("ignores the written paths of planned options", () => {
   const config = { storage: { walDir: "/wal", database: { path: "/a.db" } } };
   assert.deepEqual(listPaths(nodeConfigSchema, config, "writes"), [
     { option: "storage.wal_dir", path: "/wal", kind: "directory" },

@@ -1,18 +1,18 @@
-/** The files and directories that a config names, by what their options say of themselves. */
+/** Lists the files and directories that a config refers to, based on option metadata. */
 import type { z } from "zod";
 import { isMap } from "./maps.ts";
 import { wirePath } from "./naming.ts";
 import type { OptionDetails } from "./option.ts";
 import { findDetails, type Setting, settingsIn } from "./walk.ts";
 
-/** A path, and the option that names it, as in files. */
+/** A file system path and the snake_case path of the option that sets it. */
 export interface NamedPath {
   option: string;
   path: string;
   kind: NonNullable<OptionDetails["reads" | "writes"]>;
 }
 
-/** What is read, or written, where the value names it: not by planned options, nor read in a group that is turned off. */
+/** Returns the paths that a config reads or writes. Skips planned options, and reads in disabled sections. */
 export function listPaths(schema: z.core.$ZodType, value: unknown, use: "reads" | "writes"): NamedPath[] {
   const under = (parent: Setting): NamedPath[] =>
     settingsIn(parent).flatMap((setting) => {

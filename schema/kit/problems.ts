@@ -1,4 +1,4 @@
-/** Says what is wrong with a value: one problem a place, each with its path, the value it got and the value it wants. */
+/** Describes validation problems: one per path, each with the actual and the expected value. */
 import { z } from "zod";
 import { durationPattern } from "./duration.ts";
 import { camelCase, snakeCase, toWire } from "./naming.ts";
@@ -8,39 +8,39 @@ import { describeWanted, isMalformed } from "./wanted.ts";
 
 type Path = readonly (string | number)[];
 
-/** One thing that is wrong, or (a warning) unwise. */
+/** A validation error or warning. */
 export interface Problem {
   severity: "error" | "warning";
-  /** Where: names as in files, for example `fault_tolerance.self_healing.healing_interval`; empty for the whole spec. */
+  /** The snake_case path, for example `fault_tolerance.self_healing.healing_interval`. Empty for the entire spec. */
   path: string;
-  /** What is wrong, in one sentence that stands without the path. Never holds a secret. */
+  /** One sentence that is understandable without the path. Never contains a secret. */
   message: string;
-  /** The value it got, `(hidden)` for a secret, undefined where it is missing. */
+  /** The actual value: `(hidden)` for a secret, and undefined if it is missing. */
   got?: unknown;
-  /** The value it wants. */
+  /** Describes the expected value. */
   want: string;
-  /** Stable id of the rule; `type`, `range`, `format`, `required` and `unknown-key` for single fields. */
+  /** The stable rule ID. Single fields use `type`, `range`, `format`, `required` and `unknown-key`. */
   rule: string;
 }
 
-/** A problem in one sentence: what is wrong, what was got and what is wanted, each said once. */
+/** Formats a problem as one sentence, adding the actual and expected values unless the message has them. */
 export function describeProblem(problem: Problem): string {
   const { message, got, want, rule } = problem;
   const saysGot = got === undefined || rule === "unknown-key" || /\bgot\b/.test(message);
   return `${message}${saysGot ? "" : `; got ${show(got)}`}${message.includes(want) ? "" : `; want ${want}`}`;
 }
 
-/** Stands in for a secret wherever a value is shown. */
+/** Displayed instead of a secret. */
 export const hidden = "(hidden)";
 
-/** Turns what zod found into problems, in the order of the model. `input` carries the names of the schema. */
+/** Converts zod issues to problems, in model order. `input` has camelCase keys. */
 export function describeIssues(
   schema: z.core.$ZodType,
   input: unknown,
   issues: readonly z.core.$ZodIssue[],
 ): Problem[] {
   const problems = issues.flatMap((issue) => describeIssue(schema, input, issue));
-  // A value that is too long and of the wrong form is one mistake, and so is a list where a text belongs.
+  // Report one problem per path, even if zod finds several, such as both a wrong length and a wrong format.
   return problems.filter(({ path }, index) => problems.findIndex((other) => other.path === path) === index);
 }
 
@@ -65,14 +65,14 @@ function ruleOf(field: z.core.$ZodType | undefined, issue: z.core.$ZodIssue): st
   return field !== undefined && isMalformed(field, issue.input) ? "format" : "range";
 }
 
-/** The kinds that a section may be of, where the path is that of the field which names none of them. */
+/** If the path is the discriminator of a union that matches no branch, returns an enum of its valid values. */
 function kindsAt(schema: z.core.$ZodType, path: Path, input: unknown): z.core.$ZodType | undefined {
   const parent = innerAt(schema, path.slice(0, -1), input);
   if (!(parent instanceof z.ZodDiscriminatedUnion)) return undefined;
   return z.enum([...(parent._zod.propValues[parent.def.discriminator] ?? [])].map(String));
 }
 
-/** The example of the option at a path, or its default; for an item of a list or map, one out of that of the whole. */
+/** Returns the option's example or default. For a list or map item, returns an item of the collection's example. */
 function exampleAt(schema: z.core.$ZodType, path: Path, input: unknown): unknown {
   const field = schemaAt(schema, path, input);
   if (field === undefined || path.length === 0) return undefined;
@@ -85,7 +85,7 @@ function exampleAt(schema: z.core.$ZodType, path: Path, input: unknown): unknown
   return Object.values(exampleAt(schema, path.slice(0, -1), input) ?? {})[0];
 }
 
-/** The problem of a key that a map doesn't take. */
+/** Returns the problem for an invalid map key. */
 function wrongKey(schema: z.core.$ZodType, path: Path, input: unknown, issue: z.core.$ZodIssue): Problem {
   const ofMap = path.slice(0, -1);
   const map = innerAt(schema, ofMap, input);
@@ -96,7 +96,7 @@ function wrongKey(schema: z.core.$ZodType, path: Path, input: unknown, issue: z.
   return { severity: "error", path: writtenPath(schema, path, input), message, got, want, rule: "format" };
 }
 
-/** The problem of a key that the model doesn't have. Its value is not shown: it may be a secret under a mistyped name. */
+/** Returns the problem for an unknown key. Its value is hidden, because it may be a secret under a mistyped name. */
 export function unknownKey(schema: z.core.$ZodType, path: Path, input?: unknown): Problem {
   const key = String(path.at(-1));
   const known = keysBeside(schema, path, input);
@@ -112,7 +112,7 @@ export function unknownKey(schema: z.core.$ZodType, path: Path, input?: unknown)
   };
 }
 
-/** The option that an unknown key is likely to stand for, by its name in the schema. */
+/** Returns the camelCase name of the option that an unknown key most likely means. */
 export function meantKey(schema: z.core.$ZodType, path: readonly PropertyKey[], input: unknown): string | undefined {
   const near = nearest(String(path.at(-1)), keysBeside(schema, path, input));
   return near === undefined ? undefined : camelCase(near);
@@ -128,9 +128,9 @@ function innerAt(schema: z.core.$ZodType, path: readonly PropertyKey[], input: u
   return field === undefined ? undefined : unionBranch(unwrap(field), valueAt(input, path));
 }
 
-/** The known name nearest to a mistyped one, at most two letters or a third of them away. */
+/** Returns the known name closest to a mistyped one, within two edits or a third of its length. */
 export function nearest(name: string, known: readonly string[]): string | undefined {
-  // A swapped pair of letters is two edits away.
+  // A transposition counts as two edits.
   const limit = name.length < 4 ? 1 : Math.max(2, Math.floor(name.length / 3));
   const scored = known.map((candidate) => ({ candidate, distance: editDistance(name, candidate) }));
   scored.sort((a, b) => a.distance - b.distance);
@@ -151,12 +151,12 @@ function editDistance(a: string, b: string): number {
   return row[b.length] ?? 0;
 }
 
-/** True where the value must not be shown: it is a secret, or stands where one would be inside. */
+/** Whether the field is a secret or contains one. */
 export function isSecret(field: z.core.$ZodType | undefined): boolean {
   return field !== undefined && listOptions(field).some(({ details }) => details.secret === true);
 }
 
-/** The value at a path as a problem may have it. Of an URL that is no secret, password and query may still be one. */
+/** Returns the value at a path with secrets hidden, including the credentials and query of a non-secret URL. */
 export function shownValue(schema: z.core.$ZodType, path: Path, input: unknown): unknown {
   const value = valueAt(input, path);
   if (isSecret(schemaAt(schema, path, input)) || isPasted(path, value)) return hidden;
@@ -164,14 +164,14 @@ export function shownValue(schema: z.core.$ZodType, path: Path, input: unknown):
   return value.replace(/(?<=:\/\/).*(?=@)/s, hidden).replace(/(?<=\?).+/s, hidden);
 }
 
-/** Whether something else than a path stands where the file of a secret is named: people paste the secret itself there. */
+/** Whether an option for a secret's file has a value that is not a path. Users paste the secret itself there. */
 function isPasted(path: Path, value: unknown): boolean {
   return (
     /(?:key|keys|token|password|secret|identity)File$/i.test(String(path.at(-1))) && !String(value).startsWith("/")
   );
 }
 
-/** The value at a path; undefined where there is none. */
+/** Returns the value at a path, or undefined if there is none. */
 export function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
   return path.reduce<unknown>(
     (current, key) =>
@@ -180,12 +180,12 @@ export function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
   );
 }
 
-/** A path as it stands in a file: keys of maps, as the names of labels and variables, are the user's own. */
+/** Formats a path as it appears in a file. User-defined map keys, such as label and variable names, are unchanged. */
 export function writtenPath(schema: z.core.$ZodType, path: Path, input: unknown): string {
   return writtenParts(schema, path, input).join(".").replaceAll(".[", "[");
 }
 
-/** The last name of a path, with the positions that follow it. */
+/** Returns the last key of a path with any list indexes that follow it. */
 export function leafName(schema: z.core.$ZodType, path: Path, input: unknown): string {
   const names = path.map((part) => typeof part === "string");
   return writtenParts(schema, path, input).slice(names.lastIndexOf(true)).join("") || "the spec";
@@ -198,7 +198,7 @@ function writtenParts(schema: z.core.$ZodType, path: Path, input: unknown): stri
   });
 }
 
-/** A value in an error: texts of durations and sizes bare, other texts quoted, long values cut. */
+/** Formats a value for an error message. Strings other than durations and sizes are quoted, and long values are truncated. */
 export function show(value: unknown): string {
   if (value === hidden) return hidden;
   if (typeof value === "string" && (durationPattern.test(value) || sizePattern.test(value))) return value;

@@ -9,7 +9,7 @@ function mistakes(text: string, dialect?: Dialect): string[] {
   return readDocuments(text, dialect).syntaxErrors.map(({ line, column, message }) => `${line}:${column} ${message}`);
 }
 
-test("no message has anything of the file, and no warning is printed", (t) => {
+test("never quotes the file in a message and prints no warning", (t) => {
   const warn = t.mock.method(process, "emitWarning");
   const values = [
     `*${key}`,
@@ -32,7 +32,7 @@ test("no message has anything of the file, and no warning is printed", (t) => {
   assert.match(mistakes(`name: a\ntoken: *${key}\n`).join(), /^2:8 \* begins an alias/);
 });
 
-test("a mistake of JSON has its place", () => {
+test("reports the location of a JSON syntax error", () => {
   const placeOf = (text: string) => mistakes(text, "json").join().split(" ")[0];
   assert.equal(placeOf('{\n "a": [1,]\n}'), "2:10");
   assert.equal(placeOf('{\n "a": 1,\n}'), "3:1");
@@ -42,7 +42,7 @@ test("a mistake of JSON has its place", () => {
   assert.deepEqual(mistakes('\ufeff{\r\n\t"a": 1\r\n}', "json"), []);
 });
 
-test("words are to the reader of stack files what they are to Pulumi", () => {
+test("parses plain scalars in stack files as Pulumi does", () => {
   const read = (word: string) => readDocuments(`- ${word}`, "pulumi").documents[0]?.value;
   const expected = {
     ...{ "07001": 3585, "08001": 8001, "1_2": 12, "0x1F": 31, "1e3": 1000, "1.10": 1.1, "0b11": 3, True: true },
@@ -55,7 +55,7 @@ test("words are to the reader of stack files what they are to Pulumi", () => {
   assert.equal(fromPulumiTime("2027-12-31 23:59:59.12 +0100 CET"), "2027-12-31T23:59:59.12+01:00");
 });
 
-test("a text is read however Windows has saved it", () => {
+test("decodes all encodings that Windows writes", () => {
   const wide = Buffer.from("\ufeffa: é", "utf16le");
   for (const bytes of [Buffer.from("\ufeffa: é"), wide, Buffer.from(wide).swap16()]) {
     assert.equal(decodeText(bytes), "a: é");
@@ -63,14 +63,14 @@ test("a text is read however Windows has saved it", () => {
   assert.equal(decodeText(Buffer.from("a: é", "latin1")), undefined);
 });
 
-test("a lone CR is a line break", () => {
+test("a bare CR is a line break", () => {
   for (const dialect of ["yaml", "pulumi"] as const) {
     assert.deepEqual(readDocuments("# why\ra:\r  b: |\r    c\r", dialect).documents[0]?.value, { a: { b: "c\n" } });
   }
   assert.deepEqual(mistakes("a: 1\ra: 2\r"), ["2:1 Map keys must be unique"]);
 });
 
-test("a no-break space is named if it stands where YAML needs a space", () => {
+test("reports a no-break space where YAML needs a space", () => {
   const message = "a no-break space (U+00A0) is not whitespace in YAML; replace it with an ordinary space";
   for (const [text, place] of [
     ["a:\u00a01\nb: 2\n", "1:3"],

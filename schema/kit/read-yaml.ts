@@ -1,37 +1,36 @@
-/** Reads YAML and JSON that people wrote. What is wrong is told by its place, never by its content: that may be a secret. */
+/** Parses handwritten YAML and JSON. Errors report a location and never the content, which may be a secret. */
 import { type Document, type ErrorCode, isScalar, LineCounter, parseAllDocuments, visit } from "yaml";
 import { findJsonFault } from "./json-fault.ts";
 import { pulumiScalar } from "./yaml-scalars.ts";
 
-/** A place in a text; both count from 1. */
+/** A one-based position in a text. */
 export interface Location {
   line: number;
   column: number;
 }
 
-/** Why a text can't be read. */
+/** A syntax error and its location. */
 export interface SyntaxProblem extends Location {
   message: string;
 }
 
-/** `yaml` is 1.2 with merge keys; `pulumi` is YAML as Pulumi reads it; `json` is JSON and no more. */
+/** `yaml` is YAML 1.2 with merge keys, `pulumi` is YAML as Pulumi parses it, and `json` is strict JSON. */
 export type Dialect = "yaml" | "pulumi" | "json";
 
-/** The dialect of a file that Pulumi doesn't read. */
+/** Returns the dialect of a file that Pulumi does not read. */
 export function dialectOf(path: string): Dialect {
   return /\.json$/i.test(path) ? "json" : "yaml";
 }
 
-/** A text that was read. */
 export interface ReadText {
-  /** None where there are syntax errors. */
+  /** Empty if there are syntax errors. */
   documents: readonly { tree: Document; value: unknown }[];
-  /** Every key that stands twice, or else the first mistake: what a parser finds after it follows from it. */
+  /** All duplicate keys, or only the first other error, because later parser errors follow from it. */
   syntaxErrors: readonly SyntaxProblem[];
   placeOf: (offset: number) => Location;
 }
 
-/** The text of a file, in UTF-8 or, as Windows writes it, UTF-16, without the mark that comes first; undefined for other bytes. */
+/** Decodes UTF-8 or (as Windows writes it) UTF-16 and removes the BOM. Returns undefined for invalid bytes. */
 export function decodeText(bytes: Uint8Array): string | undefined {
   const [first, second] = bytes;
   const encoding =
@@ -43,7 +42,6 @@ export function decodeText(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** What is said of a key that stands twice. */
 export const duplicateKey = "Map keys must be unique";
 
 const quoteIt = "a text with such characters needs quotes";
@@ -58,12 +56,12 @@ const reasons: Partial<Record<ErrorCode, string>> = {
   TAB_AS_INDENT: "tabs can't indent; use spaces",
 };
 
-/** Reads all documents of a text. It never throws. */
+/** Parses all documents of a text. Never throws. */
 export function readDocuments(marked: string, dialect: Dialect = "yaml"): ReadText {
-  // YAML allows a lone CR as a line break, but the parser does not. The replacement keeps all offsets.
+  // YAML allows a bare CR as a line break, but the parser does not. The replacement preserves all offsets.
   const text = marked.replace(/^\ufeff/, "").replace(/\r(?!\n)/g, "\n");
   const lineCounter = new LineCounter();
-  // Its warnings go to the terminal, and quote the file.
+  // The parser's warnings would be printed to the terminal and quote the file.
   const trees = parseAllDocuments(text, {
     lineCounter,
     merge: true,
@@ -126,7 +124,7 @@ function unicodeSpace(text: string, trees: readonly Document[]): Mistake[] | und
   return [{ message: `${name} (U+${code}) is not whitespace in YAML; replace it with an ordinary space`, offset }];
 }
 
-/** The parser's own check compares each key with all before it: seconds for a map of thousands. */
+/** The parser's own check is quadratic and takes seconds for a map with thousands of keys. */
 function duplicateKeys(tree: Document): Mistake[] {
   const mistakes: Mistake[] = [];
   visit(tree, {
@@ -164,7 +162,7 @@ function valueOf(tree: Document, dialect: Dialect): { value: unknown } | Mistake
   }
   try {
     const value: unknown = tree.toJS({ maxAliasCount: 100 });
-    // Refuses a value that holds itself.
+    // Throws on a circular value.
     if (anchors.size > 0) JSON.stringify(value);
     return { value };
   } catch {

@@ -1,4 +1,4 @@
-/** One word of a POSIX shell; quoted only where it has to be, for people read it too. */
+/** Quotes a word for a POSIX shell, but only if necessary, to keep it readable. */
 export function shellQuote(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -18,7 +18,7 @@ describe("sizes", () => {
     });
   }
   for (const text of ["", "5", "5 GB", "-1Gi", "Gi", "1gb", "1Gib"]) {
-    test(`${JSON.stringify(text)} is refused`, () => {
+    test(`rejects ${JSON.stringify(text)}`, () => {
       assert.throws(() => parseSize(text), RangeError);
     });
   }

@@ -1,4 +1,4 @@
-/** Sizes as people write them (`2MB`, `50Gi`, `1Ti`, `100GB`), kept as text in files and read to bytes. */
+/** Human-readable sizes (`2MB`, `50Gi`, `1Ti`, `100GB`). They are stored as strings and parsed to bytes. */
 import { z } from "zod";
 import { type Bounds, quantity } from "./quantity.ts";
 
@@ -18,13 +18,13 @@ const unitBytes = {
   TiB: 2 ** 40,
 } as const;
 
-/** The text of a size: one number and its unit. */
+/** A number followed by a unit. */
 export const sizePattern = /^\d+(?:\.\d+)?(?:B|[KMGT]B|[KMGT]iB?)$/;
 
-/** Bounds of every size option, by its zod schema. */
+/** The bounds of each size option, by zod schema. */
 export const sizeBounds = z.registry<Bounds>();
 
-/** Reads a size to bytes. Throws a RangeError on a text that is none. */
+/** Parses a size to bytes. Throws a RangeError if it is invalid. */
 export function parseSize(text: string): number {
   if (!sizePattern.test(text)) {
     throw new RangeError(`not a size: ${JSON.stringify(text)}; write it like 512Mi, 50Gi or 100GB`);
@@ -34,7 +34,7 @@ export function parseSize(text: string): number {
   return amount * unitBytes[unit as keyof typeof unitBytes];
 }
 
-/** A size option. The bounds are inclusive. */
+/** Returns the schema for a size with inclusive bounds. */
 export function size(bounds: Bounds = {}) {
   const schema = quantity(sizePattern, parseSize, bounds);
   sizeBounds.add(schema, bounds);

@@ -1,4 +1,4 @@
-/** All mistakes come at once, and each of them once. */
+/** All errors are reported together, and each only once. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clusterSpecModel, readClusterSpec } from "../cluster-spec.ts";
@@ -10,10 +10,10 @@ import { validate, type Validation } from "./validate.ts";
 const spec = { name: "example", system: "coordinator" };
 const found = ({ errors }: Validation<unknown>) => errors.map(({ path, rule }) => `${path} ${rule}`);
 
-test("no rule is hidden by a mistake that it doesn't rest on", () => {
+test("an unrelated error does not suppress a rule", () => {
   const mistakes = { name: "No Name", gc: { max_pause: true, no_such_option: 1 }, p2p: { allowed_peers: [7] } };
   for (const rule of clusterRules) {
-    // Nothing is warned of that a planned option would do.
+    // Warning rules about planned options are disabled.
     const alone = readClusterSpec(layer(spec, rule.counterexample));
     if (rule.severity === "warning" && alone.warnings.some((warning) => warning.rule === "planned")) continue;
     const { errors, warnings } = readClusterSpec(layer(spec, rule.counterexample, mistakes));
@@ -22,7 +22,7 @@ test("no rule is hidden by a mistake that it doesn't rest on", () => {
   }
 });
 
-test("nor by a wrong value that its section can't do without, or one in the same list", () => {
+test("an invalid required field or list sibling does not suppress a rule", () => {
   const resources = { requests: { cpu: 64 } };
   const config = { system: "coordinator", node: { id: "Node 1" }, multi_region: { mode: "both" }, resources };
   assert.deepEqual(found(readNodeConfig(config)).slice(-1), ["resources.requests.cpu requests-within-limits"]);
@@ -33,7 +33,7 @@ test("nor by a wrong value that its section can't do without, or one in the same
   ]);
 });
 
-test("nothing follows from a wrong value, a mistyped key or one that is spelled as in TypeScript", () => {
+test("an invalid value, a mistyped key or a camelCase key causes no follow-up errors", () => {
   const withReceiver = (receiver: object) =>
     found(readClusterSpec({ ...spec, observability: { alertmanager: { receivers: [{ name: "a", ...receiver }] } } }));
   assert.deepEqual(withReceiver({ url: "hook" }), ["observability.alertmanager.receivers[0].url format"]);
@@ -44,13 +44,13 @@ test("nothing follows from a wrong value, a mistyped key or one that is spelled 
   ]);
 });
 
-test("the defaults that close a cluster hold beside a mistake, and nothing rests on them where its address is one", () => {
+test("secure defaults apply despite other errors, and rules that depend on them are skipped if the address is invalid", () => {
   const api = { host: "0.0.0.0", tls_port: 9443 };
   assert.deepEqual(found(readClusterSpec({ ...spec, api, gateways: "none" })), ["gateways type"]);
   assert.deepEqual(found(readClusterSpec({ ...spec, api: { ...api, host: "0.0.0.0:80" } })), ["api.host format"]);
 });
 
-test("a value that holds itself, or has a key called __proto__, is refused like any other", () => {
+test("rejects circular values and __proto__ keys like any other invalid input", () => {
   const list: unknown[] = [];
   list.push(list);
   assert.deepEqual(found(readClusterSpec({ ...spec, api: { allowed_hosts: list } })), ["api.allowed_hosts[0] type"]);
@@ -58,7 +58,7 @@ test("a value that holds itself, or has a key called __proto__, is refused like 
   assert.ok(found(validate(clusterSpecModel, odd)).includes("extra unknown-key"));
 });
 
-test("a provider of an unknown type is told the types", () => {
+test("lists the valid types for a provider of an unknown type", () => {
   const { errors } = readClusterSpec({ ...spec, security: { auth: { providers: [{ type: "ldap" }] } } });
   assert.deepEqual(
     errors.map(({ message }) => message),

@@ -1,20 +1,20 @@
-/** What can still be said of a value with mistakes in it: all that doesn't rest on them. */
+/** Parses the valid part of an invalid value, so that checks that do not depend on its errors can still run. */
 import type { z } from "zod";
 import { isMap, layer, without } from "./maps.ts";
 import { meantKey, valueAt } from "./problems.ts";
 
 type Path = readonly PropertyKey[];
 
-/** A whole value, and the places in it that hold something else than what was meant. */
+/** A complete value, and the paths in it that do not reflect the input. */
 export interface SoundPart<Value> {
   value: Value;
-  /** Dotted TypeScript names. */
+  /** Dotted camelCase paths. */
   doubtful: readonly string[];
 }
 
 /**
- * Takes out what the schema refuses, and what can't do without that, and lays the rest over the smallest valid value.
- * Undefined where nothing is left.
+ * Removes the invalid fields and whatever requires them, and merges the rest over the smallest valid value. Returns
+ * undefined if nothing remains.
  */
 export function soundPart<Value>(
   { schema, smallest }: { schema: z.ZodType<Value>; smallest: Record<string, unknown> },
@@ -26,7 +26,7 @@ export function soundPart<Value>(
   while (isMap(rest)) {
     const { data: value, error } = schema.safeParse(layer(smallest, rest));
     if (error === undefined) return { value, doubtful: [...doubtful, ...missing(smallest, input)] };
-    // What is inherited can't be taken out.
+    // The error persists if the invalid value is inherited and so cannot be removed.
     if (told.has(error.message)) return undefined;
     told.add(error.message);
     const before = rest;
@@ -43,7 +43,7 @@ export function soundPart<Value>(
   return undefined;
 }
 
-/** What `read` makes of the value; undefined where it has looked at a doubtful place. */
+/** Returns the result of `read`, or undefined if it accessed a `doubtful` path. */
 export function unlessDoubtful<Value, Result>(
   { value, doubtful }: SoundPart<Value>,
   read: (value: Value) => Result,
@@ -57,7 +57,7 @@ export function unlessDoubtful<Value, Result>(
         seen.add(dotted([...path, key]));
         return watched(Reflect.get(target, key), [...path, key]);
       },
-      // Who goes through all keys misses one that was taken out.
+      // Enumerating the keys would miss one that was removed.
       ownKeys(target) {
         for (const place of within) seen.add(place);
         return Reflect.ownKeys(target);
@@ -70,13 +70,13 @@ export function unlessDoubtful<Value, Result>(
 
 const dotted = (path: Path) => path.map(String).join(".");
 
-/** What is missing takes its section with it, and an item its list, since a hole would shift the others. */
+/** A missing field removes its section. A list item removes its list, because a gap would shift the other items. */
 function removable(value: unknown, path: Path): Path {
   const stays = path.length > 0 && (typeof path.at(-1) === "number" || valueAt(value, path) === undefined);
   return stays ? removable(value, path.slice(0, -1)) : path;
 }
 
-/** The places where the smallest value stands in for what wasn't given. */
+/** Returns the paths at which the smallest value fills in for missing input. */
 function missing(smallest: unknown, input: unknown, path: Path = []): string[] {
   if (!isMap(smallest)) return valueAt(input, path) === undefined ? [dotted(path)] : [];
   return Object.entries(smallest).flatMap(([key, item]) => missing(item, input, [...path, key]));

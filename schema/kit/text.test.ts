@@ -12,13 +12,13 @@ const read = (config: Record<string, unknown>) =>
 const refusals = (config: Record<string, unknown>) =>
   read(config).errors.map((problem) => `${problem.path}: ${describeProblem(problem)}`);
 
-test("an address where a network belongs is answered with how to write it", () => {
+test("explains the CIDR format if given a plain address", () => {
   assert.deepEqual(refusals({ security: { client_networks: ["10.0.0.7"] } }), [
     'security.client_networks[0]: client_networks[0] must be a network (/32 for one address), for example 10.0.0.0/8 or 10.0.0.7/32, got "10.0.0.7"',
   ]);
 });
 
-test("a time is a date, or has its zone", () => {
+test("a timestamp must be a date or include a zone", () => {
   const key = { name: "billing", key_hash: "a".repeat(64), permissions: ["worker"] };
   const expiring = (time: string) => refusals({ security: { api_keys: [{ ...key, expires_at: time }] } });
   assert.deepEqual(["2027-06-30", "2027-06-30T12:00:00Z", "2027-06-30T12:00:00.5+02:00"].flatMap(expiring), []);
@@ -33,7 +33,7 @@ test("a time is a date, or has its zone", () => {
   );
 });
 
-test("cores-as-number: a number of cores means what its text means", () => {
+test("cores-as-number: a numeric core count equals its string form", () => {
   const config = (requests: unknown, limits: unknown) =>
     read({ resources: { requests: { cpu: requests }, limits: { cpu: limits } } });
   assert.equal(config(0.25, 2).value?.resources.requests.cpu, "0.25");
@@ -48,7 +48,7 @@ test("cores-as-number: a number of cores means what its text means", () => {
   );
 });
 
-test("cores-as-number: limits may stand alone, and the requests that nobody wrote follow them down", () => {
+test("cores-as-number: default requests are lowered to the limits", () => {
   const limits = { cpu: 0.25, memory: "512Mi" };
   const requests = { cpu: "0.25", memory: "512Mi", storage: "50Gi" };
   assert.deepEqual(read({ resources: { limits } }).value?.resources.requests, requests);
@@ -62,28 +62,28 @@ test("cores-as-number: limits may stand alone, and the requests that nobody wrot
   assert.deepEqual([value?.resources.requests, value?.modelServers.requests], [requests, requests]);
 });
 
-test("cores-as-number: any other number where a text belongs is told to get quotes, since it may have lost digits", () => {
+test("cores-as-number: other numbers in string options must be quoted, because they may have lost digits", () => {
   assert.deepEqual(refusals({ node: { rack: 7 }, inference: { model_server: { environment: { OLLAMA_DEBUG: 1 } } } }), [
     "node.rack: rack must be a string: put it in quotes, for example rack-1, got 7",
     'inference.model_server.environment.OLLAMA_DEBUG: OLLAMA_DEBUG must be a string: put it in quotes, for example "4", got 1',
   ]);
 });
 
-test("a size or a duration without a known unit is told the units", () => {
+test("lists the units for a size or duration without a valid one", () => {
   assert.deepEqual(refusals({ api: { drain_timeout: 30 }, resources: { limits: { memory: "512M" } } }), [
     "api.drain_timeout: drain_timeout must be a duration with a unit (ms, s, m, h, d or w) between 0ms and 10m0s, got 30",
     'resources.limits.memory: memory must be a size with a unit (B, KB, MB, GB, TB, Ki, Mi, Gi or Ti) between 128Mi and 64Ti, got "512M"',
   ]);
 });
 
-test("label-refusals: a label of a node is told which characters it may have, its name too", () => {
+test("label-refusals: lists the allowed characters for a node label's value and name", () => {
   assert.deepEqual(refusals({ node: { labels: { ownerName: "O'Brien & Söhne", "cost centre": "a" } } }), [
     `node.labels.ownerName: ownerName must be a label value: up to 63 letters (A to Z) and digits, with . _ - inside, for example team-a, got "O'Brien & Söhne"`,
     'node.labels.cost centre: a key of labels must be a label name: up to 63 letters (A to Z) and digits, with . _ / - inside, for example disk, got "cost centre"',
   ]);
 });
 
-test("a schedule may name days and months in any case, and list them", () => {
+test("a schedule accepts day and month names in any case, and lists of them", () => {
   const accepted = ["0 2 * * sun", "0 2 * * MON,WED,FRI", "0 2 1 Jan-Jun *", "*/5  2 * * 1-5", "@annually"];
   const refused = ["0 2 * *", "0 0 2 * * *", "0 2 * * SUNDAY", "daily"];
   assert.deepEqual(
@@ -92,7 +92,7 @@ test("a schedule may name days and months in any case, and list them", () => {
   );
 });
 
-test("a unit takes the accounts and the limits that systemd takes", () => {
+test("accepts the accounts and limits that systemd accepts", () => {
   const refused = (systemd: object) =>
     readClusterSpec({ name: "a", system: "coordinator", target: { single_node: { systemd } } }).errors.length;
   const accepted = [{ service_user: "svc_orders" }, { memory_max: "1.5G" }, { memory_max: "80%" }];

@@ -1,16 +1,16 @@
-/** Texts with a fixed form that several concerns use. The message of each says the form that is wanted. */
+/** String schemas shared by several sections. Each error message describes the expected format. */
 import { z } from "zod";
 import { portPattern } from "./address.ts";
 import { unwrap } from "./walk.ts";
 
-/** A DNS label: names of clusters, nodes and everything that becomes a host or resource name. */
+/** For names of clusters, nodes and anything else that becomes a hostname or resource name. */
 export const dnsLabel = () =>
   z
     .string()
     .max(63)
     .regex(/^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/, "a DNS label: lower-case letters, digits and inner hyphens");
 
-/** A TCP or UDP port that a service listens on. */
+/** A TCP or UDP port. */
 export const port = () => z.int().min(1).max(65535);
 
 const paths = z.registry();
@@ -22,10 +22,9 @@ export const absolutePath = () =>
     .regex(/^\/(?:[^\0]*)$/, "an absolute path")
     .register(paths);
 
-/** Whether a schema is that of a path. */
 export const isPath = (schema: z.core.$ZodType) => paths.has(unwrap(schema));
 
-/** A moment. A date alone is the start of its day in UTC, as YAML and JavaScript have it. */
+/** A timestamp. A date alone means the start of that day in UTC, as in YAML and JavaScript. */
 export const time = z.union(
   [z.iso.datetime({ offset: true }), z.iso.date()],
   "a date, or a time with its zone, for example 2027-12-31 or 2027-12-31T23:59:59Z",
@@ -37,7 +36,7 @@ export const timeOrLatest = z.union(
   "latest, or a time with its zone, for example 2026-11-21T08:00:00Z",
 );
 
-/** Whether a schema is that of a moment. */
+/** Whether a schema describes a timestamp. */
 export const isTime = (schema: z.core.$ZodType) => unwrap(schema) === time || unwrap(schema) === timeOrLatest;
 
 /** A libp2p multiaddr; peers are `/dns4/<name>/tcp/<port>/p2p/<id>`. */
@@ -62,7 +61,7 @@ export const cron = () =>
 
 const quantity = "a number of cores, or of thousandths of one with m, for example 2, 0.25 or 500m";
 
-/** A Kubernetes CPU quantity. A number is read to its text, to the thousandth, so that what follows knows one form. */
+/** A Kubernetes CPU quantity. A number is normalized to a string with up to three decimals, so later code sees one form. */
 export const cpuQuantity = () =>
   z
     .union(
@@ -74,12 +73,12 @@ export const cpuQuantity = () =>
     string | number
   >;
 
-/** The cores of a CPU quantity. */
+/** Parses a CPU quantity to a number of cores. */
 export function coresOf(quantity: string): number {
   return quantity.endsWith("m") ? Number(quantity.slice(0, -1)) / 1_000 : Number(quantity);
 }
 
-/** The value of a label, as Kubernetes has it. */
+/** A Kubernetes label value. */
 export const labelValue = () =>
   z
     .string()
@@ -88,7 +87,7 @@ export const labelValue = () =>
       "a label value: up to 63 letters (A to Z) and digits, with . _ - inside, for example team-a",
     );
 
-/** The name of an object of Kubernetes. */
+/** A Kubernetes object name. */
 export const objectName = () =>
   z
     .string()
@@ -97,7 +96,7 @@ export const objectName = () =>
       "a name of a Kubernetes object: up to 253 lower-case letters and digits, with . - inside",
     );
 
-/** A secret that is sent in a header or signed with. It has no example, which somebody would use. */
+/** A secret used in a header or as a signing key. It has no example, because users would copy it. */
 export const token = (least: number) =>
   z
     .string()
@@ -110,7 +109,7 @@ export const token = (least: number) =>
 export const cidr = () =>
   z.union([z.cidrv4(), z.cidrv6()], "a network (/32 for one address), for example 10.0.0.0/8 or 10.0.0.7/32");
 
-/** The name of a bucket of S3. */
+/** An S3 bucket name. */
 export const bucketName = () =>
   z
     .string()

@@ -7,7 +7,7 @@ const problemsOf = (input: unknown) =>
   validateWire(exampleModel, input).errors.map(({ path, message }) => `${path}: ${message}`);
 
 describe("validation", () => {
-  test("fills in every default", () => {
+  test("applies all defaults", () => {
     const { value, errors } = validateWire(exampleModel, { name: "a" });
     assert.deepEqual(errors, []);
     assert.deepEqual(value, {
@@ -88,12 +88,12 @@ describe("validation", () => {
     ],
   ];
   for (const [what, input, expected] of cases) {
-    test(`names ${what}`, () => {
+    test(`reports ${what}`, () => {
       assert.deepEqual(problemsOf(input), expected);
     });
   }
 
-  test("gathers all problems, rules included where their fields are sound", () => {
+  test("collects all problems, including those of rules whose fields are valid", () => {
     assert.deepEqual(
       problemsOf({ cache_size: "big", log_level: "debug", retry_attempts: 1, healing: { x: 1 }, y: 2 }),
       [
@@ -106,13 +106,13 @@ describe("validation", () => {
     );
   });
 
-  test("does not run a rule whose field has a problem of its own", () => {
+  test("skips a rule whose field is invalid", () => {
     assert.deepEqual(problemsOf({ name: "a", log_level: "debug", retry_attempts: -1 }), [
       "retry_attempts: retry_attempts must be between 1 and 10, got -1",
     ]);
   });
 
-  test("never shows a secret, nor the value of a key that nobody knows", () => {
+  test("never reveals a secret or the value of an unknown key", () => {
     const text = JSON.stringify(
       validateWire(exampleModel, { name: "a", keys: [{ name: "k", secret_text: "hunter2" }], secret_txt: "hunter2" })
         .errors,

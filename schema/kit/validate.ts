@@ -1,4 +1,4 @@
-/** Checks a whole value at once: every field on its own, then the rules between fields. Nothing stops at the first problem. */
+/** Validates a value: first each field, then the cross-field rules. All problems are collected. */
 import type { z } from "zod";
 import type { Rule } from "../rules/rule.ts";
 import { canonicalJson } from "./canonical.ts";
@@ -9,28 +9,25 @@ import { type SoundPart, soundPart, unlessDoubtful } from "./sound-part.ts";
 import { placesWithVariables, variableProblem } from "./variables.ts";
 import { schemaAt } from "./walk.ts";
 
-/** What is validated: the shape, the rules over it, and what to lay under a broken input so that rules can still run. */
+/** A schema, its rules, and a fallback value that lets the rules run on invalid input. */
 export interface Model<Value> {
   schema: z.ZodType<Value>;
   rules: readonly Rule<Value>[];
-  /** The smallest valid value, in the names of the schema. */
+  /** The smallest valid value, with camelCase keys. */
   smallest: Record<string, unknown>;
-  /** Who reads it, which decides how a secret gets into it: from the environment, or from the config of a stack. */
+  /** The consumer, which determines how secrets are supplied: from the environment or from the stack config. */
   readBy?: "node" | "pulumi";
 }
 
-/** The outcome: a value where there is no error, and all problems in any case. */
+/** The result of a validation: all problems, and the value if there are no errors. */
 export interface Validation<Value> {
-  /** The value with every default filled in; undefined where there are errors. */
+  /** The value with all defaults applied, or undefined if there are errors. */
   value: Value | undefined;
   errors: Problem[];
   warnings: Problem[];
 }
 
-/**
- * Reads a value as written in a file (snake_case); `check` gets it in the names of the schema. Keys that are spelled as in
- * TypeScript are refused.
- */
+/** Converts a value from file format (snake_case) and passes it to `check`. Rejects camelCase keys. */
 export function readWire<Value>(
   model: Model<Value>,
   input: unknown,
@@ -38,26 +35,26 @@ export function readWire<Value>(
 ): Validation<Value> {
   const { value, misspelled } = fromWire(model.schema, input);
   if (misspelled.length === 0) return check(value);
-  // The rest is judged with them as they were meant, or they would be missed.
+  // Validate the rest with those keys included, or they would also be reported as missing.
   const meant = fromArgs(model.schema, input);
   const validation = check(meant);
   const errors = misspelled.map((path) => unknownKey(model.schema, inSchema(path), meant));
   return { ...validation, value: undefined, errors: [...errors, ...validation.errors] };
 }
 
-/** The sections of a path that a file has, by their names in the schema. */
+/** Converts all but the last key of a file path to camelCase. */
 function inSchema(path: readonly (string | number)[]): (string | number)[] {
   return path.map((part, index) => (typeof part === "string" && index < path.length - 1 ? camelCase(part) : part));
 }
 
-/** Validates a value as written in a file (snake_case). */
+/** Validates a value in file format (snake_case). */
 export function validateWire<Value>(model: Model<Value>, input: unknown): Validation<Value> {
   return readWire(model, input, (value) => validate(model, value));
 }
 
 /**
- * Validates what somebody gave over the presets below it. A warning that these give by themselves is left out: nobody wrote
- * what it is about.
+ * Validates the input merged over presets. Omits warnings that the presets alone cause, because the user did not set those
+ * values.
  */
 export function validateOver<Value>(
   model: Model<Value>,
@@ -72,10 +69,7 @@ export function validateOver<Value>(
   return { ...validation, warnings: validation.warnings.filter((warning) => !inherited.has(canonicalJson(warning))) };
 }
 
-/**
- * Validates a value in the names of the schema (camelCase). A rule is left out where it would rest on a wrong value, or on
- * one of the places that are `doubtful`.
- */
+/** Validates a value with camelCase keys. A rule is skipped if it reads an invalid value or one of the `doubtful` paths. */
 export function validate<Value>(
   model: Model<Value>,
   input: unknown,

@@ -6,7 +6,7 @@ import { readNodeConfig } from "../node-config.ts";
 const node = { system: "coordinator", node: { id: "node-1" } };
 const said = "has ${…} in it, but variables aren't put in, got";
 
-test("variable-in-file: a secret or a path with a variable is refused with the way that there is for it", () => {
+test("variable-in-file: rejects a variable in a secret or path and suggests an alternative", () => {
   const { errors } = readNodeConfig({
     ...node,
     cluster: { join_token: "${JOIN}" },
@@ -28,7 +28,7 @@ test("variable-in-file: a secret or a path with a variable is refused with the w
   assert.doesNotMatch(JSON.stringify(errors), /hunter2|COORDINATOR|BILLING/);
 });
 
-test("variable-in-file: in a spec the way is Pulumi's own command", () => {
+test("variable-in-file: suggests the Pulumi command for a spec", () => {
   const receivers = [{ name: "on-call", url: "https://example.com/hook?token=${TOKEN}" }];
   const { errors } = readClusterSpec({
     name: "a",
@@ -41,7 +41,7 @@ test("variable-in-file: in a spec the way is Pulumi's own command", () => {
   );
 });
 
-test("dollars and braces that make no variable are text, and so is a variable in what is neither secret nor path", () => {
+test("accepts other dollar signs and braces, and variables outside of secrets and paths", () => {
   const config = {
     system: "coordinator",
     node: { id: "node-1", name: "${NAME}" },

@@ -1,4 +1,4 @@
-/** `${NAME}` in a file. Nothing puts a variable in, so the text itself would be the secret or the path. */
+/** Rejects `${NAME}` in files. Variables are never substituted, so the literal text would become the secret or path. */
 import type { z } from "zod";
 import { hidden, isSecret, leafName, type Problem, show, shownValue, writtenPath } from "./problems.ts";
 import { isPath } from "./text.ts";
@@ -6,14 +6,14 @@ import { findDetails, schemaAt } from "./walk.ts";
 
 type Path = readonly (string | number)[];
 
-/** Also with a default, as shells and compose files have it. */
+/** Also matches the default-value syntax of shells and Compose files. */
 const variable = /\$\{[A-Za-z_]\w*(?::?[-?+=][^}]*)?\}/;
 
-/** The places of secrets and paths that have a variable in them. */
+/** Returns the paths of secret and path options that contain a variable. */
 export function placesWithVariables(schema: z.core.$ZodType, input: unknown): Path[] {
   const find = (value: unknown, path: Path): Path[] => {
     if (typeof value === "string") return variable.test(value) ? [path] : [];
-    // No deeper than options go: an alias of YAML can make a value hold itself.
+    // Stop at the depth of the schema, because a YAML alias can make a value circular.
     if (typeof value !== "object" || value === null || schemaAt(schema, path, input) === undefined) return [];
     if (Array.isArray(value)) return value.flatMap((item, index) => find(item, [...path, index]));
     return Object.entries(value).flatMap(([key, item]) => find(item, [...path, key]));
@@ -24,7 +24,10 @@ export function placesWithVariables(schema: z.core.$ZodType, input: unknown): Pa
   });
 }
 
-/** Says how the value gets there instead. The variable's name isn't shown in a secret: it may be a part of it. */
+/**
+ * Returns a problem that explains how to supply the value instead. In a secret, the variable name is hidden too, because it
+ * may be part of the secret.
+ */
 export function variableProblem(
   { schema, readBy }: { schema: z.core.$ZodType; readBy?: "node" | "pulumi" },
   input: unknown,
@@ -46,7 +49,7 @@ export function variableProblem(
   return { severity: "error", path: written, message, got, want, rule: "no-variables" };
 }
 
-/** The option that names a file for a secret, or for the list that it stands in. */
+/** Suggests the file option for a secret or for the list that contains it. */
 function fileOption(schema: z.core.$ZodType, path: Path, input: unknown): string | undefined {
   if (path.length === 0) return undefined;
   const beside = [...path.slice(0, -1), `${String(path.at(-1))}File`];

@@ -1,47 +1,42 @@
-/**
- * Walks the model: every option with its path, type, default and range, for everything that is generated or explained from
- * it.
- */
+/** Traverses the model and lists each option with its path, type, default and range, for generators and error messages. */
 import { z } from "zod";
 import { durationBounds } from "./duration.ts";
 import type { OptionDetails, SectionDetails } from "./option.ts";
 import { sizeBounds } from "./size.ts";
 
-/** Details of every option, by the zod schema that carries them. */
+/** Option metadata by zod schema. */
 export const optionDetails = z.registry<OptionDetails>();
 
-/** Details of every section, by its zod object schema. */
+/** Section metadata by zod object schema. */
 export const sectionDetails = z.registry<SectionDetails>();
 
-/** Stands for any position of a list in a path. */
+/** Path segment for any list index. */
 const anyItem = "[]";
-/** Stands for any key of a free-form map in a path. */
+/** Path segment for any key of a free-form map. */
 const anyKey = "*";
 
-/** One option of the model. */
+/** An option of the model. */
 export interface OptionNode {
-  /** TypeScript names from the root; {@link anyItem} and {@link anyKey} stand for list positions and map keys. */
+  /** The camelCase path from the root. {@link anyItem} and {@link anyKey} stand for list indexes and map keys. */
   path: readonly string[];
   schema: z.core.$ZodType;
   details: OptionDetails;
 }
 
-/** One group of options. */
 interface SectionNode {
   path: readonly string[];
   schema: z.ZodObject;
   details: SectionDetails;
 }
 
-/** The fields of a section. */
 export function shapeOf(schema: z.ZodObject): z.core.$ZodShape {
   return schema.def.shape;
 }
 
-/** Schemas never change, and zod's `instanceof` is slow: every value of every plan comes through here. */
+/** Cached because schemas are immutable, zod's `instanceof` is slow, and every value of every plan passes through here. */
 const unwrapped = new WeakMap<z.core.$ZodType, z.core.$ZodType>();
 
-/** Takes defaults, optionality and the like off a schema. */
+/** Removes wrappers such as default and optional from a schema. */
 export function unwrap(schema: z.core.$ZodType): z.core.$ZodType {
   const known = unwrapped.get(schema);
   if (known !== undefined) return known;
@@ -59,10 +54,7 @@ export function unwrap(schema: z.core.$ZodType): z.core.$ZodType {
   return inner;
 }
 
-/**
- * The branch of a discriminated union that `value` names; any other schema, and a value that names none, is returned as it
- * is.
- */
+/** Returns the branch of a discriminated union that `value` selects, or else the schema unchanged. */
 export function unionBranch(schema: z.core.$ZodType, value: unknown): z.core.$ZodType {
   if (!(schema instanceof z.ZodDiscriminatedUnion) || typeof value !== "object" || value === null) return schema;
   const key = schema.def.discriminator;
@@ -76,14 +68,14 @@ export function unionBranch(schema: z.core.$ZodType, value: unknown): z.core.$Zo
   return branch === undefined ? schema : unwrap(branch);
 }
 
-/** All options under `schema`, in the order of the model. */
+/** Lists all options under `schema` in model order. */
 export function listOptions(schema: z.core.$ZodType, path: readonly string[] = []): OptionNode[] {
   const details = findDetails(schema);
   const here = details === undefined ? [] : [{ path, schema, details }];
   return [...here, ...listChildren(schema).flatMap(([name, child]) => listOptions(child, [...path, name]))];
 }
 
-/** All groups of options under `schema`, in the order of the model. */
+/** Lists all sections under `schema` in model order. */
 export function listSections(schema: z.core.$ZodType, path: readonly string[] = []): SectionNode[] {
   const inner = unwrap(schema);
   const details = inner instanceof z.ZodObject ? sectionDetails.get(inner) : undefined;
@@ -91,15 +83,15 @@ export function listSections(schema: z.core.$ZodType, path: readonly string[] = 
   return [...here, ...listChildren(schema).flatMap(([name, child]) => listSections(child, [...path, name]))];
 }
 
-/** A section or an option, with what a value has there. */
+/** A section or option together with its value. */
 export interface Setting {
-  /** TypeScript names, and real positions and keys. */
+  /** camelCase names with actual indexes and map keys. */
   path: readonly (string | number)[];
   schema: z.core.$ZodType;
   value: unknown;
 }
 
-/** What a value has directly under a schema; nothing under an option that is one value. */
+/** Returns the direct children of a setting. A scalar option has none. */
 export function settingsIn({ path, schema, value }: Setting): Setting[] {
   if (typeof value !== "object" || value === null) return [];
   const inner = unionBranch(unwrap(schema), value);
@@ -110,7 +102,7 @@ export function settingsIn({ path, schema, value }: Setting): Setting[] {
   });
 }
 
-/** The schema at a path of real keys and positions; undefined where the model has nothing there. */
+/** Returns the schema at a path of actual keys and indexes, or undefined if the model has none. */
 export function schemaAt(
   schema: z.core.$ZodType,
   path: readonly PropertyKey[],
@@ -133,7 +125,7 @@ export function schemaAt(
   return current;
 }
 
-/** The details of an option, wherever in its wrapping they were recorded. */
+/** Returns an option's metadata, at whichever wrapper level it was recorded. */
 export function findDetails(schema: z.core.$ZodType): OptionDetails | undefined {
   let current = schema;
   for (;;) {
@@ -150,7 +142,7 @@ export function findDetails(schema: z.core.$ZodType): OptionDetails | undefined 
   }
 }
 
-/** The default of an option; undefined where it has none. */
+/** Returns an option's default, or undefined if it has none. */
 export function defaultOf(schema: z.core.$ZodType): unknown {
   if (schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault) return schema.def.defaultValue;
   return schema instanceof z.ZodOptional || schema instanceof z.ZodNullable
@@ -158,7 +150,7 @@ export function defaultOf(schema: z.core.$ZodType): unknown {
     : undefined;
 }
 
-/** True where the option may be left out and then has no value. */
+/** Whether the option may be omitted and then has no value. */
 export function isOptional(schema: z.core.$ZodType): boolean {
   return schema instanceof z.ZodOptional;
 }
@@ -178,7 +170,7 @@ function listChildren(schema: z.core.$ZodType): [string, z.core.$ZodType][] {
   return [];
 }
 
-/** The inclusive range of an option as people write it; undefined where it has none. */
+/** Returns an option's inclusive range as strings, or undefined if it has none. */
 export function rangeOf(schema: z.core.$ZodType): { min?: string; max?: string } | undefined {
   const inner = unwrap(schema);
   const texts = durationBounds.get(inner) ?? sizeBounds.get(inner);
@@ -194,7 +186,7 @@ export function rangeOf(schema: z.core.$ZodType): { min?: string; max?: string }
   return range.min === undefined && range.max === undefined ? undefined : range;
 }
 
-/** The type of an option in the words of the reference pages: `integer`, `duration`, `one of a, b`, … */
+/** Returns an option's type as the reference pages name it: `integer`, `duration`, `one of a, b`, … */
 export function typeOf(schema: z.core.$ZodType): string {
   const inner = unwrap(schema);
   if (durationBounds.has(inner)) return "duration";

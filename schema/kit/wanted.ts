@@ -1,12 +1,12 @@
-/** What an option wants, in words: the reason why a value was refused, and a value that would do. */
+/** Describes the value that an option expects, for error messages. */
 import { z } from "zod";
 import { durationBounds, durationPattern, formatDuration, parseDuration } from "./duration.ts";
 import { sizeBounds, sizePattern } from "./size.ts";
 import { rangeOf, typeOf, unwrap } from "./walk.ts";
 
 /**
- * What a field wants: `between 10s and 30m0s`, `one of info, warn`, `an integer at least 1`. Bounds and choices are
- * examples themselves; any other form gets `example`, unless it has one of its own.
+ * Describes what a field expects: `between 10s and 30m0s`, `one of info, warn`, `an integer at least 1`. Appends `example`
+ * unless the description has bounds, choices or its own example.
  */
 export function describeWanted(field: z.core.$ZodType | undefined, issue: z.core.$ZodIssue, example?: unknown): string {
   if (field === undefined) return issue.message;
@@ -16,7 +16,7 @@ export function describeWanted(field: z.core.$ZodType | undefined, issue: z.core
   return `${want}, for example ${written(example)}`;
 }
 
-/** Whether a duration or a size isn't written as one. */
+/** Whether the value of a duration or size option has the wrong syntax. */
 export function isMalformed(field: z.core.$ZodType, value: unknown): boolean {
   const inner = unwrap(field);
   if (durationBounds.has(inner)) return typeof value !== "string" || !durationPattern.test(value);
@@ -30,7 +30,7 @@ function inRange(field: z.core.$ZodType, issue: z.core.$ZodIssue): string | unde
   const isDuration = durationBounds.has(unwrap(field));
   const text = (bound: string) => (isDuration ? formatDuration(parseDuration(bound)) : bound);
   const malformed = isMalformed(field, issue.input);
-  // 30 and 512M look as if they were within the bounds.
+  // Without a hint about units, 30 and 512M would seem to be within the bounds.
   const units = isDuration ? "ms, s, m, h, d or w" : "B, KB, MB, GB, TB, Ki, Mi, Gi or Ti";
   const unit = malformed && /^"?\d/.test(JSON.stringify(issue.input ?? null)) ? ` with a unit (${units})` : "";
   const prefix = malformed || issue.code === "invalid_type" ? `${withArticle(typeOf(field))}${unit} ` : "";
@@ -47,7 +47,7 @@ function inForm(field: z.core.$ZodType, issue: z.core.$ZodIssue): string {
   if (inner instanceof z.ZodBoolean) return "true or false";
   if (type.startsWith("one of") || inner instanceof z.ZodLiteral) return type;
   if (inner instanceof z.ZodUnion && !(inner instanceof z.ZodDiscriminatedUnion)) {
-    // Its own words, where it has some, say more than those of one branch.
+    // The union's custom message, if any, is more helpful than that of one branch.
     const said = inner.def.error === undefined ? undefined : inner.safeParse(null).error?.issues[0]?.message;
     return said ?? `one of ${type.replaceAll(" or ", ", ")}`;
   }
@@ -60,7 +60,7 @@ function inForm(field: z.core.$ZodType, issue: z.core.$ZodIssue): string {
   return noun;
 }
 
-/** A number isn't taken for its text, which it may have lost: 007, 1.10 and ids of twenty digits. */
+/** Numbers are not coerced to strings, because parsing may have changed them: 007, 1.10 and twenty-digit IDs. */
 function asText(field: z.ZodString, value: unknown): string {
   const isScalar = typeof value === "number" || typeof value === "boolean";
   if (isScalar && field.safeParse(String(value)).success) return "a string: put it in quotes";
@@ -76,7 +76,7 @@ function withArticle(noun: string): string {
   return /^[aeio]/.test(noun) ? `an ${noun}` : `a ${noun}`;
 }
 
-/** In quotes where YAML could take it for something else. */
+/** Quotes the example if YAML could parse it as a different type. */
 function written(example: unknown): string {
   return typeof example === "string" && /^[A-Za-z/][\w./:-]*$/.test(example) ? example : JSON.stringify(example);
 }

@@ -10,7 +10,7 @@ const texts = [
   ...["next\u0085line", "line\u2028separator", "del\u007f", "\ufeffmark", "many\nlines\u2029\n"],
 ];
 
-test("every text, and every key, is the same to all readers", () => {
+test("strings and keys parse identically in all YAML dialects", () => {
   const value = { texts, keys: Object.fromEntries(texts.map((text) => [text, { a: 1 }])) };
   const written = writeYaml(value);
   assert.deepEqual(parse(written), value);
@@ -19,7 +19,7 @@ test("every text, and every key, is the same to all readers", () => {
   assert.doesNotMatch(written, /[^\n -~]/);
 });
 
-test("what nobody misreads has no quotes, and what is there twice no alias", () => {
+test("omits unnecessary quotes and writes no aliases", () => {
   const node = { host: "127.0.0.1", timeout: "30s", path: "/srv/données" };
   const lines = "  host: 127.0.0.1\n  timeout: 30s\n  path: /srv/données\n";
   assert.equal(writeYaml({ a: node, b: node }), `a:\n${lines}b:\n${lines}`);

@@ -1,11 +1,11 @@
-/** Writes YAML in which every text is the same text to all readers: those of 1.2, those of 1.1, and Go's. */
+/** Writes YAML whose strings parse identically in YAML 1.2, YAML 1.1 and Go's parser. */
 import { Document, type SchemaOptions, type ToStringOptions, visit } from "yaml";
 import { pulumiScalar } from "./yaml-scalars.ts";
 
-/** Ends of lines to YAML 1.1, and what it doesn't let stand in a file. */
+/** Characters that YAML 1.1 treats as line breaks or forbids. */
 const unprintable = /[\u007f-\u009f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
-/** The text of a value. What is there twice is written twice. */
+/** Serializes a value as YAML. Repeated objects are written out instead of aliased. */
 export function writeYaml(
   value: unknown,
   options: Pick<SchemaOptions & ToStringOptions, "lineWidth" | "sortMapEntries"> = {},
@@ -13,7 +13,7 @@ export function writeYaml(
   return documentText(new Document(value, { ...options, aliasDuplicateObjects: false, compat: "yaml-1.1" }), options);
 }
 
-/** The same for a document that was made or changed by hand. Comments and quotes that it was read with stay. */
+/** Serializes a document that was built or edited manually. Preserves its comments and quoting. */
 export function documentText(document: Document, options: ToStringOptions = {}): string {
   visit(document, {
     Scalar(_, scalar) {

@@ -1,6 +1,6 @@
 /**
- * What a word without quotes is to Pulumi, whose reader of YAML (Go's) stands between 1.1 and 1.2: `no` is a text, but `017` is
- * 15, `1_2` is 12, and `2027-01-01` is a time, which it hands on as another text.
+ * Parses plain scalars as Pulumi does. Its Go YAML parser mixes 1.1 and 1.2: `no` is a string, but `017` is 15, `1_2` is 12,
+ * and `2027-01-01` is a timestamp that reaches the program as a different string.
  */
 
 const words: Readonly<Record<string, boolean | number | null>> = {
@@ -9,7 +9,7 @@ const words: Readonly<Record<string, boolean | number | null>> = {
   ...Object.fromEntries(["", "~", "null", "Null", "NULL"].map((word) => [word, null])),
 };
 
-/** The value that a program gets for it. */
+/** Returns the value that a Pulumi program receives for a plain scalar. */
 export function pulumiScalar(word: string): string | number | boolean | null {
   if (Object.hasOwn(words, word)) return words[word] ?? null;
   return timeOf(word) ?? numberOf(word) ?? word;
@@ -20,7 +20,7 @@ function numberOf(word: string): number | undefined {
   const [, sign, digits = ""] = /^([-+]?)(.*)$/s.exec(word.replaceAll("_", "")) ?? [];
   const isNumber = /^(?:0x[\da-f]+|0o[0-7]+|0b[01]+|(?:\.\d+|\d+(?:\.\d*)?)(?:e[-+]?\d+)?)$/i.test(digits);
   const size = isNumber ? Number(digits.replace(/^0([0-7]+)$/, "0o$1")) : NaN;
-  // Too large for Go is a text: the id of a commit may be 1e99999.
+  // A number that is too large for Go stays a string. A commit ID may look like 1e99999.
   if (!Number.isFinite(size)) return undefined;
   return sign === "-" ? -size : size;
 }
@@ -29,7 +29,7 @@ const writtenTime = /^(\d{4})-(\d\d?)-(\d\d?)(?:([Tt]| +)(\d\d?):(\d\d?):(\d\d?)
 
 function timeOf(word: string): string | undefined {
   const [, year, month, day, between, hour, minute, second, fraction = "", zone] = writtenTime.exec(word) ?? [];
-  // A time has a T and a zone, or neither.
+  // A timestamp has both a T and a zone, or neither.
   if (year === undefined || /t/i.test(between ?? "") !== (zone !== undefined)) return undefined;
   const two = (digits = "") => digits.padStart(2, "0");
   const date = `${year}-${two(month)}-${two(day)}`;
@@ -41,7 +41,10 @@ function timeOf(word: string): string | undefined {
   return `${date} ${clock}${rest} ${offset ?? "+0000"} ${offset ?? "UTC"}`;
 }
 
-/** A time as Pulumi hands it on (`2027-12-31 23:59:59 +0000 UTC`) in the form of ISO 8601; undefined for other texts. */
+/**
+ * Converts a timestamp as Pulumi passes it (`2027-12-31 23:59:59 +0000 UTC`) to ISO 8601. Returns undefined for other
+ * strings.
+ */
 export function fromPulumiTime(text: string): string | undefined {
   const [, date, clock, hours, minutes] =
     /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d(?:\.\d+)?) ([-+]\d\d)(\d\d) \S+$/.exec(text) ?? [];

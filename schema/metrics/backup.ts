@@ -1,7 +1,7 @@
-/** The metrics of backups, restore drills and checkpoints, whatever the workload. */
+/** Metrics for backups, restore drills and checkpoints, common to all workloads. */
 import type { MetricDefinition } from "./definition.ts";
 
-/** Spread into the node's metrics. Every node shows what the cluster knows of its backups, whichever node made them. */
+/** Part of the node metrics. Every node reports the cluster's backup state, regardless of which node took the backups. */
 export const backupMetrics = {
   backupEnabled: {
     name: "backup_enabled",

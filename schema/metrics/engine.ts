@@ -1,9 +1,9 @@
-/** The metrics of the managed etcd of a node, which the node gives beside its own. Names are etcd's, without a prefix. */
+/** Metrics of a node's managed etcd, which the node re-exports. They keep etcd's names and have no system prefix. */
 import type { MetricDefinition } from "./definition.ts";
 
 /**
- * Those that matter to whoever runs a cluster, out of the six hundred that etcd has. Where etcd's own name begins with
- * `process_`, `etcd_` is put in front: the node's process has metrics of these names too.
+ * The operationally relevant subset of etcd's six hundred metrics. Names that start with `process_` get an `etcd_` prefix,
+ * because the node's process has the same metrics.
  */
 export const engineMetrics = {
   up: { name: "etcd_up", type: "gauge", help: "1 while the managed etcd of this node answers clients.", labels: [] },

@@ -1,7 +1,7 @@
-/** The metrics of others that rules and dashboards use: Prometheus itself, Alertmanager, node exporter, nginx exporter. */
+/** Third-party metrics that rules and dashboards use: Prometheus, Alertmanager, node exporter and nginx exporter. */
 import type { MetricDefinition } from "./definition.ts";
 
-/** Names are those of the exporters, without a prefix; each is given by the versions that the kit runs. */
+/** These have the exporters' names and no system prefix. All exist in the versions that quorumkit runs. */
 export const exporterMetrics = {
   up: { name: "up", type: "gauge", help: "1 while Prometheus can collect a target's metrics.", labels: [] },
   machineCpu: {

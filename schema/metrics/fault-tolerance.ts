@@ -1,13 +1,13 @@
-/** The metrics of fault tolerance, whatever the workload; `/metrics/fault-tolerance` of a node has these alone. */
+/** Fault tolerance metrics, common to all workloads. A node's `/metrics/fault-tolerance` serves only these. */
 import type { MetricDefinition } from "./definition.ts";
 
-/** Seconds that detection and decisions take on a node. */
+/** Buckets for the duration of detection and decision rounds. */
 const roundSeconds = [0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1] as const;
 
-/** Seconds that healing takes. */
+/** Buckets for the duration of self-healing. */
 const healingSeconds = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300] as const;
 
-/** Spread into the node's metrics. */
+/** Part of the node metrics. */
 export const faultToleranceMetrics = {
   faultToleranceEnabled: {
     name: "fault_tolerance_enabled",

@@ -1,7 +1,7 @@
-/** The metrics of the program beside nginx that finds out which nodes are ready and which one leads. */
+/** Metrics of the balancer, the process next to nginx that tracks node readiness and the leader. */
 import { requestSeconds, type MetricDefinition } from "./definition.ts";
 
-/** Everything that it can emit, without a prefix. */
+/** All balancer metrics. They have no system prefix. */
 export const loadBalancerMetrics = {
   backendReady: {
     name: "load_balancer_backend_ready",

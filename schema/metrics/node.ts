@@ -1,4 +1,4 @@
-/** The metrics of the node itself, whatever its workload. */
+/** Node metrics common to all workloads. */
 import { backupMetrics } from "./backup.ts";
 import { commitSeconds, requestSeconds, type MetricDefinition } from "./definition.ts";
 import { faultToleranceMetrics } from "./fault-tolerance.ts";

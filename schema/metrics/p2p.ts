@@ -1,7 +1,7 @@
-/** The metrics of peer-to-peer. */
+/** Peer-to-peer metrics. */
 import type { MetricDefinition } from "./definition.ts";
 
-/** Everything that peer-to-peer can emit. */
+/** All metrics of the libp2p host. */
 export const p2pMetrics = {
   peersConnected: {
     name: "p2p_peers_connected",

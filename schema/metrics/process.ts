@@ -1,7 +1,7 @@
-/** The metrics of the node's process that rules and dashboards use; prom-client gives them and more of this kind. */
+/** The node's process metrics that rules and dashboards use. prom-client exports these and more. */
 import type { MetricDefinition } from "./definition.ts";
 
-/** Names are those that every Prometheus client uses, without a prefix. */
+/** These have the standard Prometheus client names and no system prefix. */
 export const processMetrics = {
   residentMemory: {
     name: "process_resident_memory_bytes",

@@ -1,10 +1,10 @@
-/** The metrics of a cluster with standbys in other regions. All are absent in other clusters. */
+/** Metrics of a cluster with standby regions. Other clusters do not export them. */
 import type { MetricDefinition } from "./definition.ts";
 
 const gauge = <const Name extends string>(name: Name, help: string) =>
   ({ name, type: "gauge", help, labels: [] }) as const;
 
-/** Spread into the node's metrics. */
+/** Part of the node metrics. */
 export const regionMetrics = {
   regionPrimary: gauge("region_primary", "1 while this node's region takes writes, else 0."),
   regionEpoch: gauge("region_epoch", "Number of the latest primary that this node knows of; each switch adds one."),

@@ -5,19 +5,19 @@ import { listMetrics, metricsOf } from "./registry.ts";
 
 const systemNames = Object.keys(systems) as SystemName[];
 
-test("every metric is declared once, in the form that Prometheus wants", () => {
+test("every metric is declared once and follows Prometheus conventions", () => {
   for (const system of systemNames) {
     const metrics = listMetrics(system);
     const names = metrics.map(({ name }) => name);
     assert.deepEqual(names, [...new Set(names)], `${system} has a name twice`);
     for (const { name, definition, from } of metrics) {
       assert.match(name, /^[a-z][a-zA-Z0-9_]*$/, name);
-      // Whole sentences of one line: nothing in them has to be escaped.
+      // Help texts are single-line sentences that need no escaping.
       assert.match(definition.help, /^[^\n\\]+\.$/, name);
       assert.deepEqual(definition.labels, [...new Set(definition.labels)], name);
       for (const label of definition.labels) {
         assert.match(label, /^[A-Za-z][A-Za-z0-9_]*$/, name);
-        // What Prometheus adds to every series, or to those of a histogram.
+        // Prometheus adds these labels to every series or to histograms.
         assert.ok(!["cluster", "job", "instance", "le"].includes(label), `${name}{${label}}`);
       }
       const isOurs = from !== "exporter" && !name.startsWith("etcd_");
@@ -30,7 +30,7 @@ test("every metric is declared once, in the form that Prometheus wants", () => {
   }
 });
 
-test("what rules and panels name is what is listed", () => {
+test("every name available to rules and panels is listed", () => {
   for (const system of systemNames) {
     const listed = new Set(listMetrics(system).map(({ name }) => name));
     const { node, p2p, engine, process, loadBalancer, exporter } = metricsOf(system);
@@ -43,7 +43,7 @@ test("what rules and panels name is what is listed", () => {
   assert.equal(metricsOf("grape").engine.hasLeader, "etcd_server_has_leader");
 });
 
-test("the names that dashboards of OllamaMax know each have a counterpart", () => {
+test("every metric of the OllamaMax dashboards has a counterpart", () => {
   const listed = new Set(listMetrics("ollamamax").map(({ name }) => name));
   const counterparts = {
     ollama_node_status: ["ollama_node_status"],
@@ -52,7 +52,7 @@ test("the names that dashboards of OllamaMax know each have a counterpart", () =
     ollama_request_duration_seconds: ["ollama_request_duration_seconds"],
     ollama_request_total: ["ollama_request_total"],
     ollama_fault_tolerance_healing_attempts_total: ["ollama_fault_tolerance_healing_attempts_total"],
-    // A ratio of two counters, which a recording rule makes.
+    // A recording rule computes this ratio from two counters.
     ollama_fault_tolerance_healing_success_rate: [
       "ollama_fault_tolerance_healing_attempts_total",
       "ollama_fault_tolerance_healing_successes_total",

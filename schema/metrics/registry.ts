@@ -1,6 +1,6 @@
 /**
- * The one registry of metrics: what a node, its engine, the load balancer and the exporters around them emit. The runtime
- * can only emit what stands here, rules and panels can only name it.
+ * The registry of all metrics of nodes, engines, the load balancer and the exporters. The runtime can emit, and rules and
+ * panels can use, only registered metrics.
  */
 import { mapSystems, systems } from "../presets/systems.ts";
 import { getWorkload, type RegisteredWorkload, type SystemName, workloads } from "../workloads/index.ts";
@@ -21,10 +21,10 @@ export const workloadMetrics = Object.fromEntries(
   workloads.map(({ name, metrics }) => [name, metrics]),
 ) as WorkloadMetrics;
 
-/** Names in Prometheus, by the keys of the declarations. */
+/** Prometheus names by declaration key. */
 export type MetricNames<Definitions> = { readonly [Key in keyof Definitions]: string };
 
-/** Every name that rules and panels of a system may use, in groups. */
+/** The metric names available to a system's rules and panels, by group. */
 export interface SystemMetrics extends WorkloadMetricNames {
   node: MetricNames<typeof nodeMetrics>;
   p2p: MetricNames<typeof p2pMetrics>;
@@ -34,7 +34,10 @@ export interface SystemMetrics extends WorkloadMetricNames {
   exporter: MetricNames<typeof exporterMetrics>;
 }
 
-/** The names in Prometheus of a system's metrics: `metricsOf("coordinator").node.quorumOk` is `coordinator_cluster_quorum_ok`. */
+/**
+ * Returns the Prometheus names of a system's metrics: `metricsOf("coordinator").node.quorumOk` is
+ * `coordinator_cluster_quorum_ok`.
+ */
 export function metricsOf(system: SystemName): SystemMetrics {
   const { metricPrefix } = systems[system];
   return {
@@ -50,15 +53,15 @@ export function metricsOf(system: SystemName): SystemMetrics {
   };
 }
 
-/** A metric that a cluster of a system has: its name in Prometheus and its declaration. */
+/** A metric's Prometheus name and declaration. */
 export interface RegisteredMetric {
   name: string;
   definition: MetricDefinition;
-  /** Which of the programs gives it. */
+  /** The program that exports it. */
   from: "node" | "load-balancer" | "exporter";
 }
 
-/** Every metric that a cluster of a system has, with those of its own workload. */
+/** Lists all metrics of a system's cluster, including those of its workload. */
 export function listMetrics(system: SystemName): RegisteredMetric[] {
   const { metricPrefix } = systems[system];
   const { metrics, standardMetrics = {} } = getWorkload(system);
@@ -80,10 +83,10 @@ export function listMetrics(system: SystemName): RegisteredMetric[] {
   ];
 }
 
-/** The name of the job under which Prometheus collects from the nodes of a system. */
+/** The Prometheus job name for each system's nodes. */
 export const nodeJobs: Readonly<Record<SystemName, string>> = mapSystems(({ system }) => system.job);
 
-/** The names of the jobs of everything around the nodes. */
+/** The Prometheus job names of the supporting services. */
 export const jobs = {
   loadBalancer: "load-balancer",
   nginx: "nginx",

@@ -1,12 +1,11 @@
-/** Presets for environments, as partial specs in the names of files. How many members there are is the spec's own choice. */
+/** Environment presets, as partial specs in file format. They do not set the number of members. */
 
-/** From the smallest claim to the highest. */
+/** The environment names, from least to most demanding. */
 export const environmentNames = ["development", "staging", "production", "high-availability"] as const;
 
-/** The name of an environment. */
 type EnvironmentName = (typeof environmentNames)[number];
 
-/** Every strategy of self-healing; the production sections list them all, though they are the defaults. */
+/** All self-healing strategies. The production presets list them explicitly although they are the defaults. */
 const allStrategies = {
   service_restart: true,
   resource_reallocation: true,
@@ -20,7 +19,7 @@ const allStrategies = {
 
 const allDetectors = { enable_ml_detection: true, enable_statistical: true, enable_pattern_recognition: true } as const;
 
-/** Defaults of each environment, laid over those of the system. */
+/** The defaults of each environment, which override those of the system. */
 export const environmentPresets: Readonly<Record<EnvironmentName, Readonly<Record<string, unknown>>>> = {
   development: {
     fault_tolerance: {

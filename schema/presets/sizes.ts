@@ -1,20 +1,19 @@
-/** Presets for cluster sizes, as partial specs in the names of files. */
+/** Cluster size presets, as partial specs in file format. */
 
-/** From the smallest. */
+/** The size names in ascending order. */
 export const sizeNames = ["small", "medium", "large"] as const;
 
-/** The name of a cluster size. */
 type SizeName = (typeof sizeNames)[number];
 
-/** Defaults for clusters of so many nodes, members and gateways together. */
+/** Defaults for a range of node counts, including both members and gateways. */
 interface SizePreset {
-  /** Both bounds belong to the size; a missing `max` means any number. */
+  /** Inclusive bounds. Without `max` there is no upper bound. */
   nodes: { min: number; max?: number };
-  /** Laid over the defaults of the environment. */
+  /** These override the environment's defaults. */
   values: Readonly<Record<string, unknown>>;
 }
 
-/** Defaults of each size. */
+/** The defaults of each size. */
 export const sizePresets: Readonly<Record<SizeName, SizePreset>> = {
   small: {
     nodes: { min: 2, max: 5 },

@@ -4,7 +4,7 @@ import { p2pRuns } from "../chosen.ts";
 import { readNodeConfig } from "../node-config.ts";
 import { isSystemName, systemNames, systemPresets, systems } from "./systems.ts";
 
-test("the four systems run the four workloads under metric prefixes of their own", () => {
+test("each system has its own workload and metric prefix", () => {
   assert.deepEqual(
     systemNames.map((name) => [name, systems[name].workload, systems[name].metricPrefix, systems[name].ports.metrics]),
     [
@@ -16,17 +16,17 @@ test("the four systems run the four workloads under metric prefixes of their own
   );
 });
 
-test("every system keeps its data in a directory of its own", () => {
+test("each system has its own data directory", () => {
   const directories = systemNames.map((name) => (systemPresets[name].storage as { data_dir: string }).data_dir);
   assert.equal(new Set(directories).size, systemNames.length);
 });
 
-test("only names of systems are names of systems", () => {
+test("isSystemName accepts only system names", () => {
   for (const name of systemNames) assert.ok(isSystemName(name));
   for (const value of ["Grape", "toString", "", undefined, 1]) assert.ok(!isSystemName(value));
 });
 
-test("libp2p runs in clusters that move models or files by it, and where the config asks for it", () => {
+test("libp2p runs in clusters that transfer models or files, or if the config enables it", () => {
   const runs = (system: string, more: Record<string, unknown> = {}) => {
     const peers = [
       { id: "b", host: "b" },

@@ -1,4 +1,4 @@
-/** Every rule, for the two values that they are run on. */
+/** The rule sets for node configs and cluster specs. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 import type { NodeConfig } from "../node-config.ts";
 import { workloads } from "../workloads/index.ts";
@@ -36,7 +36,7 @@ const shared = [
   ...workloads.flatMap(({ rules = [] }) => rules),
 ];
 
-/** The rules of a node config: the shared ones, and those of a node among others. */
+/** The shared rules plus those about a node's relation to its peers. */
 export const nodeRules: readonly Rule<NodeConfig>[] = [
   ...shared,
   ...nodeReachRules,
@@ -45,7 +45,7 @@ export const nodeRules: readonly Rule<NodeConfig>[] = [
   ...datasetRules.flatMap(({ node }) => node),
 ];
 
-/** The rules of a cluster spec: those of a node, and those that need to know the whole cluster. */
+/** The shared rules plus those that need the entire cluster. */
 export const clusterRules: readonly Rule<ClusterSpec>[] = [
   ...shared,
   ...workloads.flatMap((workload) => workload.clusterRules ?? []),

@@ -1,4 +1,4 @@
-/** Rules about autoscaling. */
+/** Validation rules for autoscaling. */
 import type { z } from "zod";
 import type { autoscaling } from "../concerns/autoscaling.ts";
 import { parseSize } from "../kit/size.ts";
@@ -11,7 +11,7 @@ interface Scope {
 
 const base = "autoscaling";
 
-/** Rules for cluster specs. */
+/** These apply only to cluster specs. */
 export const autoscalingRules: readonly Rule<Scope>[] = [
   {
     id: "min-gateways-at-most-max",

@@ -1,4 +1,4 @@
-/** Rules of backups. */
+/** Validation rules for backups. */
 import type { z } from "zod";
 import type { backup } from "../concerns/backup.ts";
 import type { storage } from "../concerns/storage.ts";

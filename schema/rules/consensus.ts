@@ -1,10 +1,10 @@
-/** Rules of members and of the engine that they agree through. */
+/** Validation rules for members and the consensus engine. */
 import type { z } from "zod";
 import { engineOf, type consensus } from "../concerns/consensus.ts";
 import { formatDuration, parseDuration } from "../kit/duration.ts";
 import type { Rule, Violation } from "./rule.ts";
 
-/** A node config knows only itself: what concerns the number of nodes is then left to the cluster spec. */
+/** A node config has no node counts, so checks that need them apply only to the cluster spec. */
 interface Scope {
   consensus: z.output<typeof consensus>;
   members?: number;
@@ -14,7 +14,7 @@ interface Scope {
 const base = "consensus";
 const nodeCounts = ["members", "gateways"];
 
-/** The engine, where it can be known. */
+/** Returns the engine if it can be determined. */
 function knownEngine(scope: Scope): "embedded" | "etcd" | undefined {
   return scope.members === undefined
     ? scope.consensus.engine

@@ -6,7 +6,7 @@ import { standbyNodeExample } from "./multi-region.ts";
 import { threeRegions } from "./region-examples.ts";
 import type { Rule, Violation } from "./rule.ts";
 
-/** The rules for one workload; none if it declares no replicated dataset. */
+/** Returns the rules for one workload, or none if it declares no replicated dataset. */
 export function createDatasetRules(
   system: string,
   { datasets }: WorkloadData,

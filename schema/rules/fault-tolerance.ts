@@ -1,4 +1,4 @@
-/** Relations between fault-tolerance options. Presets of the field break some of them, so those are warnings. */
+/** Validation rules between fault tolerance options. Rules that common presets violate are only warnings. */
 import type { z } from "zod";
 import type { faultTolerance } from "../concerns/fault-tolerance.ts";
 import { parseDuration } from "../kit/duration.ts";
@@ -11,7 +11,7 @@ interface Scope {
 
 const base = "faultTolerance";
 
-/** A relation of two durations, `longer >= factor x shorter`, checked while `when` holds. */
+/** Checks `longer >= factor x shorter` for two durations if `when` is true. */
 function atLeast(
   scope: Scope,
   relation: { longer: string; factor: number; shorter: string; message: string; when: boolean },

@@ -34,11 +34,11 @@ function problems(spec: Record<string, unknown>): Problem[] {
 
 const text = ({ severity, path, message, want }: Problem) => `${severity} ${path}: ${message}; want ${want}`;
 
-test("the smallest spec has no problem", () => {
+test("the minimal spec has no problems", () => {
   assert.deepEqual(problems({}).map(text), []);
 });
 
-describe("every rule has a counterexample that breaks it alone", () => {
+describe("every rule has a counterexample that violates only that rule", () => {
   for (const rule of own) {
     test(rule.id, () => {
       const found = problems(rule.counterexample);
@@ -56,7 +56,7 @@ test("rule ids are unique", () => {
   assert.equal(new Set(ids).size, ids.length);
 });
 
-describe("what rules say", () => {
+describe("rule messages", () => {
   const certificate = { enabled: true, cert_file: "/etc/node.crt", key_file: "/etc/node.key" };
   const external = { mode: "external", endpoints: ["http://10.0.0.1:2379"] };
   const cases: [string, Record<string, unknown>, string[]][] = [
@@ -221,7 +221,7 @@ describe("what rules say", () => {
     });
   }
 
-  test("half of a key pair doesn't show the half that is there", () => {
+  test("an incomplete key pair does not reveal the given half", () => {
     const found = problems({ backup: { storage: { secret_access_key: "do-not-show" } } });
     assert.deepEqual(
       found.map((problem) => problem.path),
@@ -231,7 +231,7 @@ describe("what rules say", () => {
   });
 });
 
-describe("presets break no error rule", () => {
+describe("presets violate no error rule", () => {
   for (const environment of environmentNames) {
     test(environment, () => {
       const { errors } = validateWire(strictModel, layer(smallest, environmentPresets[environment]));
@@ -245,7 +245,7 @@ describe("presets break no error rule", () => {
     });
   }
 
-  test("sizes follow one another without a gap", () => {
+  test("size ranges are contiguous", () => {
     assert.deepEqual(
       sizeNames.map((size) => sizePresets[size].nodes),
       [{ min: 2, max: 5 }, { min: 6, max: 15 }, { min: 16 }],

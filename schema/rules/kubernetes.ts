@@ -1,4 +1,4 @@
-/** Rules of clusters on Kubernetes. */
+/** Validation rules for the Kubernetes target. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 import { leastStopSeconds, stopPhasesSeconds } from "../concerns/kubernetes.ts";
 import { formatDuration, parseDuration } from "../kit/duration.ts";

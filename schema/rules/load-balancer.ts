@@ -1,4 +1,4 @@
-/** Rules about the load balancer. */
+/** Validation rules for the load balancer. */
 import type { z } from "zod";
 import type { loadBalancer } from "../concerns/load-balancer.ts";
 import { parseDuration } from "../kit/duration.ts";
@@ -10,7 +10,7 @@ interface Scope {
 
 const base = "loadBalancer";
 
-/** Rules for cluster specs. */
+/** These apply only to cluster specs. */
 export const loadBalancerRules: readonly Rule<Scope>[] = [
   {
     id: "load-balancer-tls-needs-certificate",

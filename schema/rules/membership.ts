@@ -1,4 +1,4 @@
-/** Rules of a node that is one of several: what it needs to find and to trust the others. */
+/** Validation rules for what a node needs to find and authenticate its peers. */
 import type { z } from "zod";
 import type { api } from "../concerns/api.ts";
 import type { cluster } from "../concerns/cluster.ts";
@@ -16,7 +16,7 @@ interface Scope {
   p2p: z.output<typeof p2p>;
 }
 
-/** Whether the node is a member of a managed etcd of several, or is to become one. */
+/** Whether the node is, or will become, a member of a multi-member managed etcd. */
 function isManagedMember({ cluster, consensus, node }: Scope): boolean {
   const several = cluster.peers.length > 0 || cluster.joinAddress !== undefined;
   return several && node.role === "member" && consensus.mode === "managed" && consensus.engine !== "embedded";

@@ -1,4 +1,4 @@
-/** Rules of a node that knows of other regions. */
+/** Validation rules for the multi-region section of a node config. */
 import type { NodeConfig } from "../node-config.ts";
 import type { Rule } from "./rule.ts";
 
@@ -13,7 +13,7 @@ const standby = {
   witness_token: secret,
 };
 
-/** Valid options of a node in mode standby, as in a file. */
+/** Valid options for a node in standby mode, in file format. */
 export const standbyNodeExample = { security, multi_region: standby };
 
 export const multiRegionRules: readonly Rule<NodeConfig>[] = [

@@ -1,4 +1,4 @@
-/** Rules of ports, certificates and addresses on one node. */
+/** Validation rules for a node's ports, certificates and addresses. */
 import { tlsPortOf } from "../concerns/api.ts";
 import { defaultEnginePorts, engineOf } from "../concerns/consensus.ts";
 import { listenPort } from "../concerns/p2p.ts";
@@ -9,7 +9,7 @@ import { type Engine, engines } from "../workloads/index.ts";
 import type { Rule, Violation } from "./rule.ts";
 
 interface Scope extends SharedConfig {
-  /** Unknown to a node config. */
+  /** Absent in a node config. */
   members?: number;
   gateways?: number;
 }
@@ -21,7 +21,7 @@ interface PortUse {
 
 const enginePortOption = ({ options }: Engine): string => `${camelCase(options.settings)}.port`;
 
-/** Every port that a node listens on. p2p counts unless it is off, since more nodes turn it on by themselves. */
+/** Lists a node's listening ports. p2p counts unless it is explicitly off, because adding nodes enables it automatically. */
 function listPorts(scope: Scope): PortUse[] {
   const { api, p2p, consensus, monitoring } = scope;
   const ports: PortUse[] = [];
@@ -48,7 +48,7 @@ function listPorts(scope: Scope): PortUse[] {
 const tlsGroups = ["api", "p2p"] as const;
 const named = (path: string) => wirePath(path.split("."));
 
-/** `/ip4/node-1/tcp/4001`: a name where an address belongs. */
+/** Returns the hostname if a multiaddr has one instead of an IP address, as in `/ip4/node-1/tcp/4001`. */
 function namedAddress(address: string): string | undefined {
   const [, protocol, name] = address.split("/");
   const isAddress = protocol === "ip4" ? /^[\d.]+$/ : /^[0-9A-Fa-f:]+$/;
@@ -115,7 +115,7 @@ export const networkingRules: readonly Rule<Scope>[] = [
     check: (scope) =>
       tlsGroups.flatMap((group) => {
         const { enabled, certFile, keyFile } = scope[group].tls;
-        // For a cluster the kit issues those of the API.
+        // For a cluster, quorumkit issues the API certificate.
         const issued = scope.members !== undefined && group === "api" && (certFile ?? keyFile) === undefined;
         const missing = issued
           ? []

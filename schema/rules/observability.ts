@@ -1,4 +1,4 @@
-/** Rules about what watches a cluster. */
+/** Validation rules for the monitoring services. */
 import type { z } from "zod";
 import type { observability } from "../concerns/observability.ts";
 import type { Rule } from "./rule.ts";
@@ -9,7 +9,7 @@ interface Scope {
 
 const receivers = "observability.alertmanager.receivers";
 
-/** Rules for cluster specs. */
+/** These apply only to cluster specs. */
 export const observabilityRules: readonly Rule<Scope>[] = [
   {
     id: "receiver-has-its-destination",

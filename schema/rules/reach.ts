@@ -1,4 +1,4 @@
-/** Rules about an API that others than this machine reach. */
+/** Validation rules for an API that other hosts can reach. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 import { isLoopback } from "../concerns/loopback.ts";
 import type { NodeConfig } from "../node-config.ts";
@@ -6,12 +6,12 @@ import { clientTlsOf, closingDefaults, reachOf } from "../reach.ts";
 import type { Rule } from "./rule.ts";
 import { hasCredential } from "./security.ts";
 
-/** Of a node it is known where it listens; what stands in front of it only where it says so. */
+/** A node config has its listen address, but reveals a proxy in front of it only if it declares one. */
 type Scope = Pick<NodeConfig, "api" | "security"> & Partial<Pick<ClusterSpec, "target" | "loadBalancer">>;
 
 const reads = ["api", "target", "loadBalancer.enabled", "loadBalancer.serviceType", "security"];
 
-/** The option that has clients speak TLS, where they should and it is off. */
+/** Returns the option that enables client TLS, if TLS should be on but is off. */
 function missingTls({ api, target, loadBalancer }: Scope): "api.tls.enabled" | "loadBalancer.tls.enabled" | undefined {
   if (target === undefined || loadBalancer === undefined) {
     return isLoopback(api.host) || api.tls.enabled || api.trustedProxies.length > 0 ? undefined : "api.tls.enabled";
@@ -61,7 +61,7 @@ export const reachRules: readonly Rule<Scope>[] = [
   },
 ];
 
-/** Rules of a node alone: for a cluster the kit draws an admin token where none is given. */
+/** Only for node configs, because a cluster gets a generated admin token if it has none. */
 export const nodeReachRules: readonly Rule<NodeConfig>[] = [
   {
     id: "authentication-needs-a-credential",

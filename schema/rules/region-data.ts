@@ -1,4 +1,4 @@
-/** Rules of a spec with `regions.mode`: where its data and its backups go. */
+/** Validation rules for where the data and backups of a multi-region cluster (`regions.mode`) are stored. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 import { firstPrimaryOf, type Region, regionsWithData } from "../regions.ts";
 import { regionsHaveOwnBuckets } from "./backup.ts";
@@ -9,7 +9,7 @@ import type { Rule } from "./rule.ts";
 const lawsOf = ({ name, jurisdictions }: Region) =>
   `${name} (${jurisdictions.length === 0 ? "no law named" : jurisdictions.join(", ")})`;
 
-/** Whether a place is under the law of the data: the one that the spec names, else all of the place that it comes from. */
+/** Whether a region is in the data's jurisdiction: the spec's if it has one, and otherwise all those of the source region. */
 function mayGet(place: Region, from: Region, jurisdiction: string | undefined): boolean {
   const laws = jurisdiction === undefined ? from.jurisdictions : [jurisdiction];
   return laws.every((law) => place.jurisdictions.includes(law));
@@ -99,7 +99,7 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
       }
       const withData = regionsWithData(regions);
       const witness = regions.mode === "standby" ? ", or role: witness, which holds no data" : "";
-      // Any region may come to take writes, so data goes both ways.
+      // Any region may become the primary, so data flows in both directions.
       const fits = (region: Region) =>
         mayGet(region, primary, jurisdiction) && (jurisdiction !== undefined || mayGet(primary, region, undefined));
       return inEachRegion(

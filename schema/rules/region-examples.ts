@@ -1,9 +1,12 @@
-/** Valid specs with a mode, as files have them, for counterexamples to change. */
+/** Valid multi-region specs in file format, as a base for counterexamples. */
 import { layer } from "../kit/maps.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 
-/** Three regions `west` (the primary), `east` and `eu`; `items` are laid over them in turn, and `changes` over all. */
+/**
+ * Returns a spec with the regions `west` (the primary), `east` and `eu`. `items` override the regions in order, and
+ * `changes` the entire spec.
+ */
 export function threeRegions(mode: "standby" | "stretched", items: readonly Values[] = [], changes: Values = {}) {
   const list = ["west", "east", "eu"].map((name, index) => ({
     name,

@@ -89,28 +89,28 @@ for (const [name, spec, paths] of cases) {
   });
 }
 
-test("two regions are told why they have no automatic failover, and the fix", () => {
+test("explains why two regions have no automatic failover and how to fix it", () => {
   const [error, ...others] = errorsOf(twoRegions("standby"));
   assert.deepEqual(others, []);
   assert.match(error?.message ?? "", /no automatic failover: .* both would take writes/);
   assert.match(error?.want ?? "", /role: witness/);
 });
 
-test("take-over, checks and TTL are added up against rto_target", () => {
+test("checks the sum of promotion, DNS checks and TTL against rto_target", () => {
   const within = (rto_target: string) =>
     errorsOf(threeRegions("standby", [], { regions: { dns, disaster_recovery: { rto_target } } }));
   assert.deepEqual(within("80s"), []);
   assert.match(within("79s")[0]?.message ?? "", /80 s to come back \(take-over 20 s, checks of DNS 30 s, TTL 30 s\)/);
 });
 
-test("without a mode none of these rules is asked", () => {
+test("none of these rules applies without a mode", () => {
   for (const { id, counterexample } of [...regionModeRules, ...regionDataRules]) {
     assert.deepEqual(pathsOf(layer(counterexample, { regions: { mode: undefined } })), [], id);
   }
 });
 
 for (const { id, counterexample } of multiRegionRules) {
-  test(`${id} is broken alone by its counterexample`, () => {
+  test(`the counterexample of ${id} violates only that rule`, () => {
     const { errors } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, ...counterexample });
     assert.deepEqual(
       errors.map(({ rule }) => rule),

@@ -1,4 +1,4 @@
-/** Rules of a spec with `regions.mode`: its places, how they reach each other, and the times that it promises. */
+/** Validation rules for a multi-region cluster (`regions.mode`): its topology, connectivity and recovery targets. */
 import { BlockList, isIPv6 } from "node:net";
 import type { ClusterSpec } from "../cluster-spec.ts";
 import { failoverTimesOf, inSeconds } from "../failover.ts";
@@ -7,7 +7,7 @@ import { type Region, regionsWithData, timingOf, witnessesOf } from "../regions.
 import { threeRegions } from "./region-examples.ts";
 import type { Rule, Violation } from "./rule.ts";
 
-/** A rule that is asked only of specs with a mode. */
+/** Returns an error rule that applies only to specs with a mode. */
 export function withMode(rule: Omit<Rule<ClusterSpec>, "severity">): Rule<ClusterSpec> {
   return {
     ...rule,
@@ -17,7 +17,7 @@ export function withMode(rule: Omit<Rule<ClusterSpec>, "severity">): Rule<Cluste
   };
 }
 
-/** What `check` finds in each region, with paths from its item; `earlier` are the regions before it. */
+/** Runs `check` on each region and prefixes the violation paths with its list item. `earlier` are the preceding regions. */
 export function inEachRegion(
   list: readonly Region[],
   check: (region: Region, earlier: readonly Region[]) => Violation | Violation[] | false,
@@ -207,7 +207,7 @@ const reach: readonly Rule<ClusterSpec>[] = [
   }),
 ];
 
-/** Whether a network has the address by which another is written. Networks overlap only where one lies in the other. */
+/** Whether `network` contains the base address of `other`. CIDR blocks overlap only if one contains the other. */
 function holds(network: string, other: string): boolean {
   const [address = "", length] = network.split("/");
   const [inner = ""] = other.split("/");

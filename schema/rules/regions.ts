@@ -1,4 +1,4 @@
-/** Rules about regions, and about what names regions elsewhere. */
+/** Validation rules for regions and for options that refer to them. */
 import type { z } from "zod";
 import type { loadBalancer } from "../concerns/load-balancer.ts";
 import type { regions } from "../concerns/regions.ts";
@@ -20,7 +20,7 @@ const regionOptions = [
   ...workloads.flatMap((workload) => workload.regionOptions ?? []),
 ];
 
-/** Rules for cluster specs. */
+/** These apply only to cluster specs. */
 export const regionsRules: readonly Rule<Scope>[] = [
   {
     id: "unique-regions",

@@ -1,4 +1,4 @@
-/** Rules of `restore`. */
+/** Validation rules for `restore`. */
 import type { z } from "zod";
 import type { consensus } from "../concerns/consensus.ts";
 import type { restore } from "../concerns/restore.ts";

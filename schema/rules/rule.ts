@@ -1,30 +1,27 @@
-/** Rules between fields: what zod can't say of one field alone. Each rule carries an example that breaks it and nothing else. */
+/** Cross-field rules, which zod cannot express per field. Each rule has a counterexample that violates only that rule. */
 
-/**
- * One place where a rule is broken. Paths are dotted TypeScript names, for example
- * `faultTolerance.selfHealing.enablePredictive`.
- */
+/** A violation of a rule. Paths are dotted camelCase names, for example `faultTolerance.selfHealing.enablePredictive`. */
 export interface Violation {
   /** The field to change. */
   path: string;
-  /** What is wrong. */
+  /** Describes the problem. */
   message: string;
-  /** What would be right, in a few words. */
+  /** Briefly describes the expected value. */
   want: string;
 }
 
-/** A rule over the fields of `Value`, which both the cluster spec and the node config may have. */
+/** A rule over the fields of `Value`. It may apply to both the cluster spec and the node config. */
 export interface Rule<Value> {
-  /** Stable name, kebab-case: `election-timeout-at-least-five-heartbeats`. */
+  /** A stable kebab-case ID: `election-timeout-at-least-five-heartbeats`. */
   id: string;
-  /** An error refuses the spec, a warning is printed beside a plan that goes on. */
+  /** An error rejects the spec. A warning is printed and planning continues. */
   severity: "error" | "warning";
   /** The rule in one sentence, for the reference pages. */
   description: string;
-  /** The fields it reads, as dotted TypeScript names. */
+  /** The fields that it reads, as dotted camelCase names. */
   reads: readonly string[];
-  /** Returns where the rule is broken; an empty list where it holds. It says nothing where it has looked at a wrong value. */
+  /** Returns the violations. They are discarded if the check has read an invalid value. */
   check: (value: Value) => Violation[];
-  /** A partial spec, as in a file (snake_case), that breaks this rule alone when laid over the smallest valid spec. */
+  /** A partial spec in file format (snake_case) that violates only this rule when merged over the smallest valid spec. */
   counterexample: Record<string, unknown>;
 }

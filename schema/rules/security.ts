@@ -1,4 +1,4 @@
-/** Rules about credentials and roles. */
+/** Validation rules for credentials and roles. */
 import type { z } from "zod";
 import type { security } from "../concerns/security.ts";
 import type { Rule, Violation } from "./rule.ts";
@@ -10,7 +10,7 @@ interface Scope {
   security: Security;
 }
 
-/** Secrets that stand in published deployment guides, so everybody has them. Others there start with `your-`. */
+/** Secrets from published deployment guides. The other secrets in those guides start with `your-`. */
 const publishedSecrets = new Set(["sk-prod-cluster-admin-abc123", "sk-prod-api-service-def456"]);
 const sampleHash = `$2b$12$${"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ01234".slice(0, 53)}`;
 
@@ -18,7 +18,7 @@ function isPublished(secret: string): boolean {
   return publishedSecrets.has(secret) || secret.startsWith("your-");
 }
 
-/** True where somebody can get in at all. */
+/** Whether at least one credential is configured. */
 export function hasCredential({ adminToken, adminTokenFile, apiKeys, apiKeysFile, auth }: Security): boolean {
   return (
     adminToken !== undefined ||
@@ -29,7 +29,6 @@ export function hasCredential({ adminToken, adminTokenFile, apiKeys, apiKeysFile
   );
 }
 
-/** Every secret of the section with its path. */
 function listSecrets({ adminToken, apiKeys, auth }: Security): { path: string; secret: string }[] {
   return [
     ...(adminToken === undefined ? [] : [{ path: "security.adminToken", secret: adminToken }]),

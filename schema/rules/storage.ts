@@ -1,4 +1,4 @@
-/** Rules of storage, of the copies of data, and of the resources that hold them. */
+/** Validation rules for storage, replication and resources. */
 import type { z } from "zod";
 import { engineOf, type consensus } from "../concerns/consensus.ts";
 import type { faultTolerance } from "../concerns/fault-tolerance.ts";
@@ -15,12 +15,12 @@ interface Scope {
   replication: z.output<typeof replication>;
   resources: z.output<typeof resources>;
   storage: z.output<typeof storage>;
-  /** Unknown to a node config. */
+  /** Absent in a node config. */
   members?: number;
   gateways?: number;
 }
 
-/** The copies that a synchronous write waits for. */
+/** Returns the number of replicas that a synchronous write waits for. */
 export function minReplicasOf({ minReplicas }: Scope["replication"], members: number): number {
   return minReplicas ?? Math.min(2, members);
 }

@@ -1,4 +1,4 @@
-/** Rules about providers of tokens. */
+/** Validation rules for token providers. */
 import type { z } from "zod";
 import type { security } from "../concerns/security.ts";
 import type { Rule } from "./rule.ts";

@@ -26,22 +26,22 @@ function problems(spec: Record<string, unknown>): Problem[] {
   return [...errors, ...warnings];
 }
 
-/** A problem in one line: severity, place, message, the value it got, the value it wants. */
+/** Formats a problem as one line. */
 const line = ({ severity, path, message, got, want }: Problem) =>
   `${severity} ${path}: ${message}; got ${got === undefined ? "nothing" : show(got)}; want ${want}`;
 
 const hash = `$2b$12$${"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ01234".slice(0, 53)}`;
 
 for (const system of systemNames) {
-  test(`the smallest spec of ${system} has no problem`, () => {
+  test(`the minimal spec of ${system} has no problems`, () => {
     assert.deepEqual(problems({ system }).map(line), []);
   });
 }
 
-describe("every rule has a counterexample that breaks it alone", () => {
+describe("every rule has a counterexample that violates only that rule", () => {
   for (const rule of rules) {
     test(rule.id, () => {
-      // These rules know of no target.
+      // These rules do not depend on the target.
       const found = problems(
         Object.fromEntries(Object.entries(rule.counterexample).filter(([key]) => key !== "target")),
       );
@@ -54,7 +54,7 @@ describe("every rule has a counterexample that breaks it alone", () => {
   }
 });
 
-test("a jwt provider without a secret is refused", () => {
+test("rejects a jwt provider without a secret", () => {
   assert.deepEqual(
     problems({ security: { auth: { providers: [{ type: "jwt" }] } } }).map(({ path, message, want }) => ({
       path,
@@ -71,7 +71,7 @@ test("a jwt provider without a secret is refused", () => {
   );
 });
 
-describe("problems say what is wrong", () => {
+describe("problem messages", () => {
   const cases: readonly { name: string; spec: Record<string, unknown>; lines: readonly string[] }[] = [
     {
       name: "a published secret",

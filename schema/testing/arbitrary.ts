@@ -1,4 +1,4 @@
-/** Random values of a schema, in the names of files, for property tests. */
+/** Generates random values of a schema in file format, for property tests. */
 import fc from "fast-check";
 import { z } from "zod";
 import { durationBounds, formatDuration, parseDuration } from "../kit/duration.ts";
@@ -6,7 +6,7 @@ import { snakeCase } from "../kit/naming.ts";
 import { parseSize, sizeBounds } from "../kit/size.ts";
 import { isOptional, defaultOf, unwrap, shapeOf } from "../kit/walk.ts";
 
-/** Values that every single option accepts. Rules between options are not looked at. */
+/** Each generated option is valid on its own. Cross-field rules are ignored. */
 export function arbitraryOf(schema: z.core.$ZodType): fc.Arbitrary<unknown> {
   const inner = unwrap(schema);
   const bounds = durationBounds.get(inner);
@@ -60,7 +60,7 @@ function lengthOf(schema: z.ZodArray): { minLength: number; maxLength: number } 
   return { minLength: lengths[0] ?? 0, maxLength: lengths.at(-1) ?? 0 };
 }
 
-/** Candidates for texts of a fixed form; what the schema does not accept is left out. */
+/** Candidates for formatted strings. Those that a schema rejects are filtered out. */
 const texts = [
   "orders",
   "node-1",

@@ -1,4 +1,4 @@
-/** A small model with one option of each kind, for the tests of the kit. */
+/** A small model with one option of each kind, for the tests of schema/kit. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";

@@ -1,13 +1,13 @@
 /**
- * Finds the code that reads each option, by the type checker: a property is read where an expression resolves to its
- * declaration in `schema/`, or to that of a type to which its section is handed on. Names alone prove nothing.
+ * Uses the type checker to find the code that reads each option. A property is read if an expression resolves to its
+ * declaration in `schema/`, or to that of a type to which its section is passed. Matching names alone is not enough.
  */
 import { join, relative } from "node:path";
 import ts from "typescript";
 
 const root = join(import.meta.dirname, "..", "..");
 
-/** What acts. Not what only checks, documents or translates options. */
+/** Code that acts on options. Excludes code that only validates, documents or imports them. */
 const acting = {
   include: ["schema", "alerts", "dashboards", "node-runtime", "components", "cli", "stacks"],
   exclude: [
@@ -17,19 +17,19 @@ const acting = {
   ],
 };
 
-/** Packages whose types carry options along. The others have thousands of files, and are left unresolved. */
+/** Packages whose types carry options. The others have thousands of files and are left unresolved. */
 const carrying = /^(?:\.|@quorumkit\/|zod|@pulumi\/pulumi$)/;
 
 /** The exported types of the two models. */
 const models = { ClusterSpec: "schema/cluster-spec.ts", NodeConfig: "schema/node-config.ts" } as const;
 
-/** Where an option is declared, which several may share (`api.tls` and `p2p.tls`), and the files that read it. */
+/** An option's declaration, which may be shared (`api.tls` and `p2p.tls`), and the files that read it. */
 interface Readers {
   declaration: ts.Node;
   files: string[];
 }
 
-/** Looks through the code once; what it returns answers for the path of an option, as `listOptions` has it. */
+/** Scans the code once and returns a lookup by option path, in the format of `listOptions`. */
 export function findReaders(): (model: keyof typeof models, path: readonly string[]) => Readers {
   const { program, files } = programOfActingCode();
   const checker = program.getTypeChecker();
@@ -41,7 +41,7 @@ export function findReaders(): (model: keyof typeof models, path: readonly strin
   const propertiesOf = (type: ts.Type, name: string) => objectsOf(type).flatMap((each) => each.getProperty(name) ?? []);
   const itemsOf = (type: ts.Type) => type.getNumberIndexType() ?? type.getStringIndexType();
 
-  /** Whoever reads a property of `to` reads that of `from`. */
+  /** Records that reading a property of `to` also reads that property of `from`. */
   function handOn(from: ts.Type, to: ts.Type, depth = 0): void {
     for (const source of objectsOf(from)) {
       for (const target of objectsOf(to)) {
@@ -125,7 +125,7 @@ function isForeign(declaration: ts.Node): boolean {
   return declaration.getSourceFile().fileName.includes("/node_modules/");
 }
 
-/** Adds to the set of a key; false where it was there. */
+/** Adds a value to a key's set. Returns false if it was already present. */
 function add<Key, Value>(sets: Map<Key, Set<Value>>, key: Key, value: Value): boolean {
   const set = sets.get(key) ?? new Set();
   sets.set(key, set);

@@ -23,7 +23,7 @@ test("keyspaces are named after their workload and do not overlap", () => {
   }
 });
 
-test("each dataset is a directory of its own", () => {
+test("each dataset has its own directory", () => {
   for (const { data } of workloads) {
     const names = data.datasets.map(({ name }) => name);
     assert.equal(new Set(names).size, names.length);
@@ -34,7 +34,7 @@ test("each dataset is a directory of its own", () => {
   }
 });
 
-test("every volume is declared as a dataset, so that its backup is a decision", () => {
+test("every volume is declared as a dataset, so that its backup policy is explicit", () => {
   for (const { data, volumes = [], engine } of workloads) {
     for (const volume of [...volumes, ...(engine?.volumes ?? [])]) {
       assert.ok(

@@ -1,4 +1,4 @@
-/** How a workload declares its data. Nothing has a default, so that no data is left out of backups by accident. */
+/** Types for declaring a workload's data. Nothing has a default, so that no data is left out of backups by accident. */
 
 interface KeyspaceBase {
   /** Starts with the workload's name and a slash, and does not overlap the prefix of another keyspace. */
@@ -15,7 +15,8 @@ interface RegionalKeyspace extends KeyspaceBase {
 export interface ReplicatedKeyspace extends KeyspaceBase {
   replication: "standby";
   /**
-   * Whether a change is a client's write rather than an index or a cleanup. A region lists those that a failover left behind.
+   * Whether a change is a client write rather than an index update or cleanup. After a failover, a region lists its
+   * unreplicated client writes.
    * @param value null if the key was deleted
    */
   isClientWrite: (key: string, value: string | null) => boolean;
@@ -42,7 +43,7 @@ export interface WorkloadData {
   /** The workload can write no other keys. */
   keyspaces: readonly Keyspace[];
   datasets: readonly Dataset[];
-  /** Its section, as in a file, for the temporary node of a restore drill, which must not use the real node's engine. */
+  /** The workload's section (snake_case) for the temporary node of a restore drill, which must not use the real node's engine. */
   drillOptions: Readonly<Record<string, unknown>>;
 }
 

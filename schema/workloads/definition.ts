@@ -1,4 +1,4 @@
-/** How a workload is declared: plain data and pure functions, which shared code reads instead of naming a workload. */
+/** Types for declaring a workload as plain data and pure functions, so that shared code never refers to a specific workload. */
 import type { z } from "zod";
 import type { ClusterSpec } from "../cluster-spec.ts";
 import type { MetricDefinition } from "../metrics/definition.ts";
@@ -8,12 +8,12 @@ import type { SharedConfig } from "../sections.ts";
 import type { WorkloadRoutes } from "./routes.ts";
 import type { WorkloadData } from "./data.ts";
 
-/** The system that runs a workload: what users select with `system`. */
+/** The system that runs a workload. Users select it with `system`. */
 export interface SystemDefinition<Name extends string = string> {
   name: Name;
   /** Display name. */
   title: string;
-  /** What it does, in a few words, for `quorumkit init --help`. */
+  /** A short description for `quorumkit init --help`. */
   summary: string;
   /** The number of its guide in docs/guide-rulings.md, if it has one. */
   guide?: string;
@@ -21,7 +21,7 @@ export interface SystemDefinition<Name extends string = string> {
   listedFirst?: true;
   /** Whether nodes transfer files to each other over libp2p. */
   movesFiles: boolean;
-  /** Prefix of the names of its metrics. */
+  /** Prefix of its metric names. */
   metricPrefix: string;
   /** The Prometheus job that scrapes its nodes. */
   job: string;
@@ -36,7 +36,7 @@ export interface SystemDefinition<Name extends string = string> {
   };
   /** The ports that its clients expect. The preset sets those that differ from the defaults of the options. */
   ports: { api: number; metrics: number; p2p: number; consensusPeer?: number };
-  /** Its defaults, as in a file (snake_case). It sets no peer port, because a single node has no etcd to listen on it. */
+  /** Its defaults in file format (snake_case). It sets no peer port, because a single node has no etcd to listen on it. */
   preset: Readonly<Record<string, unknown>>;
 }
 
@@ -54,9 +54,9 @@ interface WorkloadShape {
   engine?: { kind: string };
 }
 
-/** Everything that a workload declares. */
+/** The complete definition of a workload. */
 export interface WorkloadDefinition extends WorkloadShape {
-  /** What backups, restores and standby regions do with its keys and files. */
+  /** How backups, restores and standby regions treat its keys and files. */
   data: WorkloadData;
   /** The server that runs as a sidecar of each member. */
   engine?: EngineSpec;
@@ -68,11 +68,11 @@ export interface WorkloadDefinition extends WorkloadShape {
   clusterRules?: readonly Rule<ClusterSpec>[];
   /** Paths of the options that list regions, which must exist in `regions.list`. */
   regionOptions?: readonly string[];
-  /** The value that a node uses if an option without a default is unset, by option path. Setting that value is no change. */
+  /** The value that a node uses if an option without a default is unset, by option path. Setting that value is not a change. */
   implicitValues?: Readonly<Record<string, (node: { members: number; dataDir: string }) => unknown>>;
   /** Defaults that depend on other options of the cluster spec. */
   clusterDefaults?: (spec: ClusterSpec) => Record<string, unknown>;
-  /** What shared code needs to know about its HTTP routes. */
+  /** Metadata about its HTTP routes, for shared code. */
   routes?: WorkloadRoutes;
   /** Metrics whose names a standard defines, and which therefore get no prefix. */
   standardMetrics?: Readonly<Record<string, MetricDefinition>>;

@@ -1,4 +1,4 @@
-/** How a workload declares its volumes and its engine: a third-party server that runs as a sidecar of each member. */
+/** Types for declaring a workload's volumes and its engine: a third-party server that runs as a sidecar of each member. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 import { type Problem, show } from "../kit/problems.ts";
 import type { NodeConfig } from "../node-config.ts";
@@ -8,7 +8,7 @@ import type { SharedConfig } from "../sections.ts";
 export interface VolumeSpec {
   /** A plural noun for its contents, for example `models`. Messages use it too. */
   name: string;
-  /** The options behind {@link claim}, as in files, for messages. */
+  /** The snake_case paths of the options behind {@link claim}, for messages. */
   options: { size: string; keep: string };
   /** Its size, and whether it is kept when the cluster is destroyed. */
   claim: (spec: ClusterSpec) => { size: string; keep: boolean };
@@ -47,7 +47,7 @@ export interface EngineDeployment {
   };
 }
 
-/** What a target decides for one instance of the engine. */
+/** The target-specific settings for one instance of the engine. */
 export interface EngineContext {
   /** The address and port to listen on. */
   host: string;
@@ -60,7 +60,7 @@ export interface EngineContext {
   container?: EngineDeployment;
 }
 
-/** Where a node reaches its engine. */
+/** The address at which a node reaches its engine. */
 export interface EngineLocation extends Pick<EngineSettings, "managed" | "port"> {
   /** Undefined if this node has no engine of its own: it is a gateway, or the engine is external. */
   url: string | undefined;
@@ -90,15 +90,15 @@ export interface EngineSpec<Kind extends string = string> {
   probe: { path: string; command: readonly string[] };
   /** The volumes that it shares with its node. They exist only if the target deploys the engine. */
   volumes: readonly VolumeSpec[];
-  /** The paths, as in files, of {@link settings}, of {@link deployment}, and of the option that gets the engine's URL. */
+  /** The snake_case paths of {@link settings}, of {@link deployment}, and of the option that receives the engine's URL. */
   options: { settings: string; deployment: string; url: string };
   settings: (config: SharedConfig) => EngineSettings;
   deployment: (spec: ClusterSpec) => EngineDeployment;
   /** The arguments of its executable or image, and its environment. On Kubernetes all members get those of the first. */
   command: (config: NodeConfig, context: EngineContext) => { args: string[]; env: Record<string, string> };
-  /** Writes the location to the node config, which is how the node learns it on every target. */
+  /** Writes the location to the node config, which is how the node receives it on every target. */
   configure: (config: NodeConfig, location: EngineLocation, spec: ClusterSpec) => NodeConfig;
-  /** Its own checks of a spec whose target deploys it. */
+  /** Additional validation of a spec whose target deploys the engine. */
   validate?: (spec: ClusterSpec) => Problem[];
   /** The argument that identifies worker processes of the executable. The node kills them when the engine exits. */
   workerArgument?: string;
@@ -127,7 +127,7 @@ export function engineUrl(port: number, host = "127.0.0.1"): string {
   return `http://${host}:${port}`;
 }
 
-/** What messages call the engine, for example `model server`. */
+/** Returns the engine's name in messages, for example `model server`. */
 export function engineTitle({ kind }: Pick<EngineSpec, "kind">): string {
   return kind.replaceAll("-", " ");
 }
@@ -137,7 +137,7 @@ export function engineVariable({ name }: Pick<EngineSpec, "name">): string {
   return `QUORUMKIT_${name.toUpperCase().replaceAll("-", "_")}`;
 }
 
-/** An error about an option that keeps the target from deploying the engine. */
+/** Returns an error about an option that prevents the target from deploying the engine. */
 export function engineProblem(
   { kind }: Pick<EngineSpec, "kind">,
   path: string,

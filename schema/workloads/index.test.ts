@@ -27,7 +27,7 @@ test("the cluster spec has each workload's sections and the options that it refe
   }
 });
 
-test("the options that engines and volumes name in messages exist", () => {
+test("the options that engines and volumes mention in messages exist", () => {
   for (const { engine, volumes = [] } of workloads) {
     const paths = [engine ?? [], volumes, engine?.volumes ?? []]
       .flat()

@@ -1,20 +1,20 @@
-/** What the load balancer, the SLOs and the API documents need to know about a workload's HTTP routes. */
+/** Metadata about a workload's HTTP routes, for the load balancer, the SLOs and the API documents. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 
 /** How the load balancer proxies one class of requests. */
 export interface RouteClass {
-  /** The label `kind` in the load balancer's metrics and access log. */
+  /** The `kind` label in the load balancer's metrics and access log. */
   kind: string;
   /** Whether requests go to the leader or to any ready node. */
   upstream: "leader" | "any";
   /**
-   * When a request is sent to another node. `unsent`: only after a connection error or timeout; every response is final.
+   * When a request is retried on another node. `unsent`: only after a connection error or timeout; every response is final.
    * `idempotent`: also after a 502, 503 or 504, even for a conditional PUT or DELETE. A POST or PATCH is never sent twice.
    */
   retry: "unsent" | "idempotent";
   /** Which directions are not buffered. Streams are left out of the load balancer's latency histogram. */
   streaming?: "response" | "both";
-  /** The longest pause while sending or reading. Default: `load_balancer.timeouts.send` and `read`. */
+  /** The idle timeout while sending or reading. Default: `load_balancer.timeouts.send` and `read`. */
   timeout?: (spec: ClusterSpec) => string;
   /** Replaces `load_balancer.max_body_size`. */
   maxBody?: {
@@ -44,7 +44,10 @@ export interface WorkloadRoutes {
   table?: RouteTable;
   /** Applies on every system, after `table` and the rules for reads. A class in `table` replaces one of the same name. */
   globalTable?: RouteTable;
-  /** Adds a member `error` to the load balancer's error responses: the detail, between `open` and `close` under `path`. */
+  /**
+   * Adds an `error` field with the detail to the load balancer's error responses. Under `path`, it is wrapped in `open` and
+   * `close`.
+   */
   errorField?: { path: string; open: string; close: string };
   /** Regular expressions for routes that the latency SLO ignores, because the client or an engine decides how long they take. */
   untimed?: readonly string[];

@@ -1,4 +1,4 @@
-/** The fixtures of guides 000 and 001 that import, with the important values of their specs. */
+/** The importable fixtures of guides 000 and 001, with the key values expected in their specs. */
 import type { Expectation } from "./expectation.ts";
 
 const predictive = "fault_tolerance.predictive_detection";
@@ -18,7 +18,7 @@ const node1FaultTolerance = {
   "fault_tolerance.config_adaptation.interval": "1h",
 };
 
-/** By the names of the fixtures. */
+/** Keyed by fixture name. */
 export const acceptedOllamamax: Readonly<Record<string, Expectation>> = {
   "000-125-single-node.yaml": {
     values: {

@@ -1,7 +1,7 @@
-/** The fixtures of guides 002, 003 and 004 that import, with the important values of their specs. */
+/** The importable fixtures of guides 002, 003 and 004, with the key values expected in their specs. */
 import type { Expectation } from "./expectation.ts";
 
-/** By the names of the fixtures. */
+/** Keyed by fixture name. */
 export const acceptedOthers: Readonly<Record<string, Expectation>> = {
   "002-130-maif-cluster.yaml": {
     values: {

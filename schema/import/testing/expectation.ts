@@ -1,12 +1,10 @@
-/** What a fixture is expected to become. */
+/** The expected result of importing a fixture. */
 import type { ImportOptions } from "../import-config.ts";
 
-/** What a fixture imports as. */
 export interface Expectation {
-  /** What the import is told beside the file. */
   options?: ImportOptions;
-  /** Values by their paths in the spec. */
+  /** Expected values by spec path. */
   values: Readonly<Record<string, unknown>>;
-  /** Paths that the spec doesn't have. */
+  /** Paths that must be absent from the spec. */
   without?: readonly string[];
 }

@@ -2,7 +2,7 @@
 
 const deployment = [": import.deployment-files"];
 
-/** By the names of the fixtures: every problem as its path and ruling. */
+/** Each problem as its path and ruling, keyed by fixture name. */
 export const rejected: Readonly<Record<string, readonly string[]>> = {
   "000-285-node-2.yaml": ["p2p.bootstrap_peers: import.placeholders"],
   "000-365-namespace-rbac.yaml": deployment,
@@ -31,7 +31,7 @@ export const rejected: Readonly<Record<string, readonly string[]>> = {
   "003-597-auth.json": [
     "auth_users[0].password_hash: import.placeholders",
     "auth_users[1].password_hash: import.placeholders",
-    // It is published, and too short.
+    // The secret is both published and too short.
     "jwt_secret: import.published-secrets",
     "jwt_secret: import.published-secrets",
   ],

@@ -6,7 +6,7 @@ import { noData } from "../data.ts";
 
 const shape = { name: "artifacts", system, options: artifacts, metrics: {} } as const;
 
-/** The workload `artifacts`: replicated blob storage. */
+/** The `artifacts` workload: replicated blob storage. */
 export const artifactsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data: noData,

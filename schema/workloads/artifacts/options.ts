@@ -1,4 +1,4 @@
-/** The `artifacts` workload (system maif): content-addressed blocks on primaries, secondaries and caches. */
+/** Options for the `artifacts` workload (system maif): content-addressed blocks on primaries, secondaries and caches. */
 import { z } from "zod";
 import { httpUrl } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
@@ -133,7 +133,6 @@ const repair = section(
   },
 );
 
-/** `artifacts` in files. */
 export const artifacts = section(
   { title: "Artifacts", description: "The workload of system maif: content-addressed artifacts.", planned: true },
   {

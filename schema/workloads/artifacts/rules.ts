@@ -1,4 +1,4 @@
-/** Validation rules of the workload `artifacts`. */
+/** Validation rules for the `artifacts` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import type { Rule } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";

@@ -18,7 +18,7 @@ const shape = {
   engine: ollama,
 } as const;
 
-/** The workload `inference`: LLM inference on Ollama model servers. */
+/** The `inference` workload: LLM inference on Ollama model servers. */
 export const inferenceWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data,

@@ -1,16 +1,16 @@
-/** The metrics of the workload `inference`: of the requests that this node took, and of the model servers as it sees them. */
+/** Metrics of the `inference` workload: the requests that this node received, and its view of the model servers. */
 import type { MetricDefinition } from "../../metrics/definition.ts";
 
-/** Seconds from a request to the end of its answer; loading a large model takes minutes. */
+/** Buckets for response latency. Loading a large model takes minutes. */
 const answerSeconds = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600] as const;
 
-/** Seconds to a token. */
+/** Buckets for the time per token. */
 const tokenSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5] as const;
 
-/** Seconds that the gateway itself adds. */
+/** Buckets for the latency that the gateway itself adds. */
 const overheadSeconds = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1] as const;
 
-/** Buckets and labels of OpenTelemetry's conventions for generative AI (1.37). */
+/** Buckets and labels from the OpenTelemetry semantic conventions for generative AI (1.37). */
 const genAiLabels = ["gen_ai_operation_name", "gen_ai_system", "gen_ai_request_model"] as const;
 const genAiTokens = [
   1, 4, 16, 64, 256, 1_024, 4_096, 16_384, 65_536, 262_144, 1_048_576, 4_194_304, 16_777_216, 67_108_864,
@@ -19,8 +19,8 @@ const genAiSeconds = [0.01, 0.02, 0.04, 0.08, 0.16, 0.32, 0.64, 1.28, 2.56, 5.12
 const genAiTokenSeconds = [0.01, 0.025, 0.05, 0.075, 0.1, 0.15, 0.2, 0.3, 0.4, 0.5, 0.75, 1, 2.5] as const;
 
 /**
- * Everything that the workload can emit. The label `model` has names of models that the cluster has, `(unknown)` for any
- * other; `backend` is `<node>/<name>`, `node` the node of the model server.
+ * All metrics of the workload. The `model` label is `(unknown)` for models that the cluster does not have. `backend` is
+ * `<node>/<name>`, and `node` is the model server's node.
  */
 export const inferenceMetrics = {
   requests: {
@@ -186,7 +186,7 @@ export const inferenceMetrics = {
   },
 } as const satisfies Record<string, MetricDefinition>;
 
-/** Given beside the others where `inference.gen_ai_metrics` is on; without the prefix of the system. */
+/** Also exported if `inference.gen_ai_metrics` is on. These have no system prefix. */
 export const genAiMetrics = {
   tokenUsage: {
     name: "gen_ai_client_token_usage",

@@ -1,4 +1,7 @@
-/** The model servers that a target makes beside the nodes (system ollamamax). Nodes see them as `inference.backends`. */
+/**
+ * Options for the model servers that a target deploys next to the nodes (system ollamamax). Nodes see them as
+ * `inference.backends`.
+ */
 import { z } from "zod";
 import { imageName } from "../../kit/address.ts";
 import { option, section } from "../../kit/option.ts";
@@ -78,7 +81,6 @@ const limits = section(
   },
 );
 
-/** `model_servers` in files. */
 export const modelServers = section(
   {
     title: "Model servers",

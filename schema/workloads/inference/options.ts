@@ -1,4 +1,7 @@
-/** The `inference` workload (system ollamamax): a gateway over model servers. Its fault tolerance is the section of that name. */
+/**
+ * Options for the `inference` workload (system ollamamax): a gateway in front of model servers. Its fault tolerance options
+ * are in `fault_tolerance`.
+ */
 import { z } from "zod";
 import { httpUrl, registryHost } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
@@ -6,7 +9,7 @@ import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { absolutePath, dnsLabel, port } from "../../kit/text.ts";
 
-/** A name of a model as Ollama has it, for example `llama3.2:1b` or `hf.co/owner/model:Q4_K_M`. */
+/** An Ollama model name, for example `llama3.2:1b` or `hf.co/owner/model:Q4_K_M`. */
 const modelName = () =>
   z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._/:-]{0,254}$/, "a model name: up to 255 letters, digits and . _ / : -");
 
@@ -226,7 +229,6 @@ const pulls = section(
   },
 );
 
-/** `inference` in files. */
 export const inference = section(
   {
     title: "Inference",

@@ -1,7 +1,7 @@
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import type { WorkloadRoutes } from "../routes.ts";
 
-/** OpenAI's API, and the operations of Ollama's API that any node passes on to a model server. */
+/** OpenAI's API, and the operations of Ollama's API that any node forwards to a model server. */
 const modelPath = "/(?:v1/|api/(?:generate|chat|embed|embeddings|show|pull|push|create|copy|delete)(?:/|$))";
 const blobsPath = "/api/blobs/";
 
@@ -15,10 +15,9 @@ const streamed = {
   timeout: (spec: ClusterSpec): string => spec.loadBalancer.timeouts.inference,
 } as const;
 
-/** The HTTP routes of the workload. */
 export const routes: WorkloadRoutes = {
   table: {
-    // A node's response is final: the node has already tried other model servers, and tells the client when to retry.
+    // A node's response is final: the node has already tried other model servers, and its response specifies when to retry.
     classes: {
       inference: {
         ...streamed,

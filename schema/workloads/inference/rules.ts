@@ -1,4 +1,4 @@
-/** Validation rules of the workload `inference`. */
+/** Validation rules for the `inference` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import { parseDuration } from "../../kit/duration.ts";
 import type { Rule, Violation } from "../../rules/rule.ts";

@@ -7,7 +7,7 @@ import { data } from "./data.ts";
 
 const shape = { name: "tasks", system, options: tasks, metrics: taskMetrics } as const;
 
-/** The workload `tasks`: a task queue and a key-value store. */
+/** The `tasks` workload: a task queue and a key-value store. */
 export const tasksWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data,

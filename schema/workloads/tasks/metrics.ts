@@ -1,10 +1,10 @@
-/** The metrics of the workload `tasks`. */
+/** Metrics of the `tasks` workload. */
 import type { MetricDefinition } from "../../metrics/definition.ts";
 
-/** Seconds that a task may wait or run. */
+/** Buckets for task wait and run times. */
 const taskSeconds = [0.005, 0.025, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 14_400] as const;
 
-/** Everything that the workload can emit. Gauges of tasks are of the whole cluster, counters of this node. */
+/** All metrics of the workload. Task gauges are cluster-wide; counters are per node. */
 export const taskMetrics = {
   tasks: { name: "tasks", type: "gauge", help: "Tasks of the cluster by status.", labels: ["status"] },
   queueLimit: { name: "tasks_queue_limit", type: "gauge", help: "Tasks that may wait at the same time.", labels: [] },

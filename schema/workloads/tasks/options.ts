@@ -1,4 +1,4 @@
-/** The `tasks` workload (system coordinator): replicated tasks, a JSON key-value space, an operations log. */
+/** Options for the `tasks` workload (system coordinator): replicated tasks, a JSON key-value store and an operations log. */
 import { z } from "zod";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
@@ -76,7 +76,6 @@ const keyValue = section(
   },
 );
 
-/** `tasks` in files. */
 export const tasks = section(
   {
     title: "Tasks",

@@ -1,4 +1,4 @@
-/** Validation rules of the workload `tasks`. */
+/** Validation rules for the `tasks` workload. */
 import { parseDuration } from "../../kit/duration.ts";
 import { parseSize } from "../../kit/size.ts";
 import type { Rule } from "../../rules/rule.ts";

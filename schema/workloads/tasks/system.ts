@@ -12,7 +12,7 @@ export const system: SystemDefinition<"coordinator"> = {
   paths: { api: "/api", health: "/api/health", admin: "/api/maintenance" },
   ports: { api: 8080, metrics: 9090, p2p: 4001 },
   preset: {
-    // For a LAN.
+    // Tuned for a LAN.
     consensus: { election_timeout: "300ms", heartbeat_interval: "50ms" },
     storage: { data_dir: "/var/lib/coordinator" },
   },

@@ -7,7 +7,7 @@ import { noData } from "../data.ts";
 
 const shape = { name: "vectors", system, options: vectors, metrics: vectorMetrics } as const;
 
-/** The workload `vectors`: vector search. */
+/** The `vectors` workload: vector search. */
 export const vectorsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data: noData,

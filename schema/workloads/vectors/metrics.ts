@@ -1,7 +1,7 @@
-/** The metrics of the workload `vectors`. */
+/** Metrics of the `vectors` workload. */
 import { requestSeconds, type MetricDefinition } from "../../metrics/definition.ts";
 
-/** Everything that the workload can emit. */
+/** All metrics of the workload. */
 export const vectorMetrics = {
   searchDuration: {
     name: "search_duration_seconds",

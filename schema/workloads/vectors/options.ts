@@ -1,4 +1,4 @@
-/** The `vectors` workload (system grape). */
+/** Options for the `vectors` workload (system grape). */
 import { z } from "zod";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
@@ -164,7 +164,6 @@ const search = section(
   },
 );
 
-/** `vectors` in files. */
 export const vectors = section(
   { title: "Vectors", description: "The workload of system grape: collections, documents and search.", planned: true },
   {

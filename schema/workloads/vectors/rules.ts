@@ -1,4 +1,4 @@
-/** Validation rules of the workload `vectors`. */
+/** Validation rules for the `vectors` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import { parseSize } from "../../kit/size.ts";
 import type { Rule } from "../../rules/rule.ts";
