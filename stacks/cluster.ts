@@ -1,4 +1,4 @@
-/** Chooses the component for the target of a stack. */
+/** Selects the component for a stack's target. */
 import * as pulumi from "@pulumi/pulumi";
 import {
   ComposeCluster,
@@ -13,10 +13,10 @@ import {
 import { makeGlobal } from "./global.ts";
 import { regionsOf, withRegionsSecret } from "./regions.ts";
 
-/** Makes the cluster; returns the outputs of the stack. */
+/** Creates the cluster and returns the stack outputs. */
 export async function makeCluster(name: string, args: StackArgs): Promise<Record<string, unknown>> {
   const outputs = await createForTarget(name, args);
-  // Pulumi warns of an output that is undefined, and leaves out one that is null.
+  // Pulumi warns about an undefined output, but omits a null output.
   const orNull = (output: unknown) =>
     pulumi.Output.isInstance(output) ? output.apply((value) => value ?? null) : output;
   return Object.fromEntries(Object.entries(outputs).map(([key, output]) => [key, orNull(output)]));
@@ -70,14 +70,14 @@ async function makeOnKubernetes(name: string, args: StackArgs): Promise<Kubernet
     return new KubernetesCluster(name, { ...args, discovered: await discoverKubernetes(connection) });
   }
   const region = withRegionsSecret(args);
-  // A region is planned before there is a cluster for it.
+  // A region can be previewed before its Kubernetes cluster exists.
   const sight = await discoverOrPreviewUnseen(connection);
   return new KubernetesCluster(name, { ...region, ...sight.args }, sight.options);
 }
 
 type Cluster = SingleNode | LocalCluster | ComposeCluster | KubernetesCluster;
 
-/** How people get in. */
+/** Returns the outputs that users need to access the cluster. */
 function accessOf({ tryIt, access, adminToken, caCertificate, backupPassword }: Cluster): Record<string, unknown> {
   return { tryIt, access, adminToken, caCertificate, backupPassword };
 }

@@ -1,10 +1,10 @@
-/** The stack that joins the regions: buckets and records, and nothing inside any of their clusters. */
+/** The global stack, which connects the regions: buckets and DNS records, and nothing inside their clusters. */
 import * as pulumi from "@pulumi/pulumi";
 import type { StackArgs } from "@quorumkit/components";
 
-/** Makes it; returns the outputs of the stack. */
+/** Creates its resources and returns the stack outputs. */
 export async function makeGlobal(name: string, args: StackArgs): Promise<Record<string, unknown>> {
-  // Only this stack loads @pulumi/aws, or needs it to be installed.
+  // Only this stack loads @pulumi/aws or needs it installed.
   const { joinRegions } = await import("@quorumkit/components/aws").catch((error: unknown) => {
     if (!(error instanceof Error && error.message.includes("Cannot find package '@pulumi/aws'"))) throw error;
     throw new pulumi.RunError("the global stack needs the package @pulumi/aws, which isn't installed: run npm ci");

@@ -1,6 +1,6 @@
-/** The program behind `pulumi up`: reads the stack file, checks it, and makes the cluster that it describes. */
+/** The program that `pulumi up` runs: reads and validates the stack file, and creates its cluster. */
 import { loadStack } from "@quorumkit/components";
 import { makeCluster } from "./cluster.ts";
 
-// Which outputs there are depends on the target, so they are one value.
+// A single default export, because the set of outputs depends on the target.
 export default await makeCluster("cluster", loadStack());

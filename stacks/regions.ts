@@ -1,13 +1,16 @@
-/** What the program has to know of `regions` in a stack. */
+/** Helpers for a stack's `regions` options. */
 import * as pulumi from "@pulumi/pulumi";
 import type { StackArgs } from "@quorumkit/components";
 
-/** A stack file has them as a plain map. */
+/** In a stack file they are a plain map. */
 export function regionsOf({ regions = {} }: StackArgs): { mode?: string; here?: string; secret?: unknown } {
   return regions as ReturnType<typeof regionsOf>;
 }
 
-/** The secret that regions share is never committed with the examples: a preview gets a stand-in, an update is refused. */
+/**
+ * The regions' shared secret is never committed with the examples. Without it, a preview uses a placeholder and an update is
+ * rejected.
+ */
 export function withRegionsSecret(args: StackArgs): StackArgs {
   if (regionsOf(args).secret !== undefined) return args;
   const fix =
